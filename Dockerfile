@@ -23,8 +23,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY shared shared
 COPY services services
 COPY tools tools
-# The console's lab runs the simulation.
-COPY tests tests
+COPY packages packages
 # The maps would bring the sources into the image.
 RUN npm run build && find dist -name '*.map' -delete
 
@@ -36,11 +35,11 @@ RUN command -v tini >/dev/null \
 # The only place that is written to. A named volume that is mounted here takes its owner over.
 RUN mkdir /data && chown 1000:1000 /data
 WORKDIR /app
-COPY --chmod=755 tools/scripts/image/docker-entrypoint.sh /usr/local/bin/replicated-log
+COPY --chmod=755 packages/image/docker-entrypoint.sh /usr/local/bin/replicated-log
 COPY package.json ./
 COPY --from=packages /app/node_modules node_modules
 COPY --from=build /app/dist/package.json dist/package.json
-COPY --from=build /app/dist/tools/scripts/image/docker-healthcheck.js ./
+COPY --from=build /app/dist/packages/image/docker-healthcheck.js ./
 COPY --from=build /app/dist/shared dist/shared
 COPY --from=build /app/dist/services/node dist/services/node
 COPY --from=build /app/dist/services/master dist/services/master

@@ -1,12 +1,13 @@
 // typescript-eslint does here what biome cannot: promises nobody waits for, and the walls between the folders.
-// Import direction: tests, tools → services → shared rooms → shared/protocol. services/node is the
-// only service that others import; services/promotable puts the two roles into one process, and only
-// their main.ts imports it. A core/ and shared/protocol are pure.
+// Import direction: tests, tools → packages → services → shared → shared/protocol. services/node is common to both
+// roles; services/promotable puts them into one process; services/main has the entry points. A core/ and
+// shared/protocol are pure.
 import tseslint from 'typescript-eslint';
 
 const PURE = ['services/*/core/**/*.ts', 'shared/protocol/**/*.ts'];
 /** What the lab runs in a browser. */
-const SIMULATION = ['model', 'checks', 'nemesis'].map((folder) => `tests/simulation/${folder}/**/*.ts`);
+const SIMULATOR = 'packages/simulator/**/*.ts';
+const SHARED = ['protocol', 'storage', 'amqp', 'http', 'process'];
 
 const impure = {
   globals: [
@@ -46,7 +47,7 @@ const packages = {
   regex: '^(node:|amqplib|koa|@koa/|koa-|pino|lmdb|prom-client|@opentelemetry/)',
   message: 'A pure place imports no I/O.',
 };
-const pageOnly = { regex: '^#(?!services/console/model/)', message: 'The page knows the model only.' };
+const pageOnly = { regex: '^#(?!console/model/)', message: 'The page knows the model only.' };
 
 export default tseslint.config(
   { ignores: ['dist/**'] },
@@ -79,7 +80,7 @@ export default tseslint.config(
     },
   },
   {
-    files: [...SIMULATION, 'tests/simulation/{simulation,playback,trace}.ts'],
+    files: [SIMULATOR],
     rules: { 'no-restricted-globals': ['error', ...impure.globals] },
   },
   {
@@ -102,35 +103,39 @@ export default tseslint.config(
   room('shared/amqp/**/*.ts', only('protocol', 'amqp', 'process')),
   room('shared/http/**/*.ts', only('protocol', 'storage', 'process', 'http')),
   room('shared/process/**/*.ts', only('protocol', 'storage', 'process')),
-  room('services/**/*.ts', no('tests', 'bench', 'tools')),
-  // The lab is the simulation in a browser: its clusters are the simulation's worlds.
-  room('services/console/lab/**/*.{ts,tsx}', packages, no('bench', 'tools')),
-  ...[...SIMULATION, 'tests/simulation/{simulation,playback,trace}.ts'].map((files) => room(files, packages)),
-  room('services/master/**/*.ts', no('tests', 'bench', 'secondary', 'services', 'tools', 'promotable')),
-  room('services/secondary/**/*.ts', no('tests', 'bench', 'master', 'services', 'tools', 'promotable')),
-  room('services/*/main.ts', no('tests', 'bench', 'services', 'tools')),
-  room('services/promotable/**/*.ts', no('tests', 'bench', 'services', 'tools')),
-  room('tools/**/*.ts', no('tests', 'bench', 'master', 'secondary', 'promotable', 'services')),
+  room('services/**/*.ts', only(...SHARED, 'node', 'master', 'secondary', 'promotable')),
+  room('services/master/**/*.ts', only(...SHARED, 'node', 'master')),
+  room('services/secondary/**/*.ts', only(...SHARED, 'node', 'secondary')),
+  room('packages/**/*.{ts,tsx}', no('tests', 'bench', 'tools')),
+  room('packages/console/lab/**/*.{ts,tsx}', packages, no('tests', 'bench', 'tools')),
+  room(SIMULATOR, packages, no('tests', 'bench', 'tools')),
+  room('tools/**/*.ts', no('tests', 'bench')),
   // It checks the settings of the nodes before it starts anything.
   room(
-    'tools/cluster/**/*.ts',
-    no('tests', 'bench', ...['master', 'secondary', 'promotable'].map((of) => `${of}(?!/config$)`), 'services'),
+    'packages/launcher/**/*.ts',
+    no(
+      'tests',
+      'bench',
+      'tools',
+      ...['master', 'secondary', 'promotable'].map((of) => `${of}(?!/config$)`),
+      'services',
+    ),
   ),
   // It hands out a client of the log that it has started.
-  room('tools/testing/**/*.ts', no('tests', 'bench', 'master', 'secondary', 'promotable', 'services(?!/client/)')),
+  room('packages/testing/**/*.ts', only(...SHARED, 'launcher', 'client')),
   room('services/node/**/*.ts', only('protocol', 'storage', 'amqp', 'http', 'process', 'node'), inside),
   room('services/*/core/**/*.ts', packages, only('protocol')),
   room('services/*/core/*.ts', packages, only('protocol'), inside),
   // The client is published alone, and runs in browsers.
-  room('services/client/**/*.ts', {
+  room('packages/client/**/*.ts', {
     regex: '^(?!\\./[^/]+$|#process/nearest$)',
     message: 'The client imports nothing but itself, and nearest.ts, which imports nothing.',
   }),
   // Views know their source by its port alone; main.tsx chooses it.
-  room('services/console/page/**/*.{ts,tsx}', pageOnly, { regex: '/(live|lab)/', message: 'Views know no source.' }),
-  room('services/console/page/main.tsx', pageOnly),
+  room('packages/console/page/**/*.{ts,tsx}', pageOnly, { regex: '/(live|lab)/', message: 'Views know no source.' }),
+  room('packages/console/page/main.tsx', pageOnly),
   {
-    files: ['services/client/**/*.ts', 'services/console/{model,page}/**/*.{ts,tsx}'],
+    files: ['packages/client/**/*.ts', 'packages/console/{model,page}/**/*.{ts,tsx}'],
     rules: { 'no-restricted-globals': ['error', 'process', 'Buffer', 'require'] },
   },
   // The rooms of a core are leaves: only the machine and its view know several of them.

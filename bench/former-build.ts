@@ -70,7 +70,7 @@ export async function buildRevision(root: string, revision: string, scratch: str
   await git(root, 'archive', '--output', archive, revision);
   await run('tar', ['-xf', archive, '-C', directory]);
   symlinkSync(join(root, 'node_modules'), join(directory, 'node_modules'), 'dir');
-  await run(process.execPath, ['tools/scripts/run.js', 'tools/scripts/build.ts'], { cwd: directory });
+  await run('npm', ['run', 'build'], { cwd: directory });
   return join(directory, 'dist');
 }
 

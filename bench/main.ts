@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runProgram, terminate } from '#process/cli/run-program';
-import { build, ROOT } from '#tools/scripts/build';
+import { build, ROOT } from '#tools/build';
 import { endOnSignal, type Measured, measure, say, write, writeJson } from './measure';
 import { type Options, optionsOf, PROGRAM } from './options';
 import { PeerComparison } from './peers/comparison';

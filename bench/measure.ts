@@ -1,7 +1,7 @@
 /** Measures rows on a broker of ours, and writes what was measured so far after each of them. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { provideBroker } from '#tools/broker/provide';
+import { provideBroker } from '#launcher/broker/provide';
 import { BenchSession } from './load/session';
 import type { Options } from './options';
 import type { Budget } from './recorders/way';

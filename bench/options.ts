@@ -1,8 +1,8 @@
 /** What can be asked of a benchmark, from the command line. */
 import { join } from 'node:path';
+import { WAYS, type Way } from '#launcher/broker/provide';
 import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
 import { positiveField, textField, wordField, wordsField } from '#process/setting-fields';
-import { WAYS, type Way } from '#tools/broker/provide';
 import { PEER_NAMES, type PeerName } from './peers/peer';
 
 export interface Options {

@@ -4,11 +4,11 @@ import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { defineProgram } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
-import { putBetween } from '#tools/scripts/page';
+import { simulate } from '#simulator/simulation';
+import { putBetween } from '#tools/page';
 import type { Summary } from './chaos/report';
-import { FIRST_SEED, findBug } from './simulation/model/alarm';
+import { FIRST_SEED, findBug } from './simulation/planted/alarm';
 import { PLANTED_BUGS } from './simulation/planted/bugs';
-import { simulate } from './simulation/simulation';
 
 const PAGE = resolve(__dirname, '../docs/proof.md');
 const RATE_RUNS = 400;

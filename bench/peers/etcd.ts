@@ -3,7 +3,7 @@
  * puts.
  */
 import { type ClientHttp2Session, connect } from 'node:http2';
-import { freePorts } from '#tools/broker/ports';
+import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '../cluster';
 import { MESSAGE } from '../load/load';
 import { openOfficialEtcd } from './official/etcd';

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '#tools/broker/ports';
+import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '../cluster';
 import { MESSAGE } from '../load/load';
 import { openOfficialNats } from './official/nats';

@@ -3,7 +3,7 @@
  * of its own.
  */
 import { readdirSync } from 'node:fs';
-import { freePorts } from '#tools/broker/ports';
+import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '../cluster';
 import { MESSAGE } from '../load/load';
 import { openOfficialPostgres } from './official/postgres';

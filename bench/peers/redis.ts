@@ -1,5 +1,5 @@
 /** Redis: a master with two replicas; an entry is an XADD, followed by a wait for one replica. */
-import { freePorts } from '#tools/broker/ports';
+import { freePorts } from '#launcher/broker/ports';
 import { eventually } from '../cluster';
 import { MESSAGE } from '../load/load';
 import { openOfficialRedis } from './official/redis';

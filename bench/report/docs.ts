@@ -5,7 +5,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { putBetween } from '#tools/scripts/page';
+import { putBetween } from '#tools/page';
 import type { PeersRun } from '../peers/peer';
 import { peersParts } from '../peers/report';
 import { budgetPlot, budgetTable } from './budget';

@@ -1,7 +1,7 @@
 /** How fast a long log is backed up and restored, as an operator does it, and what appends lose beside it. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { runCommand } from '#tools/broker/command';
+import { runCommand } from '#launcher/broker/command';
 import type { BenchCluster } from '../cluster';
 import { fill } from '../load/fill';
 import { median } from '../load/histogram';

@@ -3,7 +3,7 @@
  * one who watches it, and the lab at its fastest. It needs a Chromium, which shares the machine.
  */
 import type { Browser, Page } from 'playwright-core';
-import { launchBrowser } from '#tools/scripts/browser';
+import { launchBrowser } from '#tools/browser';
 import type { BenchCluster } from '../cluster';
 import { median } from '../load/histogram';
 import { requestOf, targetOf } from '../load/http-connection';

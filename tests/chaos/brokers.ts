@@ -3,10 +3,10 @@
  * nodes on loopback.
  */
 import { randomUUID } from 'node:crypto';
-import { OwnBroker } from '#tools/broker/own-broker';
-import { freePorts } from '#tools/broker/ports';
-import { tryPrivateNode } from '#tools/broker/private-node';
-import { provideBroker } from '#tools/broker/provide';
+import { OwnBroker } from '#launcher/broker/own-broker';
+import { freePorts } from '#launcher/broker/ports';
+import { tryPrivateNode } from '#launcher/broker/private-node';
+import { provideBroker } from '#launcher/broker/provide';
 import { descendants, observe } from '../support/real/processes';
 
 const NAME = 'chaos-broker';

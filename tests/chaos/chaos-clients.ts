@@ -5,9 +5,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { majority, requiredAcks, type WriteConcern } from '#protocol/write-concern';
-import type { History, Operation } from '../simulation/checks/history';
+import type { History, Operation } from '#simulator/checks/history';
+import type { SeededRandom } from '#simulator/seeded-random';
 import type { Answer } from '../support/http/ask';
-import type { SeededRandom } from '../support/seeded-random';
 import { type ChaosCluster, NotRunning } from './chaos-cluster';
 
 type Outcome = 'ok' | 'refused' | 'unknown';

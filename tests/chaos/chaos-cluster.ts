@@ -4,8 +4,8 @@
  */
 import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import type { OwnBroker } from '#launcher/broker/own-broker';
 import { type QueueType, topologyOf } from '#protocol/topology';
-import type { OwnBroker } from '#tools/broker/own-broker';
 import { type Answer, type Asked, ask } from '../support/http/ask';
 import { RealProcess } from '../support/real/process';
 import { TcpProxy } from '../support/real/tcp-proxy';

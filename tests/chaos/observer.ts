@@ -7,7 +7,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
 import { logIdOf } from '#protocol/identity';
-import { Violation } from '../simulation/checks/violation';
+import { Violation } from '#simulator/checks/violation';
 import type { ChaosCluster } from './chaos-cluster';
 
 export interface Look {

@@ -8,7 +8,7 @@
 import type { Entry } from '#protocol/entry';
 import { isForeign } from '#protocol/identity';
 import { parseResumePoint } from '#protocol/resume-token';
-import { Violation } from '../simulation/checks/violation';
+import { Violation } from '#simulator/checks/violation';
 import type { SentEvent } from '../support/http/event-stream';
 
 export interface TailKind {

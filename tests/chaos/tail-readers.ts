@@ -5,9 +5,9 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
-import { Violation } from '../simulation/checks/violation';
+import { Violation } from '#simulator/checks/violation';
+import type { SeededRandom } from '#simulator/seeded-random';
 import { followEvents } from '../support/http/event-stream';
-import type { SeededRandom } from '../support/seeded-random';
 import type { ChaosCluster } from './chaos-cluster';
 import { TailCopy, type TailKind } from './tail-copy';
 

@@ -3,8 +3,8 @@
  * chaos run are too short to be removed: what is tried are trims under readers, appends and elections.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Violation } from '../simulation/checks/violation';
-import type { SeededRandom } from '../support/seeded-random';
+import { Violation } from '#simulator/checks/violation';
+import type { SeededRandom } from '#simulator/seeded-random';
 import type { ChaosCluster } from './chaos-cluster';
 import type { Observer } from './observer';
 import type { ChaosView } from './view';

@@ -3,7 +3,7 @@
  * something has come to pass.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { SeededRandom } from '../support/seeded-random';
+import type { SeededRandom } from '#simulator/seeded-random';
 import type { ChaosCluster } from './chaos-cluster';
 import type { Observer } from './observer';
 

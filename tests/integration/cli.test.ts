@@ -9,7 +9,7 @@ import { awaitGone } from '../support/real/processes';
 
 jest.setTimeout(180_000);
 
-const PROGRAM = join(__dirname, '../../dist/services/cli/main.js');
+const PROGRAM = join(__dirname, '../../dist/packages/cli/main.js');
 const LEFTOVER_MS = 30_000;
 
 let place: Place;

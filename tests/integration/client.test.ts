@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { RlogClient } from '#services/client/client';
+import { RlogClient } from '#client/client';
 import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster } from '../support/real/cluster';
@@ -89,7 +89,7 @@ async function tailOf(client: RlogClient, count: number): Promise<string[]> {
 
 /** Serves a page that has the client's class as a global variable. */
 async function serveClient(): Promise<Server> {
-  const client = readFileSync(join(__dirname, '../../dist/services/client/browser.mjs'));
+  const client = readFileSync(join(__dirname, '../../dist/packages/client/browser.mjs'));
   const script = "import * as client from './client.mjs'; Object.assign(globalThis, client);";
   const site = createServer(({ url }, response) => {
     const isClient = url === '/client.mjs';
@@ -122,7 +122,7 @@ async function appendInPage({ urls, messages }: { urls: readonly string[]; messa
 
 /** Standard output of the program; rejects with its exit code when that is not 0. */
 async function runRlog(urls: readonly string[], args: readonly string[], input = ''): Promise<string> {
-  const program = join(__dirname, '../../dist/services/cli/main.js');
+  const program = join(__dirname, '../../dist/packages/cli/main.js');
   const env = { ...process.env, RLOG_URL: urls.join(',') };
   const running = promisify(execFile)(process.execPath, [program, ...args], { env, timeout: 60_000 });
   running.child.stdin?.end(input);

@@ -64,7 +64,12 @@ afterAll(() => rmSync(project, { recursive: true, force: true }));
 it('has every file that package.json names, what a cluster needs, and no sources', async () => {
   const exported = Object.values(manifest.exports).flatMap((to) => (typeof to === 'string' ? to : Object.values(to)));
   const named = [...exported, ...Object.values(manifest.bin)];
-  const needed = ['dist/tools/cluster/main.js', 'dist/services/master/main.js', 'rabbitmq/rabbitmq.conf', 'LICENSE'];
+  const needed = [
+    'dist/packages/launcher/main.js',
+    'dist/services/master/main.js',
+    'rabbitmq/rabbitmq.conf',
+    'LICENSE',
+  ];
   expect([...named, ...needed].filter((path) => !existsSync(join(installed, path)))).toEqual([]);
   const files = (await run('tar', '-tzf', `replicated-log-${VERSION}.tgz`)).trimEnd().split('\n');
   expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|\/tests?\//.test(path))).toEqual([]);

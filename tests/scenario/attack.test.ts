@@ -1,5 +1,5 @@
 /** Histories that were looked for on purpose, by reading: each one broke a promise once. */
-import { type Cores, REAL_CORES } from '../simulation/model/world';
+import { type Cores, REAL_CORES } from '#simulator/model/world';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
 const ABC = ['a', 'b', 'c'];

@@ -4,7 +4,7 @@
  * (`runSupervised`), and must not lose anything by that.
  */
 import { decodeWire, encodeWire } from '#protocol/wire/codec';
-import { REAL_CORES } from '../simulation/model/world';
+import { REAL_CORES } from '#simulator/model/world';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
 const FIVE = ['s1', 's2', 's3', 's4'];

@@ -2,7 +2,7 @@
  * While a client appends with w=1, the master publishes a batch a tick (publisher.ts). Whoever needs the
  * other nodes meanwhile takes along all that is held back, and waits for a round instead of a tick.
  */
-import type { MasterProcess } from '#tests/simulation/model/master-process';
+import type { MasterProcess } from '#simulator/model/master-process';
 import { SimCluster } from '../support/fakes/sim-cluster';
 
 const NODES = ['a', 'b', 'c'];

@@ -1,7 +1,7 @@
 /** The beginning of a log is given up: who is told what, and what stays known. */
 import type { Trim } from '#master/core/events';
 import type { SecondaryEffect } from '#secondary/core/events';
-import { REAL_CORES } from '#tests/simulation/model/world';
+import { REAL_CORES } from '#simulator/model/world';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
 
 /** Three nodes with the entries `m1` … `m5`, all of them voters; the ids are `i1` … `i5`. */

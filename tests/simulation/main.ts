@@ -6,8 +6,8 @@ import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program
 import { runProgram } from '#process/cli/run-program';
 import { positiveField, wholeNumberField, wordField } from '#process/setting-fields';
 import { settingField } from '#process/settings';
-import { describeProfile, SCHEDULES } from './nemesis/profile';
-import { type SimulationOptions, simulate } from './simulation';
+import { describeProfile, SCHEDULES } from '#simulator/nemesis/profile';
+import { type SimulationOptions, simulate } from '#simulator/simulation';
 import { Tally } from './tally';
 
 /** A long run says every few minutes that it is still at it. */

@@ -1,5 +1,5 @@
 /** A run is the same run however far its caller goes at once. */
-import { Simulation, simulate } from './simulation';
+import { Simulation, simulate } from '#simulator/simulation';
 
 const SEEDS = [1, 4, 50_009, 50_021];
 

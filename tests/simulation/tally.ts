@@ -1,5 +1,5 @@
 /** What many runs came to. */
-import type { RunResult } from './simulation';
+import type { RunResult } from '#simulator/simulation';
 
 export class Tally {
   runs = 0;

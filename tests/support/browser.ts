@@ -1,5 +1,5 @@
 /** Chromium for tests of pages, which are skipped where there is none. */
-import { findBrowser, launchBrowser, NO_BROWSER } from '#tools/scripts/browser';
+import { findBrowser, launchBrowser, NO_BROWSER } from '#tools/browser';
 
 export { launchBrowser };
 

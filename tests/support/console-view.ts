@@ -1,5 +1,5 @@
 /** States of a log for tests of the console. */
-import type { ClusterView, NodeView } from '#services/console/model/view';
+import type { ClusterView, NodeView } from '#console/model/view';
 
 /** A healthy secondary that holds everything, unless `change` says otherwise. */
 export function nodeView(id: string, change: Partial<NodeView> = {}): NodeView {

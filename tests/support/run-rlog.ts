@@ -1,6 +1,6 @@
 /** Runs a command of `rlog` in this process, and keeps what it says. */
-import type { Host } from '#services/cli/host';
-import { rlog } from '#services/cli/rlog';
+import type { Host } from '#cli/host';
+import { rlog } from '#cli/rlog';
 
 export interface Ran {
   readonly code: number;

@@ -8,7 +8,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { ROOT } from '#tools/scripts/build';
+import { ROOT } from '#tools/build';
 import { NotInstalled } from '../peer-sandbox';
 
 const FOLDER = join('bench', 'peers', 'official', 'npm');

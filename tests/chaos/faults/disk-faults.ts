@@ -3,7 +3,7 @@
  * another log. Each counts as a lost disk: one at a time, and only while every member is a voter.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { Violation } from '#tests/simulation/checks/violation';
+import { Violation } from '#simulator/checks/violation';
 import type { FolderCopy } from '../chaos-cluster';
 import type { ChaosParts, ChaosView } from '../view';
 import type { Struck } from './fault';

@@ -5,11 +5,11 @@
  */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { OwnBroker } from '#launcher/broker/own-broker';
 import type { Entry } from '#protocol/entry';
 import { eventually } from '#tests/support/eventually';
 import { ask } from '#tests/support/http/ask';
 import { RealProcess } from '#tests/support/real/process';
-import type { OwnBroker } from '#tools/broker/own-broker';
 
 const VHOST = 'elsewhere';
 const ENTRIES = 25;

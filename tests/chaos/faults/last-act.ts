@@ -6,7 +6,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
-import { Violation } from '#tests/simulation/checks/violation';
+import { Violation } from '#simulator/checks/violation';
 import type { ChaosClients } from '../chaos-clients';
 import type { ChaosParts, ChaosView } from '../view';
 import type { Struck } from './fault';

@@ -5,8 +5,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'amqplib';
-import type { OwnBroker } from '#tools/broker/own-broker';
-import { retry } from '#tools/broker/retry';
+import type { OwnBroker } from '#launcher/broker/own-broker';
+import { retry } from '#launcher/broker/retry';
 import { signalServer } from '../brokers';
 import type { ChaosParts, ChaosView } from '../view';
 import { DiskFaults } from './disk-faults';

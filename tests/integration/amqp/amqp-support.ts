@@ -6,6 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Channel, type ChannelModel, type ConsumeMessage, connect } from 'amqplib';
 import { BrokerAddresses } from '#amqp/addresses';
+import { provideBroker } from '#launcher/broker/provide';
 import { MasterBroker, type MasterBrokerEvents, type MasterBrokerOptions } from '#master/broker/master-broker';
 import { entryRecord } from '#protocol/record';
 import type { RetryPolicy } from '#protocol/retry-policy';
@@ -18,7 +19,6 @@ import {
 } from '#secondary/broker/secondary-broker';
 import { eventually } from '#tests/support/eventually';
 import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
-import { provideBroker } from '#tools/broker/provide';
 
 /** For one named event on a loaded machine; a test that waits for it longer has failed. */
 const EVENT_MS = 15_000;

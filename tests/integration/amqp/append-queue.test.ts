@@ -3,10 +3,10 @@
  * and the broker are killed: what the broker has confirmed is in the log once.
  */
 import { type ConfirmChannel, type ConsumeMessage, connect } from 'amqplib';
+import type { OwnBroker } from '#launcher/broker/own-broker';
 import { eventually } from '#tests/support/eventually';
 import { onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
-import type { OwnBroker } from '#tools/broker/own-broker';
 import { outputOf, startExample } from './page-example';
 
 const TEST_MS = 90_000;

@@ -3,11 +3,11 @@
  * reader that takes the next seq and nothing else has the log.
  */
 import { type ConsumeMessage, connect } from 'amqplib';
+import type { OwnBroker } from '#launcher/broker/own-broker';
 import type { Entry } from '#protocol/entry';
 import { eventually } from '#tests/support/eventually';
 import { onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
-import type { OwnBroker } from '#tools/broker/own-broker';
 import { outputOf, startExample } from './page-example';
 
 const TEST_MS = 90_000;

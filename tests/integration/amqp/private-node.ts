@@ -7,10 +7,10 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { runCommand } from '#tools/broker/command';
-import { OwnBroker } from '#tools/broker/own-broker';
-import { findServer } from '#tools/broker/private-node';
-import { provideBroker } from '#tools/broker/provide';
+import { runCommand } from '#launcher/broker/command';
+import { OwnBroker } from '#launcher/broker/own-broker';
+import { findServer } from '#launcher/broker/private-node';
+import { provideBroker } from '#launcher/broker/provide';
 import type { TestBroker } from './amqp-support';
 
 const CTL_MS = 20_000;

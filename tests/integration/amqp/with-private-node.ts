@@ -1,5 +1,5 @@
 /** For the files of tests that cannot do without a PrivateNode. */
-import { findServer } from '#tools/broker/private-node';
+import { findServer } from '#launcher/broker/private-node';
 
 const server = findServer(process.env);
 const missing = process.platform !== 'linux' ? 'it is only started on Linux' : 'missing' in server && server.missing;

@@ -4,11 +4,11 @@ import type { Server } from 'node:http';
 import { join } from 'node:path';
 import type { AxeResults } from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
-import type { Call, FromWorker } from '#services/console/lab/play/calls';
-import { simulate } from '#tests/simulation/simulation';
+import type { Call, FromWorker } from '#console/lab/play/calls';
+import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
-import { ROOT } from '#tools/scripts/build';
-import { serveConsole } from '#tools/scripts/lab';
+import { ROOT } from '#tools/build';
+import { serveConsole } from '#tools/lab';
 
 // A test takes some seconds, and much more on a machine that does other things.
 jest.setTimeout(120_000);

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import type { ClusterView } from '#services/console/model/view';
+import type { ClusterView } from '#console/model/view';
 import { launchBrowser } from '#tests/support/browser';
 import type { ScriptedSource } from './scripted/scripted-source';
 
@@ -38,7 +38,7 @@ export class ScriptedSite {
 
   static async open(): Promise<ScriptedSite> {
     const folder = await mkdtemp(join(tmpdir(), 'rlog-console-'));
-    const config = ['--config', 'services/console/vite.config.mts', '--configLoader', 'runner'];
+    const config = ['--config', 'packages/console/vite.config.mts', '--configLoader', 'runner'];
     const args = ['build', 'tests/integration/console/scripted', ...config, '--outDir', folder, '--logLevel', 'warn'];
     const [browser] = await Promise.all([
       launchBrowser(),

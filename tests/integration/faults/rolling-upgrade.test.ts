@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { buildRevision } from '#bench/former-build';
-import { RlogClient } from '#services/client/client';
+import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { RUN_DIR } from '#tests/support/real/process';

@@ -11,13 +11,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { connect } from 'amqplib';
+import { runCommand } from '#launcher/broker/command';
+import { whyNoContainer } from '#launcher/broker/docker';
+import { OwnBroker } from '#launcher/broker/own-broker';
+import { findServer, tryPrivateNode } from '#launcher/broker/private-node';
+import { type ProvideOptions, provideBroker } from '#launcher/broker/provide';
 import { eventually } from '#tests/support/eventually';
 import { awaitGone, descendants, observe } from '#tests/support/real/processes';
-import { runCommand } from '#tools/broker/command';
-import { whyNoContainer } from '#tools/broker/docker';
-import { OwnBroker } from '#tools/broker/own-broker';
-import { findServer, tryPrivateNode } from '#tools/broker/private-node';
-import { type ProvideOptions, provideBroker } from '#tools/broker/provide';
 
 const QUEUE = 'kept';
 

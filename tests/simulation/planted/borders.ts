@@ -12,7 +12,7 @@ import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
 import { Ballot } from '#secondary/core/voting/ballot';
-import { REAL_CORES } from '../model/world';
+import { REAL_CORES } from '#simulator/model/world';
 import type { PlantedBug } from './bugs';
 import { replace, secondariesThat } from './planting';
 

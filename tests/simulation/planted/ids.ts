@@ -9,7 +9,7 @@ import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import { MasterView } from '#master/core/view';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
-import { REAL_CORES } from '../model/world';
+import { REAL_CORES } from '#simulator/model/world';
 import type { PlantedBug } from './bugs';
 import { replace } from './planting';
 

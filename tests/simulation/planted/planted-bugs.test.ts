@@ -2,8 +2,9 @@
  * The alarm works: every planted bug is found within the number of seeds that it states, and the
  * real cores pass the same seed.
  */
-import { findBug, wishOf } from '../model/alarm';
-import { simulate } from '../simulation';
+
+import { simulate } from '#simulator/simulation';
+import { findBug, wishOf } from './alarm';
 import { PLANTED_BUGS } from './bugs';
 
 test.each(PLANTED_BUGS.map((bug) => [bug.name, bug.seeds, bug] as const))(

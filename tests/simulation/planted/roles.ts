@@ -15,7 +15,7 @@ import { Membership } from '#master/core/members/membership';
 import { NO_PROMISE } from '#protocol/promised';
 import type { MembersControl } from '#protocol/record';
 import type { SecondaryStart } from '#secondary/core/settings';
-import { type Cores, REAL_CORES, World } from '../model/world';
+import { type Cores, REAL_CORES, World } from '#simulator/model/world';
 import type { PlantedBug } from './bugs';
 import { replace } from './planting';
 

@@ -5,7 +5,7 @@ import { MasterMachine } from '#master/core/master';
 import type { MasterStart } from '#master/core/settings';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { ReplicaLog } from '#protocol/log/replica-log';
-import { REAL_CORES } from '../model/world';
+import { REAL_CORES } from '#simulator/model/world';
 import type { PlantedBug } from './bugs';
 import { replace } from './planting';
 

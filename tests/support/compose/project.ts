@@ -4,8 +4,8 @@
  * deletes all of it, and must be called whatever the tests came to.
  */
 import { randomUUID } from 'node:crypto';
+import { freePorts } from '#launcher/broker/ports';
 import type { Entry } from '#protocol/entry';
-import { freePorts } from '#tools/broker/ports';
 import { eventually, type Patience } from '../eventually';
 import { HttpNode } from '../http/http-node';
 import type { MasterHealth, MemberHealth } from '../real/cluster';

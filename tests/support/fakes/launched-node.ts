@@ -1,5 +1,5 @@
 /** A node of the launcher that runs nothing, and notes what it was told. */
-import type { ControlledNode } from '#tools/cluster/control';
+import type { ControlledNode } from '#launcher/control';
 
 export class FakeNode implements ControlledNode {
   state: ControlledNode['state'] = 'running';

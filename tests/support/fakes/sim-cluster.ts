@@ -12,14 +12,14 @@ import { entryOf, type LogRecord } from '#protocol/record';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryView } from '#secondary/core/view';
-import type { BrokerModel } from '#tests/simulation/model/broker';
-import { CALM, type Faults } from '#tests/simulation/model/faults';
-import type { MasterProcess } from '#tests/simulation/model/master-process';
-import type { SecondaryProcess } from '#tests/simulation/model/secondary-process';
-import type { Shown } from '#tests/simulation/model/sim-process';
-import { type Cores, REAL_CORES, World } from '#tests/simulation/model/world';
-import { SeededRandom } from '../seeded-random';
-import type { Timeline } from './timeline';
+import type { BrokerModel } from '#simulator/model/broker';
+import { CALM, type Faults } from '#simulator/model/faults';
+import type { MasterProcess } from '#simulator/model/master-process';
+import type { SecondaryProcess } from '#simulator/model/secondary-process';
+import type { Shown } from '#simulator/model/sim-process';
+import { type Cores, REAL_CORES, World } from '#simulator/model/world';
+import { SeededRandom } from '#simulator/seeded-random';
+import type { Timeline } from '#simulator/timeline';
 
 export interface SimOptions {
   readonly seed?: number;

@@ -5,8 +5,8 @@
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LaunchError } from '#tools/broker/launch-error';
-import { build } from '#tools/scripts/build';
+import { LaunchError } from '#launcher/broker/launch-error';
+import { build } from '#tools/build';
 import { startTestBroker, type TestBroker } from './test-broker';
 
 export default async function globalSetup(): Promise<void> {

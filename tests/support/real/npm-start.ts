@@ -9,8 +9,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { runCommand } from '#tools/broker/command';
-import { findRefused } from '#tools/broker/ports';
+import { runCommand } from '#launcher/broker/command';
+import { findRefused } from '#launcher/broker/ports';
 import { eventually } from '../eventually';
 import { descendants } from './processes';
 
@@ -54,7 +54,7 @@ export async function removePlace(place: Place, launchers: readonly NpmStart[]):
   }
 }
 
-const NPM_START = [join(ROOT, 'tools/scripts/run.js'), 'tools/scripts/start.ts'];
+const NPM_START = [join(ROOT, 'tools/run.js'), 'tools/start.ts'];
 
 /** Another way to start the same. */
 interface How {

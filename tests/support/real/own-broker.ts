@@ -3,8 +3,8 @@
  * run's broker is: a container where there is an engine, else a private node (test-broker.ts).
  * Whoever needs its command line tool takes integration/amqp/private-node.ts.
  */
-import { OwnBroker } from '#tools/broker/own-broker';
-import { provideBroker, type Way } from '#tools/broker/provide';
+import { OwnBroker } from '#launcher/broker/own-broker';
+import { provideBroker, type Way } from '#launcher/broker/provide';
 
 /** @throws LaunchError `no-way` when this machine can start none */
 export async function launchOwnBroker(name: string): Promise<OwnBroker> {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { freePorts } from '#tools/broker/ports';
+import { freePorts } from '#launcher/broker/ports';
 
 const RULES = resolve(__dirname, '../../../ops/prometheus/rules.yml');
 

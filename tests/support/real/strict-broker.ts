@@ -4,9 +4,9 @@
  * of the installed package.
  */
 import { RabbitMQContainer } from '@testcontainers/rabbitmq';
+import { IMAGE, whyNoContainer } from '#launcher/broker/docker';
+import { freePorts } from '#launcher/broker/ports';
 import { PrivateNode } from '#tests/integration/amqp/private-node';
-import { IMAGE, whyNoContainer } from '#tools/broker/docker';
-import { freePorts } from '#tools/broker/ports';
 
 const LOGIN = { user: 'root', password: 'root' };
 const READY_MS = 120_000;

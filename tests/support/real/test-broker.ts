@@ -8,10 +8,10 @@
  *   private     a private node, or no tests: Debian's package is RabbitMQ 3.10, which the same tests must pass
  */
 import { RabbitMQContainer } from '@testcontainers/rabbitmq';
-import { IMAGE, whyNoContainer } from '#tools/broker/docker';
-import { LaunchError } from '#tools/broker/launch-error';
-import { freePorts } from '#tools/broker/ports';
-import { provideBroker } from '#tools/broker/provide';
+import { IMAGE, whyNoContainer } from '#launcher/broker/docker';
+import { LaunchError } from '#launcher/broker/launch-error';
+import { freePorts } from '#launcher/broker/ports';
+import { provideBroker } from '#launcher/broker/provide';
 
 export interface TestBroker {
   readonly amqpUrl: string;
@@ -42,7 +42,7 @@ export async function startTestBroker(log: (line: string) => void): Promise<Test
 
 /**
  * On ports that we draw: those that Docker would draw are of the range from which the system serves
- * outgoing connections (tools/broker/ports.ts). The user is one of its own, since RabbitMQ lets
+ * outgoing connections (packages/launcher/broker/ports.ts). The user is one of its own, since RabbitMQ lets
  * guest in from loopback only.
  */
 async function startContainer(log: (line: string) => void): Promise<TestBroker> {

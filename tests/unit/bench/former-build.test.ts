@@ -33,7 +33,7 @@ describe('the former build', () => {
   function commit(source: string, lock = LOCK): void {
     write('source', source);
     write('package-lock.json', lock);
-    write('tools/scripts/run.js', BUILD);
+    write('tools/run.js', BUILD);
     if (!existsSync(join(root, '.git'))) git('init', '--quiet');
     git('add', '.');
     git('commit', '--quiet', '--message', source);
@@ -84,7 +84,7 @@ describe('the former build', () => {
 
   it('is refused where it does not build', async () => {
     commit('first');
-    write('tools/scripts/run.js', BUILD);
+    write('tools/run.js', BUILD);
     git('rm', '--quiet', '--cached', 'source');
     git('commit', '--quiet', '--message', 'no source');
     commit('third');

@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 const ROOT = resolve(__dirname, '../../..');
 
 it.each([
-  'tools/scripts/image/docker-entrypoint.sh',
-  'tools/scripts/image/docker-healthcheck.mjs',
+  'packages/image/docker-entrypoint.sh',
+  'packages/image/docker-healthcheck.mjs',
   'rabbitmq/rabbitmq.conf',
   'Dockerfile',
   'compose.yaml',

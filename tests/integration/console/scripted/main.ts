@@ -1,5 +1,5 @@
 /** The console's page on a scripted source, which the test reaches as `scripted`. */
-import { startConsole } from '#services/console/page/start-console';
+import { startConsole } from '#console/page/start-console';
 import { ScriptedSource } from './scripted-source';
 
 const root = document.getElementById('console');

@@ -10,8 +10,8 @@ import {
   type Entry,
   Refusal,
   type WhatIf,
-} from '#services/console/model/source';
-import type { ClusterView, Faults } from '#services/console/model/view';
+} from '#console/model/source';
+import type { ClusterView, Faults } from '#console/model/view';
 
 type Listener = Parameters<ClusterSource['subscribe']>[0];
 

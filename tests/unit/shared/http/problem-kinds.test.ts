@@ -6,14 +6,11 @@ import { PROBLEM_KINDS, PROBLEM_ROWS } from '#http/problem-kinds';
 const ROOT = join(__dirname, '../../../..');
 const TABLE = 'shared/http/problem-kinds.ts';
 
-/** The command line only shows problems; some are its own. */
-const CLIENTS = join('services', 'cli');
-
 const sources = ['services', 'shared']
   .flatMap((room) =>
     readdirSync(join(ROOT, room), { recursive: true, encoding: 'utf8' }).map((path) => join(room, path)),
   )
-  .filter((path) => path.endsWith('.ts') && path !== TABLE && !path.startsWith(CLIENTS))
+  .filter((path) => path.endsWith('.ts') && path !== TABLE)
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }));
 
 test('every problem that the code makes is a row of the table', () => {

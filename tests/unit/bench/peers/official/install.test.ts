@@ -5,7 +5,7 @@ import { nats } from '#bench/peers/nats';
 import { versionOfOfficialClient } from '#bench/peers/official/install';
 import { postgres } from '#bench/peers/postgres';
 import { redis } from '#bench/peers/redis';
-import { ROOT } from '#tools/scripts/build';
+import { ROOT } from '#tools/build';
 
 const readPackage = (folder: string, file: string) => readFileSync(join(ROOT, folder, file), 'utf8');
 

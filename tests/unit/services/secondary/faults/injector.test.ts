@@ -1,6 +1,6 @@
 import { FaultInjector, type FaultyDelivery } from '#secondary/faults/injector';
 import { type FaultSettings, NO_FAULTS } from '#secondary/faults/settings';
-import { SeededRandom } from '#tests/support/seeded-random';
+import { SeededRandom } from '#simulator/seeded-random';
 
 interface Received {
   readonly injector: FaultInjector;

@@ -1,6 +1,6 @@
 import { type Copies, type Copy, whatIf } from '#master/core/members/what-if';
 import { majority } from '#protocol/write-concern';
-import { SeededRandom } from '#tests/support/seeded-random';
+import { SeededRandom } from '#simulator/seeded-random';
 
 const copy = (node: string, held: number, said: Partial<Copy> = {}): Copy => ({
   node,

@@ -4,7 +4,7 @@ import { controlRecord, entryRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
 import { Integrity } from '#secondary/core/identity/integrity';
-import { SeededRandom } from '#tests/support/seeded-random';
+import { SeededRandom } from '#simulator/seeded-random';
 
 const RETRY_MS = 500;
 const SENDER = { epoch: 3, reign: 'r3', log: 'r1' } as const;

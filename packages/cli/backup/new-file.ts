@@ -1,0 +1,76 @@
+/**
+ * Writes a file that has its name only once it is complete and durable. Until then it has another
+ * name in the same folder, and is removed when the work fails or the process is ended by a signal.
+ */
+import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { RlogError } from '#client/errors';
+import { FileError } from '#process/file-error';
+import { errorCode, nodeFileSystem } from '#storage/disk/file-system';
+
+/** Only its user may read it: it has every message of the log. */
+const MODE = 0o600;
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+interface NewFile {
+  readonly path: string;
+  /** A file of this name may be replaced. */
+  readonly overwrite: boolean;
+}
+
+/** Where the bytes go for now. */
+export interface Unfinished {
+  readonly path: string;
+  readonly file: FileHandle;
+}
+
+/**
+ * Resolves with what `write` does, once the file is durable under its name. Rejects as `write` does,
+ * with an `RlogError` when the name is taken, with a `FileError` or a system error.
+ */
+export async function writeNewFile<Result>(
+  { path, overwrite }: NewFile,
+  write: (unfinished: Unfinished) => Promise<Result>,
+): Promise<Result> {
+  const beside = `${path}.${randomBytes(4).toString('hex')}.part`;
+  const file = await open(beside, 'wx', MODE).catch((error: unknown) => {
+    throw new FileError(dirname(path), error);
+  });
+  const giveUp = (signal: NodeJS.Signals) => {
+    rmSync(beside, { force: true });
+    process.kill(process.pid, signal);
+  };
+  for (const signal of SIGNALS) process.once(signal, giveUp);
+  try {
+    const result = await write({ path: beside, file });
+    await file.sync();
+    if (!overwrite) await take(path);
+    await rename(beside, path).catch((error: unknown) => {
+      throw new FileError(path, error);
+    });
+    await nodeFileSystem.syncDirectory(dirname(path));
+    return result;
+  } catch (error) {
+    await rm(beside, { force: true });
+    throw error;
+  } finally {
+    for (const signal of SIGNALS) process.off(signal, giveUp);
+    await file.close();
+  }
+}
+
+/** Makes an empty file of this name, which no other process can then do. */
+async function take(path: string): Promise<void> {
+  try {
+    await (await open(path, 'wx', MODE)).close();
+  } catch (error) {
+    if (errorCode(error) === 'EEXIST') throw nameTaken(path);
+    throw error;
+  }
+}
+
+export function nameTaken(path: string): RlogError {
+  return new RlogError(`${path} exists: name another file, or replace it with --overwrite`, false);
+}

@@ -1,0 +1,78 @@
+/** Reads every record of backups, or in the folders of nodes, for `rlog verify FILE`. */
+import { stat } from 'node:fs/promises';
+import { RlogError } from '#client/errors';
+import { BackupError, readBackup, scanBackup } from '#storage/backup/file';
+import { nodeFileSystem } from '#storage/disk/file-system';
+import { inspectUsed } from '#storage/inspect-used';
+import type { Local } from '../command';
+import { EXIT } from '../outcome';
+import { explained } from './explained';
+
+/** A file or a folder that is whole. */
+interface Whole {
+  readonly file: string;
+  readonly log: string | null;
+  readonly node: string | null;
+  /** Time at which a backup was made. */
+  readonly madeAt?: string;
+  readonly entries: number;
+  /** Seqs of the first entry and of the last one. */
+  readonly first: number;
+  readonly seq: number;
+  readonly fault: null;
+}
+
+interface Damaged {
+  readonly file: string;
+  readonly fault: string;
+}
+
+/** Resolves with the exit code. Rejects with an `RlogError` for what cannot be read. */
+export async function verifyBackups(paths: readonly string[], { host, output }: Local): Promise<number> {
+  let isSound = true;
+  for (const path of paths) {
+    const onProgress = (percent: number) => host.progress(`${path}: ${percent} %`);
+    const found = await explained(
+      path,
+      verify(path, onProgress).catch((error: unknown): Damaged => {
+        if (!(error instanceof BackupError)) throw error;
+        return { file: path, fault: error.message };
+      }),
+    );
+    host.progress(null);
+    if (found.fault === null) {
+      const { entries, log, first } = found;
+      const from = first > 1 ? `, from entry ${first} on` : '';
+      await output.row(
+        found,
+        [path, entries, log ?? '-', 'complete'],
+        `${path} is whole: ${entries} ${entries === 1 ? 'entry' : 'entries'} of log ${log}${from}.`,
+      );
+    } else {
+      isSound = false;
+      await output.row(found, [path, found.fault], `${path} is damaged: ${found.fault}`);
+    }
+  }
+  return isSound ? EXIT.done : EXIT.refused;
+}
+
+async function verify(path: string, onProgress: (percent: number) => void): Promise<Whole | Damaged> {
+  if ((await stat(path)).isDirectory()) return verifyFolder(path);
+  const backup = await readBackup(nodeFileSystem, path);
+  const { header, entries, end, framesTo } = backup;
+  await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
+    onProgress(Math.floor((100 * offset) / framesTo)),
+  );
+  const { log, node, madeAt, after } = header;
+  return { file: path, log, node, madeAt, entries, first: after.seq + 1, seq: end.seq, fault: null };
+}
+
+/** The folder of a node, which may be running. */
+async function verifyFolder(path: string): Promise<Whole | Damaged> {
+  const found = await inspectUsed(path);
+  if (found === null) throw new RlogError(`there is no store in ${path}`, false);
+  const { logId: log, node, baseSeq, lastSeq: seq, damages } = found;
+  const [damage] = damages;
+  if (damage !== undefined) return { file: path, fault: `${damage.file}: ${damage.what}` };
+  return { file: path, log, node, entries: seq - baseSeq, first: baseSeq + 1, seq, fault: null };
+}

@@ -1,0 +1,168 @@
+/**
+ * Defines a command of `rlog`. Every one takes `--json`; one that talks to the log also takes what says
+ * where it is, and gets a client.
+ */
+
+import type { WriteConcern } from '#client/answers';
+import { RlogClient } from '#client/client';
+import { RlogError } from '#client/errors';
+import { type Arguments, flag, option, type Program, readArguments, UsageError, usageOf } from '#process/cli/program';
+import { wholeNumberField, wrong } from '#process/setting-fields';
+import { type Environment, settingField } from '#process/settings';
+import type { Host } from './host';
+import { EXIT, WrongUse } from './outcome';
+import { Output } from './output';
+import { NODE_OPTIONS, type NodeValues, targetOf } from './target';
+
+/** A person waits: long enough for the next node to answer or a new master to be elected. */
+const RETRY_MS = 2_000;
+
+const JSON_OPTION = { '--json': flag('a line of JSON for each result') };
+
+const LOG_OPTIONS = {
+  ...NODE_OPTIONS,
+  '--retry': option(
+    'MS',
+    `how long to try again when no node answers or can do it (${RETRY_MS})`,
+    wholeNumberField({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: RETRY_MS }),
+  ),
+};
+
+/** What a command works with that needs no node. */
+export interface Local {
+  readonly host: Host;
+  readonly output: Output;
+}
+
+/** What a command works with. */
+export interface Context extends Local {
+  readonly urls: readonly string[];
+  readonly token: string | null;
+  /** Names of nodes by URL, as far as they are known. */
+  readonly names: ReadonlyMap<string, string>;
+  /** A client of all given nodes. */
+  readonly log: RlogClient;
+  /** Another client with the same token. */
+  connect(urls: readonly string[], retryMs: number): RlogClient;
+}
+
+/** An option as a shell completes it. */
+interface KnownOption {
+  /** As `--w`. */
+  readonly name: string;
+  readonly help: string;
+  readonly hasValue: boolean;
+}
+
+export interface Command {
+  readonly does: string;
+  readonly usage: string;
+  readonly options: readonly KnownOption[];
+  /** What its first operand may be, where that is one of a few words. */
+  readonly words: readonly string[];
+  /** Resolves with the exit code. @throws UsageError, RlogError */
+  start(args: readonly string[], host: Host): Promise<number>;
+}
+
+/** Defines a command that talks to the log. `words`: see `Command`. */
+export function defineCommand<Values>(
+  program: Program<Values>,
+  run: (given: Arguments<Values>, context: Context) => Promise<number>,
+  words: readonly string[] = [],
+): Command {
+  type Whole = Values & NodeValues & { readonly '--retry': number };
+  const whole = { ...program, options: { ...program.options, ...LOG_OPTIONS } } as unknown as Program<Whole>;
+  return defineLocal(whole, async (given, local) => run(given, await contextOf(given.values, local)), words);
+}
+
+/** Defines a command that needs no node. `words`: see `Command`. */
+export function defineLocal<Values>(
+  program: Program<Values>,
+  run: (given: Arguments<Values>, local: Local) => Promise<number>,
+  words: readonly string[] = [],
+): Command {
+  type Whole = Values & { readonly '--json': boolean };
+  const whole = { ...program, options: { ...program.options, ...JSON_OPTION } } as unknown as Program<Whole>;
+  const usage = usageOf(whole);
+  const start = async (args: readonly string[], host: Host): Promise<number> => {
+    const given = readArguments(whole, args, variablesFor(args, host.environment));
+    if (given === null) {
+      await host.write(`${usage}\n`);
+      return EXIT.done;
+    }
+    try {
+      return await run(given, { host, output: new Output(host, given.values['--json']) });
+    } catch (error) {
+      if (!(error instanceof WrongUse)) throw error;
+      throw new UsageError([{ variable: '', message: error.message }], EXIT.usage);
+    }
+  };
+  const options = Object.entries(whole.options as Program<object>['options']).map(([name, { help, shows }]) => {
+    return { name, help, hasValue: shows !== null };
+  });
+  return { does: program.does, usage, options, words, start };
+}
+
+/** What the command line says of the nodes goes before what the variables say of them. */
+function variablesFor(args: readonly string[], environment: Environment): Environment {
+  const has = (name: string) => args.some((arg) => arg === name || arg.startsWith(`${name}=`));
+  if (has('--context')) return { ...environment, RLOG_URL: undefined, RLOG_TOKEN: undefined };
+  return has('--url') ? { ...environment, RLOG_CONTEXT: undefined } : environment;
+}
+
+async function contextOf(values: NodeValues & { readonly '--retry': number }, local: Local): Promise<Context> {
+  const { urls, token, names } = await targetOf(values, local.host.environment);
+  const connect = (nodes: readonly string[], retryMs: number) =>
+    new RlogClient({ urls: nodes, retryMs, ...(token !== null && { token }) });
+  return { ...local, urls, token, names, connect, log: connect(urls, values['--retry']) };
+}
+
+/** A whole number that may be left out. */
+export const numberField = (min: number) =>
+  wholeNumberField<null>({ min, max: Number.MAX_SAFE_INTEGER, fallback: null });
+
+const W_OPTION = option(
+  'W',
+  'the number of nodes that must hold it, "majority" or "all"',
+  settingField<WriteConcern | null>((text) => {
+    if (text === 'majority' || text === 'all') return { value: text };
+    return /^[1-9][0-9]{0,8}$/.test(text)
+      ? { value: Number(text) }
+      : wrong(text, 'must be a number from 1 on, "majority" or "all"');
+  }, null),
+  { short: 'w' },
+);
+
+/** `--w` and `--timeout`: for appends and for waits. */
+export const CONCERN = {
+  '--w': W_OPTION,
+  '--timeout': option('MS', 'milliseconds to wait for them; left out: as long as it takes', numberField(0)),
+};
+
+/** For what cannot be undone: asks nothing. */
+export const YES = flag('do not ask');
+
+/** The options that were given; null stands for one that was not. */
+export function given<Options extends object>(
+  options: Options,
+): { readonly [Name in keyof Options]?: Exclude<Options[Name], null> } {
+  const present = Object.entries(options).filter(([, value]) => value !== null);
+  return Object.fromEntries(present) as { [Name in keyof Options]?: Exclude<Options[Name], null> };
+}
+
+/** The seq in an operand. */
+export function seqIn(text: string | undefined): number {
+  if (text === undefined || !/^[1-9][0-9]{0,14}$/.test(text))
+    throw new WrongUse(`"${text}" is no seq: a number from 1 on`);
+  return Number(text);
+}
+
+/**
+ * Returns once a person has typed `expected`. @throws RlogError for another answer; WrongUse where
+ * nobody can be asked
+ */
+export async function confirm(question: string, expected: string, { host }: Local): Promise<void> {
+  const typed = await host.ask(`${question} Type ${expected} to go on: `);
+  if (typed === null) throw new WrongUse('this asks before it begins, and there is no terminal: add --yes');
+  if (typed.trim() !== expected) throw new RlogError('not confirmed: nothing was done', false);
+}

@@ -1,0 +1,52 @@
+/** `rlog doctor`: looks for what is wrong, or soon will be. */
+import { readFile } from 'node:fs/promises';
+import { defineProgram, option } from '#process/cli/program';
+import { pathField, textField } from '#process/setting-fields';
+import { defineCommand } from '../command';
+import { type Examined, examineNodes } from '../doctor/examine';
+import type { Finding } from '../doctor/finding';
+import { judge } from '../doctor/judge';
+import { secondariesOf } from '../nodes';
+import { EXIT, WrongUse } from '../outcome';
+
+export const DOCTOR = defineCommand(
+  defineProgram({
+    does: 'Looks for what is wrong: nodes, broker, clocks, versions, disks.',
+    synopsis: ['rlog doctor [options]'],
+    options: {
+      '--amqp': option('URL', 'look at this broker too: login, rights, queues', textField(null), {
+        variable: 'AMQP_URL',
+      }),
+      '--amqp-ca': option('FILE', 'authorities of its certificate', pathField(), { variable: 'AMQP_CA_FILE' }),
+    },
+    notes: `Asks the given nodes, the master, and those that it names. It changes nothing.
+Exit codes: 0 all is well, or there are warnings only; 1 there is a fault; 4 no node answers.
+
+Examples:
+  rlog doctor
+  rlog doctor --amqp amqp://rlog:rlog@127.0.0.1:5690`,
+  }),
+  async ({ values: { '--amqp': amqp, '--amqp-ca': ca } }, context) => {
+    const nodes = await examineNodes(context);
+    const findings = [...judge(nodes), ...(amqp === null ? [] : await askBroker(amqp, ca, nodes))];
+    await context.output.table(
+      findings,
+      ['check', 'result', ''],
+      findings.map(({ check, result, says }) => [check, result, says]),
+    );
+    if (nodes.every(({ health }) => health === null)) return EXIT.unreachable;
+    return findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done;
+  },
+);
+
+async function askBroker(amqp: string, ca: string | null, nodes: readonly Examined[]): Promise<readonly Finding[]> {
+  const urls = amqp.split(',').map((url) => url.trim());
+  if (!urls.every((url) => /^amqps?:/.test(url) && URL.canParse(url)))
+    throw new WrongUse('--amqp must be amqp:// or amqps:// URLs, comma-separated');
+  const authorities = ca === null ? null : await readFile(ca).catch(() => null);
+  if (ca !== null && authorities === null) throw new WrongUse(`--amqp-ca ${ca} cannot be read`);
+  const logName = nodes.find((node) => node.logName !== null)?.logName ?? 'rlog';
+  // Most commands have no use for AMQP, and it takes time to load.
+  const { examineBrokers } = await import('#cli/doctor/broker');
+  return examineBrokers({ urls, ca: authorities, logName, members: secondariesOf(nodes).map(({ id }) => id) });
+}

@@ -1,0 +1,101 @@
+/** `rlog list`, `rlog get`, `rlog tail`: read the log. */
+
+import type { RlogClient } from '#client/client';
+import { defineProgram, flag, option } from '#process/cli/program';
+import { wholeNumberField } from '#process/setting-fields';
+import { defineCommand, given, numberField, seqIn } from '../command';
+import { EXIT } from '../outcome';
+import { inOneLine } from '../output';
+
+const FROM = option('SEQ', 'begin with this entry', numberField(1));
+const COMMITTED = flag('only entries that no failover can take back');
+/** As `tail` of the shell. */
+const LAST = 10;
+/** A tail survives the restart of a node. */
+const TAIL_RETRY_MS = 60_000;
+
+export const LIST = defineCommand(
+  defineProgram({
+    does: 'Lists the entries: seq and message.',
+    synopsis: ['rlog list [options]'],
+    options: {
+      '--from': FROM,
+      '--limit': option('N', 'at most so many entries', numberField(1)),
+      '--committed': COMMITTED,
+    },
+    notes: 'Examples:\n  rlog list --from 100 --limit 10\n  rlog list --json > log.ndjson',
+  }),
+  async ({ values }, { log, output }) => {
+    const { '--from': from, '--limit': limit, '--committed': committed } = values;
+    for await (const entry of log.read({ ...given({ from, limit }), committed }))
+      await output.row(entry, [entry.seq, entry.message]);
+    return EXIT.done;
+  },
+);
+
+export const GET = defineCommand(
+  defineProgram({
+    does: 'Shows the message of one entry.',
+    synopsis: ['rlog get SEQ [options]'],
+    options: {},
+    operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
+    notes: 'Exit code 1: this node shows no such entry.\n\nExample:\n  rlog get 7 --json',
+  }),
+  async ({ operands }, { host, log, output }) => {
+    const seq = seqIn(operands[0]);
+    const entry = await log.get(seq);
+    if (entry === null) {
+      host.complain(`rlog: there is no entry ${seq}`);
+      return EXIT.refused;
+    }
+    const text = host.isTerminal ? inOneLine(entry.message) : entry.message;
+    await host.write(`${output.isJson ? JSON.stringify(entry) : text}\n`);
+    return EXIT.done;
+  },
+);
+
+export const TAIL = defineCommand(
+  defineProgram({
+    does: 'Shows the last entries, and with -f each new one as it comes.',
+    synopsis: ['rlog tail [-f] [options]'],
+    options: {
+      '--follow': { ...flag('go on with each new entry; changes nodes without a gap or a repetition'), short: 'f' },
+      '--lines': option(
+        'N',
+        `so many of the last entries (${LAST})`,
+        wholeNumberField({ min: 0, max: 1e9, fallback: LAST }),
+        {
+          short: 'n',
+        },
+      ),
+      '--from': FROM,
+      '--committed': COMMITTED,
+    },
+    notes: `When a failover takes entries back, a line on standard error says from which seq on; those that
+replace them follow. With --json it is a line like {"type":"reset","from":5}.
+
+Examples:
+  rlog tail -f
+  rlog tail -f --from 1 --json`,
+  }),
+  async ({ values }, { host, log, output, urls, connect }) => {
+    const { '--committed': committed, '--lines': count } = values;
+    const from = values['--from'] ?? (await startOfLast(count, log));
+    if (!values['--follow']) {
+      for await (const entry of log.read({ from, committed })) await output.row(entry, [entry.seq, entry.message]);
+      return EXIT.done;
+    }
+    for await (const event of connect(urls, TAIL_RETRY_MS).tail({ from, committed, signal: host.signal })) {
+      if (event.type === 'entry') await output.row(event.entry, [event.entry.seq, event.entry.message]);
+      else if (output.isJson) await output.row(event, []);
+      else host.complain(`rlog: the entries from ${event.from} on are gone (${event.reason})`);
+    }
+    return EXIT.done;
+  },
+);
+
+/** The seq from which on there are `count` entries, or as many as are kept. */
+async function startOfLast(count: number, log: RlogClient): Promise<number> {
+  const { first = 1, head } = await log.health();
+  return Math.max(first, head - count + 1);
+}

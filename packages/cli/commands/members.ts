@@ -1,0 +1,105 @@
+/** `rlog members`: shows and changes who belongs to the log, and who leads. */
+
+import type { Member } from '#client/answers';
+import { defineProgram } from '#process/cli/program';
+import { type Context, confirm, defineCommand, YES } from '../command';
+import { EXIT, WrongUse } from '../outcome';
+import { Waits } from '../waits';
+import { force, type Plan } from './force';
+
+const PROGRAM = defineProgram({
+  does: 'Shows the members of the log, and changes them.',
+  synopsis: [
+    'rlog members                      the members as the master sees them',
+    'rlog members add NODE             admits a new node, or one that was removed',
+    'rlog members remove NODE          for good, after a question; n is smaller at once',
+    'rlog members transfer [NODE]      a planned change of master; without NODE to the most up-to-date one',
+    'rlog members what-if NODE[,NODE]  what would be left if these nodes were lost now',
+    'rlog members force [LOG]          what a force would give up; with the name of the log: do it, after a question',
+  ],
+  options: { '--yes': YES },
+  operands: { min: 0, max: 2, rule: 'an action and a node at most' },
+  notes: `A force is the last resort when a majority of the voters is lost for good: docs/operations.md.
+
+Examples:
+  rlog members what-if secondary-1,secondary-2
+  rlog members transfer secondary-1
+  rlog members remove secondary-2 --yes
+  rlog members force rlog --yes`,
+});
+
+type Action = (node: string | undefined, context: Context, isSure: boolean) => Promise<void>;
+
+const ACTIONS: Readonly<Record<string, Action>> = {
+  list: async (_, { log, output }) => {
+    const members = await log.members();
+    const rows = members.map(({ id, status, voter, acked, lag }) => [id, status, voter ? 'voter' : '-', acked, lag]);
+    await output.table(members, ['node', 'state', 'vote', 'acked', 'lag'], rows);
+  },
+  add: async (node, context) => {
+    const { log, output, host } = context;
+    const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: named(node) }));
+    await output.row(member, [named(node), 'is a member'], `${node} is a member.`);
+    if (member.lastSeenMs === null)
+      host.complain(`The master has not heard ${node} yet. Until it runs, appends with w=all wait for it.`);
+  },
+  remove: async (node, context, isSure) => {
+    const { log, output } = context;
+    const loss = `${named(node)} is removed for good: its queue is deleted, and its copy counts no more.`;
+    if (!isSure) await confirm(loss, named(node), context);
+    await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(named(node))}`));
+    await output.row(
+      { id: node, removed: true },
+      [named(node), 'is no member any more'],
+      `${node} is no member any more.`,
+    );
+  },
+  transfer: async (node, { log, output }) => {
+    const { master, url } = await log.transfer(node);
+    await output.row(
+      { master, url },
+      [master, 'is the master', url ?? ''],
+      `${master} is the master${url ? `: ${url}` : ''}.`,
+    );
+  },
+  'what-if': async (nodes, { log, output }) => {
+    const found = await log.call<WhatIf>('GET', `/members/what-if?lose=${encodeURIComponent(named(nodes))}`);
+    const { canElect, canCommit, writable, atRisk, why } = found;
+    const lost = atRisk === null ? 'none' : `${atRisk.count}, from ${atRisk.from} to ${atRisk.to}`;
+    const verdicts = { 'can elect a master': canElect, 'can commit': canCommit, 'accepts appends': writable };
+    const rows = Object.entries(verdicts).map(([what, is]) => [what, is ? 'yes' : 'no']);
+    await output.table(found, ['', ''], [...rows, ['entries at risk', lost], ['why', why]]);
+  },
+  force: async (name, context, isSure) => {
+    const { log, output } = context;
+    const plan =
+      name === undefined ? await log.call<Plan>('GET', '/members/force') : await force(name, context, isSure);
+    await output.row(plan, [plan.log, plan.detail]);
+  },
+};
+
+interface WhatIf {
+  readonly canElect: boolean;
+  readonly canCommit: boolean;
+  readonly writable: boolean;
+  readonly atRisk: { readonly from: number; readonly to: number; readonly count: number } | null;
+  readonly why: string;
+}
+
+const WORDS = Object.keys(ACTIONS);
+
+export const MEMBERS = defineCommand(
+  PROGRAM,
+  async ({ values, operands: [name = 'list', node] }, context) => {
+    const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
+    if (action === undefined) throw new WrongUse(`"${name}" is none of ${WORDS.join(', ')}`);
+    await action(node, context, values['--yes']);
+    return EXIT.done;
+  },
+  WORDS,
+);
+
+function named(node: string | undefined): string {
+  if (node === undefined) throw new WrongUse('the name of a node is needed');
+  return node;
+}

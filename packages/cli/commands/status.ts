@@ -1,0 +1,61 @@
+/** `rlog status`: a row for each node, and what the master says of the log. */
+
+import { pause } from '#client/retries';
+import { defineProgram, flag } from '#process/cli/program';
+import { type Context, defineCommand } from '../command';
+import { findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
+import { EXIT } from '../outcome';
+
+const WATCH_MS = 1_000;
+const CLEAR = '\u001b[H\u001b[2J';
+const TITLES = ['node', 'role', 'state', 'head', 'commit', 'lag', 'exposed', 'queue', 'url'];
+
+export const STATUS = defineCommand(
+  defineProgram({
+    does: 'Shows the nodes: state, positions, and what is not safe yet.',
+    synopsis: ['rlog status [--watch] [options]'],
+    options: { '--watch': flag('again each second') },
+    notes: `Asks the given nodes, the master, and those that it names. "exposed" counts entries that are not on a
+majority yet, "queue" what waited at the broker for a secondary some seconds ago (with MANAGEMENT_URL).
+Exit code 4: no node answers.
+
+Example:
+  rlog status --watch --url http://127.0.0.1:8000,http://127.0.0.1:8001`,
+  }),
+  async ({ values }, context) => {
+    const { host, output } = context;
+    for (;;) {
+      const nodes = await findNodes(context);
+      if (values['--watch'] && host.isTerminal && !output.isJson) await host.write(CLEAR);
+      await show(nodes, context);
+      if (!values['--watch']) return nodes.some(({ health }) => health !== null) ? EXIT.done : EXIT.unreachable;
+      await pause(WATCH_MS, host.signal);
+      if (host.signal.aborted) return EXIT.done;
+    }
+  },
+);
+
+function show(nodes: readonly SeenNode[], { output }: Context): Promise<void> {
+  const known = secondariesOf(nodes);
+  const rows = nodes.map((node) =>
+    rowOf(
+      node,
+      known.find(({ id }) => id === node.name),
+    ),
+  );
+  const value = nodes.map(({ name, url, health, trouble }) => ({
+    node: name,
+    url,
+    ...(health === null ? { status: 'unreachable', error: trouble } : health),
+  }));
+  return output.table(value, TITLES, rows);
+}
+
+function rowOf({ name, url, health, trouble }: SeenNode, known: KnownSecondary | undefined): (string | number)[] {
+  const queue = known?.queue?.messages ?? '-';
+  if (health === null) return [name, '-', 'unreachable', '-', '-', '-', '-', queue, trouble];
+  const { role, status, head, applied, commit, lag, exposure } = health;
+  const exposed = (exposure as { readonly belowMajority?: number } | undefined)?.belowMajority;
+  const numbers = [applied ?? head, commit, lag, exposed].map((each) => (typeof each === 'number' ? each : '-'));
+  return [name, role, status, ...numbers, queue, url];
+}

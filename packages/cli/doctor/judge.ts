@@ -1,0 +1,144 @@
+/** Judges what the nodes say of themselves. Pure: each check is a function of what was examined. */
+import type { Health } from '#client/answers';
+import { masterOf } from '../nodes';
+import { sizeOf } from '../output';
+import type { Examined } from './examine';
+import type { Finding } from './finding';
+
+/** The `Date` of an answer is right to half a second, and the answer takes its time. */
+const CLOCK_MS_MAX = 2_000;
+/** A disk with less than so many times DISK_FREE_MIN will be full soon. */
+const ROOM = 2;
+
+/** Members of `/health` of either role. */
+interface Details extends Health {
+  readonly log: string | null;
+  readonly version: string;
+  readonly waitingFor?: string;
+  readonly warning?: string;
+  readonly unsurvivable?: { readonly detail: string };
+  readonly foreign?: unknown;
+  readonly broker: {
+    readonly connected: boolean;
+    readonly blocked: boolean;
+    readonly policies?: string;
+    readonly trouble?: string;
+  };
+  readonly secondaries?: readonly {
+    readonly id: string;
+    readonly status: string;
+    readonly queue?: { readonly overflowed: boolean };
+  }[];
+}
+
+interface Patient extends Examined {
+  readonly health: Details;
+}
+
+type Check = Finding['check'];
+/** Says nothing where all is well. `silent`: the number of nodes that do not answer. */
+type Symptoms = (
+  nodes: readonly Patient[],
+  silent: number,
+) => Iterable<readonly [Exclude<Finding['result'], 'ok'>, string]>;
+
+/** Whom a good finding is about: nobody knows how a silent node is. */
+type Subject = typeof ALL;
+const ALL = { all: 'All nodes', every: 'Every node' };
+const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node that answers' };
+
+const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
+  ['log', logSymptoms, ([node], { all }) => `${all} follow the log ${node?.health.log ?? '(none has begun)'}.`],
+  ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
+  ['broker', brokerSymptoms, (_, { every }) => `${every} has a session; no queue overflows, and no policy limits one.`],
+  ['clock', clockSymptoms, () => 'The clocks agree with that of this machine.'],
+  ['version', versionSymptoms, ([node], { all }) => `${all} run version ${node?.health.version}.`],
+  ['disk', diskSymptoms, (nodes) => `The fullest disk has ${leastFree(nodes)} free.`],
+];
+
+/** All that is wrong; one finding for each check that finds nothing. */
+export function judge(nodes: readonly Examined[]): readonly Finding[] {
+  const silent = nodes.filter(({ health }) => health === null);
+  const patients = nodes.filter((node): node is Patient => node.health !== null);
+  const reached: Finding[] = silent.map(({ name, url, trouble }) => {
+    return { check: 'nodes', result: 'fault', says: name === url ? `${trouble}.` : `${name}: ${trouble}.` };
+  });
+  if (silent.length === 0) reached.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
+  if (patients.length === 0) return reached;
+  const subject = silent.length === 0 ? ALL : ANSWERING;
+  const found = CHECKS.flatMap(([check, symptoms, well]): Finding[] => {
+    const bad = [...symptoms(patients, silent.length)].map(([result, says]) => ({ check, result, says }));
+    return bad.length > 0 ? bad : [{ check, result: 'ok', says: well(patients, subject) }];
+  });
+  return [...reached, ...found];
+}
+
+function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  const logs = new Set(nodes.flatMap(({ health }) => health.log ?? []));
+  if (logs.size > 1) {
+    const each = nodes.map(({ name, health }) => `${name} ${health.log}`);
+    yield ['fault', `The nodes hold different logs: ${each.join(', ')}. See docs/operations.md.`];
+  }
+}
+
+function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<Symptoms> {
+  const masters = nodes.filter(({ health }) => health.role === 'master');
+  if (masterOf(nodes) === null && silent === 0) yield ['fault', 'None of the nodes leads: nothing can be appended.'];
+  if (masterOf(nodes) === null && silent > 0)
+    yield ['fault', 'None of the nodes that answer leads. One that does not answer may.'];
+  for (const { name, health } of masters) {
+    const { status, waitingFor, unsurvivable, secondaries = [] } = health;
+    const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';
+    if (!isOpen)
+      yield ['fault', `${name} is ${status}${waitingFor === undefined ? '' : `: it waits for ${waitingFor}`}.`];
+    for (const { id, status: state } of secondaries) if (state !== 'Healthy') yield ['warning', `${id} is ${state}.`];
+    if (unsurvivable !== undefined) yield ['warning', unsurvivable.detail];
+  }
+}
+
+function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  for (const { name, health } of nodes) {
+    const { broker, warning, secondaries = [] } = health;
+    if (!broker.connected) yield ['fault', `${name} has no session with it${reason(broker.trouble)}.`];
+    if (broker.blocked) yield ['fault', `It takes nothing from ${name}: its memory or disk alarm is on.`];
+    if (broker.policies !== undefined) yield ['warning', `Its policies are ${broker.policies}.`];
+    // Sentences of the node: refused queues, harmful policies, settings that endanger the log.
+    if (warning !== undefined) yield ['warning', `${name} warns: ${warning}.`];
+    for (const { id, queue } of secondaries)
+      if (queue?.overflowed) yield ['warning', `The queue of ${id} has dropped batches: ${id} fetches them.`];
+  }
+}
+
+function reason(trouble: string | undefined): string {
+  return trouble === undefined ? '' : `: ${trouble}`;
+}
+
+function* clockSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  for (const { name, aheadMs } of nodes) {
+    if (aheadMs === null || Math.abs(aheadMs) <= CLOCK_MS_MAX) continue;
+    const seconds = Math.round(Math.abs(aheadMs) / 1_000);
+    const direction = aheadMs > 0 ? 'ahead of' : 'behind';
+    yield ['warning', `${name} is ${seconds} s ${direction} this machine. Order is safe; times of entries are not.`];
+  }
+}
+
+function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  const versions = new Set(nodes.map(({ health }) => health.version));
+  if (versions.size < 2) return;
+  const each = nodes.map(({ name, health }) => `${name} ${health.version}`);
+  yield ['warning', `The nodes run different versions: ${each.join(', ')}. That is meant for an upgrade only.`];
+}
+
+function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  for (const { name, disk } of nodes) {
+    if (disk === null || disk.freeBytes >= ROOM * disk.freeBytesMin) continue;
+    const isFull = disk.freeBytes < disk.freeBytesMin;
+    const consequence = isFull ? 'it takes no entry' : `below ${sizeOf(disk.freeBytesMin)} it takes no entry`;
+    yield [isFull ? 'fault' : 'warning', `${name} has ${sizeOf(disk.freeBytes)} free: ${consequence}.`];
+  }
+}
+
+function leastFree(nodes: readonly Patient[]): string {
+  const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
+  return free.length === 0 ? 'an unknown number of bytes' : sizeOf(Math.min(...free));
+}

@@ -1,0 +1,88 @@
+/**
+ * Talks to the launcher of a cluster on this machine, which `rlog up` or `npm start` runs. Its address
+ * and token are in `control.json` of its data folder; docs/cli.md describes the requests.
+ */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
+import { fileReason } from '#process/file-error';
+import type { Environment } from '#process/settings';
+import { systemErrorCode } from '#process/system-error';
+
+/** The data folder unless an option or RLOG_DATA names another. */
+const DATA_DIR = 'data';
+/** A launcher answers within 10 s, or is frozen. */
+const ANSWER_MS_MAX = 20_000;
+/** It names its nodes at once. Nobody waits for one that is frozen only to learn their addresses. */
+const ADDRESSES_MS_MAX = 2_000;
+
+export interface LaunchedNode {
+  readonly id: string;
+  readonly url: string;
+  readonly state: 'running' | 'stopped' | 'paused';
+  readonly pid: number | null;
+}
+
+export class LauncherClient {
+  private constructor(
+    private readonly dataDir: string,
+    private readonly url: URL,
+  ) {}
+
+  /** @param named the data folder; null: the usual one. @throws RlogError when no cluster runs with it */
+  static async find(named: string | null): Promise<LauncherClient> {
+    const dataDir = named ?? DATA_DIR;
+    try {
+      const { url } = JSON.parse(await readFile(join(dataDir, 'control.json'), 'utf8')) as { readonly url: string };
+      return new LauncherClient(dataDir, new URL(url));
+    } catch (cause) {
+      throw ['ENOENT', 'ENOTDIR'].includes(systemErrorCode(cause) ?? '')
+        ? notRunning(dataDir, cause)
+        : unreadable(dataDir, cause);
+    }
+  }
+
+  nodes(answerMsMax = ANSWER_MS_MAX): Promise<readonly LaunchedNode[]> {
+    return this.ask('GET', '/nodes', answerMsMax);
+  }
+
+  /** Resolves with the node as it is then. @throws RlogError */
+  tell(node: string, action: 'stop' | 'start' | 'pause' | 'resume'): Promise<LaunchedNode> {
+    return this.ask('POST', `/nodes/${encodeURIComponent(node)}/${action}`);
+  }
+
+  private async ask<Answer>(method: string, path: string, answerMsMax = ANSWER_MS_MAX): Promise<Answer> {
+    const { port, password } = this.url;
+    const headers = { Authorization: `Bearer ${password}` };
+    const signal = AbortSignal.timeout(answerMsMax);
+    // Always this machine: a folder that came from elsewhere must not say where tokens go.
+    const response = await fetch(`http://127.0.0.1:${port}${path}`, { method, headers, signal }).catch(
+      (cause: unknown) => {
+        throw notRunning(this.dataDir, cause);
+      },
+    );
+    if (response.ok) return (await response.json()) as Answer;
+    throw await refusalOf(response);
+  }
+}
+
+/** The nodes of the cluster that runs here; none: there is no cluster. */
+export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonly LaunchedNode[]> {
+  try {
+    const launcher = await LauncherClient.find(RLOG_DATA || null);
+    return await launcher.nodes(ADDRESSES_MS_MAX);
+  } catch (error) {
+    if (error instanceof RlogError) return [];
+    throw error;
+  }
+}
+
+function notRunning(dataDir: string, cause: unknown): RlogError {
+  const hint = 'start one with rlog up, or name its folder with --data';
+  return new UnreachableError(`no cluster runs here with the data folder ${dataDir}: ${hint}`, false, { cause });
+}
+
+function unreadable(dataDir: string, cause: unknown): RlogError {
+  const detail = `${join(dataDir, 'control.json')} cannot be read (${fileReason(cause)}): it is for the user who started it`;
+  return new RefusedError({ status: 403, title: 'The cluster cannot be controlled', detail });
+}

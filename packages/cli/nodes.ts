@@ -1,0 +1,99 @@
+/**
+ * Finds the nodes of a log, and how each one is: the given ones, the master that they name where it is
+ * not among them, and those that the master names.
+ */
+import type { Health } from '#client/answers';
+import { RlogError } from '#client/errors';
+import type { Context } from './command';
+import { messageOf } from './outcome';
+import { reportOf } from './report';
+
+const ANSWER_MS_MAX = 3_000;
+
+/** A secondary in the health of its master. */
+export interface KnownSecondary {
+  readonly id: string;
+  readonly status: string;
+  readonly httpUrl: string | null;
+  readonly queue?: { readonly messages: number };
+}
+
+export interface SeenNode {
+  /** Its URL, when it did not answer and no other node names it. */
+  readonly name: string;
+  readonly url: string;
+  /** Null: it does not answer. */
+  readonly health: Health | null;
+  /** Why it does not; '' when it does. */
+  readonly trouble: string;
+}
+
+/** Each node once, in the order in which they were given and named. */
+export async function findNodes(context: Context): Promise<readonly SeenNode[]> {
+  const given = await Promise.all(context.urls.map((url) => lookAt(url, context, context.names.get(url))));
+  const seen = masterOf(given) === null ? [...given, ...(await mastersNamedBy(given, context))] : given;
+  const known = secondariesOf(seen);
+  const others = known.filter(({ id, httpUrl }) => !seen.some((node) => isAt(node, id, httpUrl)));
+  const members = await Promise.all(
+    others.map(({ id, httpUrl }) => (httpUrl === null ? silent(id) : lookFor(id, httpUrl, context))),
+  );
+  return [...seen, ...members]
+    .map((node) => (node.health === null ? { ...node, name: nameOf(node, known) } : node))
+    .filter((node, at, all) => all.findIndex(({ name }) => name === node.name) === at);
+}
+
+/** The first that leads the log, or is about to; null: there is none among them. */
+export function masterOf(nodes: readonly SeenNode[]): SeenNode | null {
+  return nodes.find(({ health }) => health?.role === 'master' && health.status !== 'standby') ?? null;
+}
+
+/** The secondaries as the master among the nodes sees them; without one, as one that stands by does. */
+export function secondariesOf(nodes: readonly SeenNode[]): readonly KnownSecondary[] {
+  const { health } = masterOf(nodes) ?? nodes.find((node) => node.health?.role === 'master') ?? {};
+  return (health?.secondaries ?? []) as readonly KnownSecondary[];
+}
+
+/** Looks at the masters that are named by these nodes and are not among them. */
+async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Promise<readonly SeenNode[]> {
+  const answering = nodes.filter(({ health }) => health !== null);
+  const reports = await Promise.all(answering.map(({ url }) => reportOf(context.connect([url], 0))));
+  const masters = reports.flatMap((report) => report?.leader ?? []);
+  const names = new Map(masters.map(({ node, httpUrl }) => [httpUrl, node]));
+  const others = [...names].filter(([url, name]) => !nodes.some((node) => isAt(node, name, url)));
+  return Promise.all(others.map(([url, name]) => lookFor(name, url, context)));
+}
+
+/** Whether this is the node of that name, or may be, since nothing answers at its address. */
+function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | null): boolean {
+  return name === id || (url === httpUrl && health === null);
+}
+
+/**
+ * Looks at a node where the others say that it is. Another one may answer there: nodes on several
+ * machines that lack PUBLIC_URL all say that they are on loopback.
+ */
+async function lookFor(id: string, url: string, context: Context): Promise<SeenNode> {
+  const found = await lookAt(url, context, id);
+  if (found.health === null || found.name === id) return found;
+  const trouble = `its address, ${url}, leads to ${found.name}: set PUBLIC_URL of ${id}, or name all nodes in --url`;
+  return { name: id, url, health: null, trouble };
+}
+
+/** A node that does not answer has the name by which the master knows its address. */
+function nameOf({ name, url }: SeenNode, known: readonly KnownSecondary[]): string {
+  return (known.find(({ id }) => id === name) ?? known.find(({ httpUrl }) => httpUrl === url))?.id ?? name;
+}
+
+async function silent(name: string): Promise<SeenNode> {
+  return { name, url: '-', health: null, trouble: 'the master does not know its address' };
+}
+
+async function lookAt(url: string, { connect }: Context, name = url): Promise<SeenNode> {
+  try {
+    const health = await connect([url], 0).health({ signal: AbortSignal.timeout(ANSWER_MS_MAX) });
+    return { name: health.node, url, health, trouble: '' };
+  } catch (error) {
+    if (!(error instanceof RlogError)) throw error;
+    return { name, url, health: null, trouble: messageOf(error) };
+  }
+}

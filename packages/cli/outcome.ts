@@ -1,0 +1,36 @@
+/** Decides the exit code of a failed command and the line that explains it. docs/cli.md lists them. */
+import { RefusedError, type RlogError, TimeoutError, UnreachableError } from '#client/errors';
+
+export const EXIT = {
+  done: 0,
+  /** Also: not found, not so in time, the nodes differ. */
+  refused: 1,
+  usage: 2,
+  /** An append that may be stored, or is, without the write concern that was asked for. */
+  unknown: 3,
+  /** Nothing is stored. */
+  unreachable: 4,
+} as const;
+
+/** Arguments that are wrong together. */
+export class WrongUse extends Error {}
+
+/** The exit code for an error of the client. */
+export function exitCodeOf(error: RlogError): number {
+  if (error.stored !== false) return EXIT.unknown;
+  const isSilent = error instanceof UnreachableError || (error instanceof TimeoutError && error.problem === null);
+  return isSilent ? EXIT.unreachable : EXIT.refused;
+}
+
+/** What went wrong, as a person at the command line can mend it: a node speaks of headers. */
+export function messageOf(error: RlogError): string {
+  if (!(error instanceof RefusedError) || error.kind !== 'unauthorized') return error.message;
+  return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
+}
+
+/** The error in one line: as a sentence or as JSON. @param more members of the JSON */
+export function lineOf(error: RlogError, isJson: boolean, more: Readonly<Record<string, string>> = {}): string {
+  const problem = error instanceof RefusedError || error instanceof TimeoutError ? error.problem : null;
+  if (isJson) return JSON.stringify({ ...more, ...problem, error: messageOf(error), stored: error.stored });
+  return `rlog: ${messageOf(error)}`;
+}

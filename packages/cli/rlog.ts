@@ -1,0 +1,113 @@
+/** `rlog`: finds the command that is meant, and turns its errors into a line and an exit code. */
+
+import { RlogError } from '#client/errors';
+import { UsageError } from '#process/cli/program';
+import { nearestName } from '#process/nearest';
+import { VERSION } from '#process/version';
+import { EXPORT, IMPORT } from './backup/ndjson';
+import type { Command } from './command';
+import { APPEND } from './commands/append';
+import { BACKUP, RESTORE } from './commands/backup';
+import { BENCH } from './commands/bench';
+import { completionOf } from './commands/completion';
+import { CONTEXT } from './commands/context';
+import { PAUSE, RESUME, START, STOP } from './commands/control';
+import { DOCTOR } from './commands/doctor';
+import { GET, LIST, TAIL } from './commands/entries';
+import { AWAIT, HISTORY } from './commands/entry';
+import { FAULTS } from './commands/faults';
+import { MEMBERS } from './commands/members';
+import { STATUS } from './commands/status';
+import { TRIM } from './commands/trim';
+import { VERIFY } from './commands/verify';
+import type { Host } from './host';
+import { EXIT, exitCodeOf, lineOf } from './outcome';
+import { PROGRAMS } from './programs';
+
+const COMMANDS: ReadonlyMap<string, Command> = new Map([
+  ['append', APPEND],
+  ['list', LIST],
+  ['get', GET],
+  ['tail', TAIL],
+  ['await', AWAIT],
+  ['history', HISTORY],
+  ['status', STATUS],
+  ['members', MEMBERS],
+  ['trim', TRIM],
+  ['faults', FAULTS],
+  ['verify', VERIFY],
+  ['backup', BACKUP],
+  ['restore', RESTORE],
+  ['export', EXPORT],
+  ['import', IMPORT],
+  ['doctor', DOCTOR],
+  ['bench', BENCH],
+  ['stop', STOP],
+  ['start', START],
+  ['pause', PAUSE],
+  ['resume', RESUME],
+  ['context', CONTEXT],
+  ['completion', completionOf(() => [...PROGRAMS, ...COMMANDS])],
+]);
+
+const HELP = `rlog: a replicated log at the command line.
+
+  rlog COMMAND [options]      rlog COMMAND --help explains a command
+
+${[...PROGRAMS, ...COMMANDS].map(([name, { does }]) => `  ${name.padEnd(10)}  ${does}`).join('\n')}
+
+Commands that talk to the log take --url URL[,URL] (or RLOG_URL), --token TOKEN (or RLOG_TOKEN), --token-file
+FILE, --context NAME (or RLOG_CONTEXT) and --retry MS. All take --json. Without --url they find the cluster
+that rlog up or npm start runs in this folder, else a node at http://127.0.0.1:8000.
+
+Examples:
+  rlog up
+  rlog append "hello" --w majority
+  rlog tail -f
+  rlog status
+
+Exit codes: 0 done; 1 refused, or not found; 2 wrong use; 3 not known, the entry may be stored; 4 no node
+answers, and nothing is stored.`;
+
+/** Options that may stand before the command and have a value. */
+const WITH_VALUE = ['--url', '--token', '--token-file', '--context', '--retry', '--data'];
+
+/** @returns the exit code */
+export async function rlog(args: readonly string[], host: Host): Promise<number> {
+  const at = placeOfCommand(args);
+  const name = args[at];
+  const others = args.filter((_, place) => place !== at);
+  if (name === undefined || name === 'help') return help(args, others[0], host);
+  const command = COMMANDS.get(name);
+  if (command === undefined) {
+    const near = nearestName(name, [...PROGRAMS.keys(), ...COMMANDS.keys()]);
+    host.complain(`rlog: there is no command ${name}; ${near === null ? 'see rlog --help' : `did you mean ${near}?`}`);
+    return EXIT.usage;
+  }
+  try {
+    return await command.start(others, host);
+  } catch (error) {
+    if (error instanceof UsageError) {
+      host.complain(error.message);
+      return error.exitCode;
+    }
+    if (!(error instanceof RlogError)) throw error;
+    host.complain(lineOf(error, others.includes('--json')));
+    return exitCodeOf(error);
+  }
+}
+
+function placeOfCommand(args: readonly string[]): number {
+  let at = 0;
+  while (args[at]?.startsWith('-')) at += WITH_VALUE.includes(args[at] ?? '') ? 2 : 1;
+  return at;
+}
+
+/** `rlog --help`, `rlog help append`, `rlog --version`; without a word of what is wanted it is wrong use. */
+async function help(args: readonly string[], topic: string | undefined, host: Host): Promise<number> {
+  const text = args[0] === '--version' ? VERSION : (COMMANDS.get(topic ?? '')?.usage ?? HELP);
+  const isAsked = ['help', '--help', '-h', '--version'].some((word) => args.includes(word));
+  if (isAsked) await host.write(`${text}\n`);
+  else host.complain(text);
+  return isAsked ? EXIT.done : EXIT.usage;
+}

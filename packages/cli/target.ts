@@ -1,0 +1,101 @@
+/**
+ * Decides which nodes a command talks to, and with which token: the given ones, else those of the
+ * context that is named or in use, else those of the cluster that runs in this folder, else the node on
+ * this machine. A token of a context goes to its own nodes only.
+ */
+import { readFile } from 'node:fs/promises';
+import { urlOf } from '#client/address';
+import { option } from '#process/cli/program';
+import { fileReason } from '#process/file-error';
+import { nearestName } from '#process/nearest';
+import { pathField, textField, tokenField, tokenIn, wrong } from '#process/setting-fields';
+import { type Environment, settingField } from '#process/settings';
+import { readContexts, type SavedContext } from './contexts';
+import { launchedNodes } from './launcher';
+import { WrongUse } from './outcome';
+
+const URL_DEFAULT = 'http://127.0.0.1:8000';
+
+const urlsField = settingField<readonly string[] | null>((text) => {
+  const urls = text.split(',').map(urlOf);
+  return urls.every((url) => url !== null)
+    ? { value: urls }
+    : wrong(text, 'must be http:// or https:// URLs, comma-separated');
+}, null);
+
+/** The nodes and their token, as a context saves them. */
+export const ADDRESS_OPTIONS = {
+  '--url': option('URL', 'a node; several, comma-separated, are tried in turn', urlsField, { isList: true }),
+  '--token': option('TOKEN', 'for nodes with a token', tokenField()),
+  '--token-file': option('FILE', 'the file that holds it', pathField()),
+};
+
+export const NODE_OPTIONS = {
+  ...ADDRESS_OPTIONS,
+  '--url': {
+    ...ADDRESS_OPTIONS['--url'],
+    help: `${ADDRESS_OPTIONS['--url'].help}
+(the cluster that runs in this folder, or with the data folder RLOG_DATA, else ${URL_DEFAULT})`,
+    variable: 'RLOG_URL',
+  },
+  '--token': { ...ADDRESS_OPTIONS['--token'], variable: 'RLOG_TOKEN' },
+  '--context': option('NAME', 'nodes and token as saved by rlog context', textField(null), {
+    variable: 'RLOG_CONTEXT',
+  }),
+};
+
+export interface AddressValues {
+  readonly '--url': readonly string[] | null;
+  readonly '--token': string | null;
+  readonly '--token-file': string | null;
+}
+
+export interface NodeValues extends AddressValues {
+  readonly '--context': string | null;
+}
+
+interface Target {
+  readonly urls: readonly string[];
+  readonly token: string | null;
+  /** Names of nodes by URL, where they are known before the nodes are asked. */
+  readonly names: ReadonlyMap<string, string>;
+}
+
+const NO_NAMES: Target['names'] = new Map();
+
+/** @throws WrongUse for a context or a token that cannot be had */
+export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
+  const { '--url': urls, '--token': token, '--token-file': file, '--context': name } = values;
+  const given = file === null ? token : await readToken(file);
+  if (urls !== null && name === null) return { urls, token: given, names: NO_NAMES };
+  if (urls !== null) throw new WrongUse('--context and --url both say which nodes: give one of them');
+  const context = await contextNamed(name, environment);
+  if (context === null) {
+    const names = new Map((await launchedNodes(environment)).map(({ id, url }) => [url, id]));
+    return { urls: names.size > 0 ? [...names.keys()] : [URL_DEFAULT], token: given, names };
+  }
+  const { tokenFile } = context;
+  const saved = tokenFile === undefined ? (context.token ?? null) : await readToken(tokenFile);
+  return { urls: context.urls, token: given ?? saved, names: NO_NAMES };
+}
+
+/** The one in use where `name` is null; null: there is none. */
+async function contextNamed(name: string | null, environment: Environment): Promise<SavedContext | null> {
+  const { current, contexts } = await readContexts(environment);
+  const wanted = name ?? current;
+  if (wanted === null) return null;
+  const found = contexts.get(wanted);
+  if (found !== undefined) return found;
+  const near = nearestName(wanted, [...contexts.keys()]);
+  throw new WrongUse(`there is no context ${wanted}; ${near === null ? 'see rlog context' : `did you mean ${near}?`}`);
+}
+
+/** @throws WrongUse */
+export async function readToken(file: string): Promise<string> {
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    throw new WrongUse(`the token file ${file} cannot be read: ${fileReason(error)}`);
+  });
+  const token = tokenIn(text);
+  if ('fault' in token) throw new WrongUse(`the token in ${file} ${token.fault}`);
+  return token.value;
+}

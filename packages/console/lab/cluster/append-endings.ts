@@ -1,0 +1,56 @@
+/** Says in words of the console how an append ended, from the core's answer. */
+
+import type { AppendOutcome } from '#console/model/source';
+import type { Answer } from '#master/core/events';
+
+type Failed = Exclude<AppendOutcome, { status: 'acknowledged' }>;
+
+/** @param elapsedMs since the client asked */
+export function endingOf(answer: Answer, elapsedMs: number): AppendOutcome {
+  const refused = (detail: string, stored: Failed['stored'] = false): Failed => {
+    return { status: 'refused', seq: null, detail, stored, elapsedMs };
+  };
+  switch (answer.outcome) {
+    case 'acknowledged':
+      return { status: 'acknowledged', seq: answer.seq, w: answer.w, acks: answer.acks, elapsedMs };
+    case 'refused':
+      return refused(answer.detail, answer.stored ?? false);
+    case 'unresolved':
+      return { ...unresolved(answer), seq: answer.seq, stored: answer.stored, elapsedMs };
+    case 'unsatisfiable':
+      return refused(`w=${answer.w} asks for more nodes than there are: ${answer.nodes}.`);
+    case 'wrong-expected-seq':
+      return refused(`The last entry is ${answer.head}, not the expected one.`, answer.stored ?? false);
+    case 'id-conflict':
+      return refused(`Entry ${answer.seq} has this id and another message.`);
+    case 'trimmed':
+      return refused(`Entry ${answer.seq} has this id, and was trimmed.`, true);
+    case 'id-reserved':
+      return refused('This id has the form of those that masters give.');
+    case 'too-large':
+      return refused(`The broker takes no message of more than ${answer.bytesMax} bytes.`);
+    case 'ids-known':
+    case 'split':
+    case 'unreadable':
+    case 'no-such-entry':
+      return refused(`The master answered: ${answer.outcome}.`);
+  }
+}
+
+/** The master's process has ended, and the connection with it. */
+export function lostConnection(node: string, elapsedMs: number): AppendOutcome {
+  const detail = `The connection to ${node} was lost. Ask again with the same id to find out.`;
+  return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
+}
+
+function unresolved({
+  problem,
+  w,
+  acks,
+}: Extract<Answer, { outcome: 'unresolved' }>): Pick<Failed, 'status' | 'detail'> {
+  const held = `w=${w} was not met: ${acks.length === 0 ? 'no node is' : `${acks.join(', ')} ${acks.length === 1 ? 'is' : 'are'}`} known to hold the entry.`;
+  if (problem === 'write-concern-timeout') return { status: 'timeout', detail: `${held} It stays in the log.` };
+  if (problem === 'trimmed') return { status: 'timeout', detail: `${held} It was trimmed meanwhile.` };
+  const end = problem === 'deposed' ? 'Another master was elected' : 'The master has stopped';
+  return { status: 'unknown', detail: `${end}, and may keep the entry or not. ${held}` };
+}

@@ -1,0 +1,143 @@
+/**
+ * The clients of a cluster in the lab: single appends that the user asked for, and the load. What they
+ * are told is what an HTTP client would be told.
+ */
+
+import type { AppendOutcome } from '#console/model/source';
+import type { AnsweredAppends } from '#console/model/view';
+import type { Answer } from '#master/core/events';
+import type { MasterProcess } from '#simulator/model/master-process';
+import type { World } from '#simulator/model/world';
+import type { ActOf } from './acts';
+import { AnswerCounts } from './answer-counts';
+import { endingOf, lostConnection } from './append-endings';
+import { foremostMaster } from './leader';
+
+type Append = ActOf<'append'>;
+
+/** An append without an answer. */
+interface Open {
+  readonly append: Append;
+  readonly process: MasterProcess;
+  readonly beganAt: number;
+  /** Its number at that process; null: a process that stands still has not taken it yet. */
+  request: number | null;
+}
+
+/** How often the load appends, in simulated milliseconds; at a higher rate several at once. */
+const LOAD_EVERY_MS = 5;
+/** Entries after which the load ends by itself: many more would fill the memory of a browser's tab. */
+const LOAD_SEQ_MAX = 200_000;
+
+export class Appends {
+  /** How the last append with each id ended; the load's are not kept. */
+  readonly outcomes = new Map<string, AppendOutcome>();
+  private readonly open = new Set<Open>();
+  private readonly counts = new AnswerCounts();
+  private load: ActOf<'load'> = { do: 'load', perSecond: 0, w: 1 };
+  /** Rises with each change of the load: the former one ends. */
+  private loads = 0;
+  private texts = 0;
+
+  constructor(
+    private readonly world: World,
+    private readonly told: (id: string, outcome: AppendOutcome) => void,
+  ) {}
+
+  get answered(): readonly AnsweredAppends[] {
+    return this.counts.all;
+  }
+
+  get perSecond(): number {
+    return this.load.perSecond;
+  }
+
+  append(append: Append): void {
+    const process = this.masterFor(append.to);
+    const beganAt = this.world.now;
+    if (process === null) {
+      const detail = append.to === undefined ? 'No master is up.' : `${append.to} is no master now.`;
+      return this.end(append, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
+    }
+    const open: Open = { append, process, beganAt, request: null };
+    this.open.add(open);
+    process.enter(() => this.ask(open));
+    const { timeoutMs } = append;
+    if (timeoutMs !== null) this.world.timeline.after(timeoutMs, () => this.giveUp(open, 'timeout'));
+  }
+
+  /** The client of this append does not wait for its answer any more. */
+  leave(id: string): void {
+    for (const open of this.open) if (open.append.id === id) this.giveUp(open, 'gone');
+  }
+
+  setLoad(load: ActOf<'load'>): void {
+    this.load = load;
+    this.loads += 1;
+    if (load.perSecond > 0) this.keepLoading(this.loads, 0);
+  }
+
+  /** Clients of processes that have ended: they lose their connection. */
+  dropLost(): void {
+    for (const open of this.open) {
+      const { append, process, beganAt } = open;
+      if (process.isAlive) continue;
+      this.open.delete(open);
+      this.end(append, lostConnection(process.node, this.world.now - beganAt));
+    }
+  }
+
+  private ask(open: Open): void {
+    const { append, process, beganAt } = open;
+    const { id, message, w, expectedSeq } = append;
+    open.request = process.append({ entries: [{ message, id }], writeConcern: w, expectedSeq }, (answer) => {
+      if (this.open.delete(open)) this.answer(append, answer, beganAt);
+    });
+  }
+
+  private giveUp(open: Open, why: 'timeout' | 'gone'): void {
+    const { process } = open;
+    process.enter(() => {
+      if (!this.open.has(open) || open.request === null) return;
+      if (why === 'gone') this.open.delete(open);
+      process.giveUp(open.request, why);
+    });
+  }
+
+  private answer(append: Append, answer: Answer, beganAt: number): void {
+    const elapsedMs = this.world.now - beganAt;
+    if (answer.outcome === 'acknowledged') this.counts.add(append.w, elapsedMs);
+    this.end(append, endingOf(answer, elapsedMs));
+  }
+
+  private end({ id }: Append, outcome: AppendOutcome): void {
+    this.outcomes.set(id, outcome);
+    this.told(id, outcome);
+  }
+
+  /** @param owed appends that are due by now, and parts of one */
+  private keepLoading(load: number, owed: number): void {
+    const due = owed + (this.load.perSecond * LOAD_EVERY_MS) / 1_000;
+    this.world.timeline.after(LOAD_EVERY_MS, () => {
+      if (load !== this.loads) return;
+      for (let at = 1; at <= due; at += 1) this.appendOne();
+      this.keepLoading(load, due % 1);
+    });
+  }
+
+  private appendOne(): void {
+    const process = this.masterFor(undefined);
+    if (process === null || process.machine.view.head >= LOAD_SEQ_MAX) return;
+    this.texts += 1;
+    const { w } = this.load;
+    const beganAt = this.world.now;
+    const entries = [{ message: `load ${this.texts}`, id: null }];
+    process.append({ entries, writeConcern: w }, ({ outcome }) => {
+      if (outcome === 'acknowledged') this.counts.add(w, this.world.now - beganAt);
+    });
+  }
+
+  private masterFor(node: string | undefined): MasterProcess | null {
+    return node === undefined ? foremostMaster(this.world) : this.world.masterOf(node);
+  }
+}

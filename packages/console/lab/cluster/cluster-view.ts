@@ -1,0 +1,72 @@
+/** Shows a simulated world as the console has it: the same view as that of a live cluster. */
+
+import { type AnsweredAppends, type Closed, type ClusterView, WAITING_SHOWN_MAX } from '#console/model/view';
+import { exposure } from '#master/core/members/exposure';
+import { logIdOf } from '#protocol/identity';
+import type { MasterProcess } from '#simulator/model/master-process';
+import type { World } from '#simulator/model/world';
+import { takenAt } from './entries';
+import { foremostMaster } from './leader';
+import { type NodeContext, nodeView } from './node-view';
+
+/** A world with what is known about it beside its processes and disks. */
+export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct'> {
+  readonly world: World;
+  readonly nodes: readonly string[];
+  readonly answered: readonly AnsweredAppends[];
+}
+
+export function clusterView(shown: Shown): ClusterView {
+  const { world, answered } = shown;
+  const master = foremostMaster(world);
+  const view = master?.machine.view ?? null;
+  const outline = view?.outline ?? [...world.processes.values()][0]?.shown.outline;
+  const voters = outline?.newestConfiguration().members?.voters ?? [];
+  const context: NodeContext = {
+    world,
+    master,
+    voters,
+    canAct: shown.canAct,
+    faultsOf: (node) => shown.faultsOf(node),
+  };
+  const nodes = shown.nodes.map((id) => nodeView(id, context));
+  const identity = outline?.identity ?? null;
+  const isLeading = view?.phaseName === 'reigning';
+  return {
+    atMs: world.now,
+    log: identity === null ? null : logIdOf(identity),
+    master: isLeading ? (master?.node ?? null) : null,
+    epoch: view?.epoch.epoch ?? Math.max(0, ...nodes.map(({ epoch }) => epoch)),
+    head: view?.head ?? Math.max(0, ...nodes.map(({ applied }) => applied)),
+    commit: view?.commit ?? Math.max(0, ...nodes.map(({ commit }) => commit)),
+    nodes,
+    quorum: view?.quorum ?? null,
+    closed: closedBy(master, world.now),
+    exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
+    waiting: master === null ? [] : waitingAt(master),
+    waitingCount: view?.waiting ?? 0,
+    answered,
+  };
+}
+
+function closedBy(master: MasterProcess | null, now: number): Closed | null {
+  if (master === null) return { reason: 'no-master', detail: 'No master is up.', missing: [] };
+  const refusal = master.machine.view.refusal(now);
+  if (refusal === null) return null;
+  const { problem, detail, missing } = refusal;
+  return { reason: problem, detail, missing: missing.map(({ id }) => id) };
+}
+
+function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): ClusterView['exposure'] {
+  const { head, commit, members, voters } = view;
+  const oldest = commit < head ? disk.platter[(view.outline.indexOf(commit + 1) ?? 0) - 1] : undefined;
+  const oldestMs = oldest === undefined ? 0 : now - takenAt(oldest);
+  return exposure({ head, commit, acked: members.map((node) => view.ackedBy(node)), voters: voters.length, oldestMs });
+}
+
+function waitingAt({ machine: { view }, disk }: MasterProcess): ClusterView['waiting'] {
+  return (view.reign?.waitingClients(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
+    const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
+    return { seq, id, w, acks, sinceMs: record === undefined ? 0 : takenAt(record) };
+  });
+}

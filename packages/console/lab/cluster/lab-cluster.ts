@@ -1,0 +1,125 @@
+/**
+ * A cluster of the user's in the lab: the real cores on the simulation's broker, disks and clock, and
+ * the clients. It does what it is told (`perform`), and keeps a list of it.
+ *
+ * The checkers of the simulation look on. What a user may do goes further than what the log promises
+ * to survive; from then on they check what is left (checks/promise-ledger.ts).
+ */
+import type { AppendOutcome, Biography } from '#console/model/source';
+import type { AnsweredAppends, Faults } from '#console/model/view';
+import { BrokenInvariant } from '#simulator/checks/broken-invariant';
+import { PromiseLedger } from '#simulator/checks/promise-ledger';
+import { Violation } from '#simulator/checks/violation';
+import { CALM } from '#simulator/model/faults';
+import { World } from '#simulator/model/world';
+import { type Course, Playback } from '#simulator/playback';
+import { SeededRandom } from '#simulator/seeded-random';
+import type { Act, TimedAct } from './acts';
+import { Appends } from './appends';
+import { LabChecker } from './lab-checker';
+import { NodeFaults } from './node-faults';
+import { perform } from './performing';
+import { RecordedCores } from './recorded-cores';
+import { namesOf, type Setup } from './setup';
+import type { Stage } from './stage';
+
+/** How often a node's machine is told the time. */
+const TICK_MS = 50;
+/** Its memory for what is under way; as the product's default. */
+const IN_FLIGHT_BYTES_MAX = 1 << 26;
+
+export class LabCluster implements Stage {
+  readonly canAct = true;
+  readonly world: World;
+  readonly ledger = new PromiseLedger();
+  readonly checker: LabChecker;
+  readonly appends: Appends;
+  readonly faults: NodeFaults;
+  /** All that was done to it so far. */
+  readonly acts: TimedAct[] = [];
+  failure: string | null = null;
+  private readonly cores = new RecordedCores();
+  private playback: Playback;
+
+  /** @param told how the user's appends end, by id */
+  constructor(
+    readonly setup: Setup,
+    told: (id: string, outcome: AppendOutcome) => void,
+  ) {
+    const random = new SeededRandom(setup.seed).split('lab');
+    const options = {
+      ...namesOf(setup),
+      isPromotable: setup.leaders === 'any',
+      openMembership: false,
+      quorumAppend: true,
+      inFlightBytesMax: IN_FLIGHT_BYTES_MAX,
+      tickMs: TICK_MS,
+      asBytes: false,
+      cores: this.cores,
+    };
+    this.world = new World(options, { ...CALM }, random);
+    this.appends = new Appends(this.world, told);
+    this.faults = new NodeFaults(this.world, random.split('node faults'));
+    this.checker = new LabChecker(this);
+    this.world.watcher = this.checker;
+    this.playback = new Playback(this.world.timeline, restful());
+    for (const node of this.nodes) this.world.start(node);
+  }
+
+  get nodes(): readonly string[] {
+    const { masters, secondaries } = this.world.options;
+    return [...new Set([...masters, ...secondaries])];
+  }
+
+  get isOver(): boolean {
+    return this.failure !== null;
+  }
+
+  get answered(): readonly AnsweredAppends[] {
+    return this.appends.answered;
+  }
+
+  faultsOf(node: string): Faults | null {
+    return this.faults.of(node);
+  }
+
+  historyOf(node: string, seq: number): Biography | null {
+    return this.cores.historyOf(node, seq);
+  }
+
+  /** From now on this is done to it, until something else is; without a course: nothing. */
+  follow(course: Course = restful()): void {
+    this.playback = new Playback(this.world.timeline, course);
+  }
+
+  runUntil(end: number): void {
+    this.attempt(() => this.playback.runUntil(end));
+  }
+
+  step(end: number): boolean {
+    return this.attempt(() => this.playback.step(end)) === true;
+  }
+
+  /** Does it now. */
+  perform(act: Act): void {
+    this.acts.push({ atMs: this.world.now, act });
+    this.attempt(() => perform(act, this));
+  }
+
+  /** A rule that is broken ends the cluster. */
+  private attempt<T>(run: () => T): T | null {
+    if (this.isOver) return null;
+    try {
+      return run();
+    } catch (error) {
+      if (!(error instanceof Violation || error instanceof BrokenInvariant)) throw error;
+      this.failure = error.message;
+      return null;
+    }
+  }
+}
+
+/** Leaves the world alone for ever. */
+function* restful(): Course {
+  yield Number.POSITIVE_INFINITY;
+}

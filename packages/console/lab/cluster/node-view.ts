@@ -1,0 +1,148 @@
+/** Shows one node of a simulated world as the console has it. */
+
+import type { Faults, NodeState, NodeView } from '#console/model/view';
+import { logIdOf } from '#protocol/identity';
+import { NO_PROMISE } from '#protocol/promised';
+import type { Voter } from '#protocol/record';
+import type { DiskModel } from '#simulator/model/disk';
+import { MasterProcess } from '#simulator/model/master-process';
+import { SecondaryProcess } from '#simulator/model/secondary-process';
+import type { SimProcess } from '#simulator/model/sim-process';
+import type { World } from '#simulator/model/world';
+
+/** What is known about the cluster as a whole. */
+export interface NodeContext {
+  readonly world: World;
+  /** Whose word about the others is shown; null: no master is up. */
+  readonly master: MasterProcess | null;
+  readonly voters: readonly Voter[];
+  /** Null: it is no secondary now. */
+  faultsOf(node: string): Faults | null;
+  /** Whether the user may act on the nodes. */
+  readonly canAct: boolean;
+}
+
+type Own = Pick<
+  NodeView,
+  | 'role'
+  | 'state'
+  | 'epoch'
+  | 'first'
+  | 'applied'
+  | 'commit'
+  | 'buffered'
+  | 'cut'
+  | 'isCatchingUp'
+  | 'foreignLog'
+  | 'differsAt'
+>;
+
+export function nodeView(id: string, context: NodeContext): NodeView {
+  const { world, master, voters } = context;
+  const { store } = diskAt(id, world);
+  const isMember = master !== null && master.node !== id && master.machine.view.members.includes(id);
+  return {
+    id,
+    ...ownView(id, context),
+    holdsLock: world.broker.holder === id,
+    isVoter: voters.some((voter) => voter.node === id && voter.store === store),
+    queue: queueOf(id, world),
+    lastSeenMs: isMember ? master.machine.view.member(world.now, id).lastSeenMs : null,
+    faults: context.faultsOf(id),
+    canStop: context.canAct,
+    trouble: troubleOf(id, world),
+  };
+}
+
+function ownView(id: string, context: NodeContext): Own {
+  const process = context.world.processes.get(id);
+  if (process instanceof MasterProcess) return masterView(process, context.world.now);
+  if (process instanceof SecondaryProcess) return secondaryView(process, context);
+  return stoppedView(id, context.world);
+}
+
+function masterView({ machine }: MasterProcess, now: number): Own {
+  const { view } = machine;
+  const { first, head, commit, epoch, lastCut } = view;
+  return {
+    ...NOTHING,
+    role: 'master',
+    state: masterState(view, now),
+    epoch: epoch.epoch,
+    first,
+    applied: head,
+    commit,
+    cut: lastCut,
+  };
+}
+
+/** As `/health` of a master says it (services/master/health.ts). */
+function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
+  const { phaseName, members, voters, quorum } = view;
+  if (phaseName !== 'reigning' && !(view.isBeginning(now) && !quorum.ok)) return phaseName;
+  if (view.refusal(now) !== null) return 'read-only';
+  const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && voters.length > members.length;
+  return isWell ? 'ok' : 'degraded';
+}
+
+function secondaryView({ machine, node }: SecondaryProcess, { master, world }: NodeContext): Own {
+  const { status, epoch, first, applied, commit, bufferedRanges, lastCut, identity, differsAt } = machine;
+  const own = status === 'foreign' || status === 'differs' || status === 'removed' ? status : null;
+  const isMember = master?.machine.view.members.includes(node) === true;
+  return {
+    role: 'secondary',
+    state: own ?? (isMember ? master.machine.view.member(world.now, node).status : 'Unknown'),
+    epoch,
+    first,
+    applied,
+    commit,
+    buffered: bufferedRanges,
+    cut: lastCut,
+    isCatchingUp: status === 'catching-up',
+    foreignLog: status === 'foreign' && identity !== null ? logIdOf(identity) : null,
+    differsAt,
+  };
+}
+
+/** What is on the disk of a node without a process. */
+function stoppedView(id: string, world: World): Own {
+  const { platter, promised } = diskAt(id, world);
+  return {
+    ...NOTHING,
+    role: world.options.isPromotable !== true && world.options.masters.includes(id) ? 'master' : 'secondary',
+    state: 'stopped',
+    epoch: promised.epoch,
+    applied: platter.at(-1)?.seq ?? 0,
+    commit: platter[promised.commit - 1]?.seq ?? 0,
+  };
+}
+
+type Disk = Pick<DiskModel, 'store' | 'platter' | 'promised' | 'full' | 'extraMs'>;
+
+const NO_DISK: Disk = { store: '', platter: [], promised: NO_PROMISE, full: false, extraMs: 0 };
+
+/** The world makes a disk when a node first starts; looking at the node must not make it. */
+function diskAt(id: string, world: World): Disk {
+  return world.disks.get(id) ?? NO_DISK;
+}
+
+const NOTHING = { first: 1, buffered: [], cut: null, isCatchingUp: false, foreignLog: null, differsAt: null } as const;
+
+function queueOf(id: string, world: World): NodeView['queue'] {
+  const queue = world.broker.queues.get(id);
+  if (queue === undefined) return null;
+  const messages = [...queue.unsettled.values(), ...queue.ready];
+  return { messages: messages.length, bytes: messages.reduce((sum, { bytes }) => sum + bytes, 0) };
+}
+
+function troubleOf(id: string, world: World): string | null {
+  const process: SimProcess | undefined = world.processes.get(id);
+  const { full, extraMs } = diskAt(id, world);
+  const troubles = [
+    ...(process?.isFrozen === true ? ['Its process stands still.'] : []),
+    ...(world.isBarred(id) ? ['It does not reach the broker.'] : []),
+    ...(full ? ['Its disk is full.'] : []),
+    ...(extraMs > 0 ? [`Its disk takes ${extraMs / 1000} s longer.`] : []),
+  ];
+  return troubles.length === 0 ? null : troubles.join(' ');
+}

@@ -1,0 +1,156 @@
+/**
+ * Does an act to a cluster. Acts after which the log promises less end the promise first, as the
+ * nemesis of the simulation does it (checks/ledger.ts says when).
+ */
+import { type Losses, mayBeginBeside, mayLose } from '#simulator/checks/ledger';
+import type { PromiseLedger } from '#simulator/checks/promise-ledger';
+import { MasterProcess } from '#simulator/model/master-process';
+import { SecondaryProcess } from '#simulator/model/secondary-process';
+import type { World } from '#simulator/model/world';
+import type { Act } from './acts';
+import type { Appends } from './appends';
+import type { LabChecker } from './lab-checker';
+import type { NodeFaults } from './node-faults';
+
+interface Performed {
+  readonly world: World;
+  readonly nodes: readonly string[];
+  readonly ledger: PromiseLedger;
+  readonly checker: LabChecker;
+  readonly appends: Appends;
+  readonly faults: NodeFaults;
+}
+
+/** In which a node that stops in order says so; the broker needs some milliseconds to take it. */
+const LEAVE_MS = 20;
+
+/** Names that the cluster does not have change nothing. */
+export function perform(act: Act, cluster: Performed): void {
+  const { world, appends, faults } = cluster;
+  if ('node' in act && !cluster.nodes.includes(act.node)) return undefined;
+  switch (act.do) {
+    case 'append':
+      return appends.append(act);
+    case 'leave':
+      return appends.leave(act.id);
+    case 'load':
+      return appends.setLoad(act);
+    case 'start':
+      return world.start(act.node);
+    case 'stop':
+      return stop(act.node, cluster);
+    case 'kill':
+      return kill(act.node, cluster);
+    case 'freeze':
+      return world.processes.get(act.node)?.freeze();
+    case 'thaw':
+      return world.processes.get(act.node)?.thaw();
+    case 'transfer':
+      return transfer(act.to, world);
+    case 'cut':
+      return world.bar(act.node);
+    case 'join':
+      return world.allow(act.node);
+    case 'blink':
+      return world.broker.severNode(act.node);
+    case 'faults':
+      return faults.change(act.node, act.change);
+    case 'heal':
+      return heal(cluster);
+    case 'slow disk':
+    case 'fill disk':
+    case 'lose disk':
+    case 'damage disk':
+    case 'stop broker':
+    case 'start broker':
+    case 'block publishers':
+    case 'forget lock':
+    case 'purge queue':
+      return performOnThings(act, cluster);
+  }
+}
+
+type OnThings = Extract<
+  Act,
+  { do: `${string} disk` | `${string} broker` | `${string} queue` | `${string} publishers` | 'forget lock' }
+>;
+
+function performOnThings(act: OnThings, cluster: Performed): void {
+  const { world } = cluster;
+  switch (act.do) {
+    case 'slow disk':
+      world.diskOf(act.node).extraMs = act.ms;
+      return undefined;
+    case 'fill disk':
+      world.diskOf(act.node).full = act.isFull;
+      return undefined;
+    case 'lose disk':
+    case 'damage disk':
+      return lose(act.node, act.do, cluster);
+    case 'stop broker':
+      if (!world.broker.isUp) return undefined;
+      if (act.losesData) endPromise({ brokerData: true }, cluster);
+      return world.stopBroker(act.losesData);
+    case 'start broker':
+      return world.startBroker();
+    case 'block publishers':
+      return world.setBlocked(act.isBlocked);
+    case 'forget lock':
+      world.broker.forgetLock();
+      return undefined;
+    case 'purge queue':
+      return world.broker.purge(act.node);
+  }
+}
+
+function stop(node: string, cluster: Performed): void {
+  const process = cluster.world.processes.get(node);
+  process?.enter(() => {
+    if (process instanceof MasterProcess || process instanceof SecondaryProcess) process.dispatch({ type: 'shutdown' });
+  });
+  cluster.world.timeline.after(LEAVE_MS, () => {
+    if (process === cluster.world.processes.get(node)) kill(node, cluster);
+  });
+}
+
+function kill(node: string, { world, appends }: Performed): void {
+  world.kill(node);
+  appends.dropLost();
+}
+
+function transfer(to: string, world: World): void {
+  const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
+  const master = masters.find(({ machine }) => machine.view.phaseName === 'reigning');
+  master?.enter(() => master.dispatch({ type: 'transfer', request: world.nextRequest(), to }));
+}
+
+function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed): void {
+  const { world, ledger, checker } = cluster;
+  if (!mayLose(world, node)) ledger.giveUp(`${node} loses its disk`);
+  endPromise({ disks: [node] }, cluster);
+  kill(node, cluster);
+  const disk = world.diskOf(node);
+  if (how === 'lose disk') disk.wipe();
+  else disk.damage();
+  checker.lost(disk);
+}
+
+/** Another log could begin beside this one. */
+function endPromise(losses: Losses, { world, ledger }: Performed): void {
+  if (mayBeginBeside(world, losses)) ledger.giveUp('another log may begin beside the one there is');
+}
+
+function heal(cluster: Performed): void {
+  const { world, nodes, faults } = cluster;
+  world.setBlocked(false);
+  world.startBroker();
+  for (const node of nodes) {
+    const disk = world.diskOf(node);
+    disk.full = false;
+    disk.extraMs = 0;
+    world.allow(node);
+    world.processes.get(node)?.thaw();
+    faults.end(node);
+    world.start(node);
+  }
+}

@@ -1,0 +1,61 @@
+/** A run of `npm run sim`, to be looked at. It goes its own way: nobody can act on it. */
+import type { Biography } from '#console/model/source';
+import type { AnsweredAppends } from '#console/model/view';
+import type { World } from '#simulator/model/world';
+import { describeProfile } from '#simulator/nemesis/profile';
+import { Simulation, type SimulationOptions } from '#simulator/simulation';
+import { RecordedCores } from './recorded-cores';
+import type { Stage } from './stage';
+
+export class SeedRun implements Stage {
+  readonly canAct = false;
+  readonly answered: readonly AnsweredAppends[] = [];
+  private readonly cores = new RecordedCores();
+  private readonly simulation: Simulation;
+
+  constructor(wish: Omit<SimulationOptions, 'cores' | 'isTraced'>) {
+    this.simulation = new Simulation({ ...wish, cores: this.cores });
+  }
+
+  get world(): World {
+    return this.simulation.world;
+  }
+
+  get nodes(): readonly string[] {
+    const { masters, secondaries, wild } = this.simulation.profile;
+    return [...new Set([...masters, ...secondaries, ...(wild?.guests ?? [])])];
+  }
+
+  get isOver(): boolean {
+    return this.simulation.isOver;
+  }
+
+  get failure(): string | null {
+    return this.simulation.failure?.what ?? null;
+  }
+
+  /** What the seed has drawn, in lines. */
+  get profile(): string {
+    return describeProfile(this.simulation.profile);
+  }
+
+  get hash(): string {
+    return this.simulation.result.hash;
+  }
+
+  faultsOf(): null {
+    return null;
+  }
+
+  historyOf(node: string, seq: number): Biography | null {
+    return this.cores.historyOf(node, seq);
+  }
+
+  runUntil(end: number): void {
+    this.simulation.runUntil(end);
+  }
+
+  step(end: number): boolean {
+    return this.simulation.step(end);
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Writes and reads what a link to the lab says after `#lab`. A cluster with all that was done to it, a
+ * scene and a run of `npm run sim` each follow from a few words, since simulated time repeats itself.
+ *
+ *     ?nodes=5&leaders=any&seed=7    a new cluster (cluster/setup.ts)
+ *     … &acts=W1sxMjAwLHs…&at=5200   with these acts to it (base64url of JSON), at a time in milliseconds
+ *     ?scene=rejoin&step=2           a scene, from this step on (from 1)
+ *     ?run=4711&schedule=random      a run of `npm run sim` with these options
+ */
+import { z } from 'zod';
+import { SCHEDULES } from '#simulator/nemesis/profile';
+import type { SimulationOptions } from '#simulator/simulation';
+import { actSchema, type TimedAct } from '../cluster/acts';
+import { FIRST_SETUP, type Setup, setupSchema } from '../cluster/setup';
+
+/** Options of `npm run sim` that decide what a run is like. */
+export type RunWish = Pick<SimulationOptions, 'seed' | 'schedule' | 'wild' | 'promotable'>;
+
+export type Address =
+  | { readonly what: 'play'; readonly setup: Setup; readonly acts: readonly TimedAct[]; readonly atMs: number }
+  /** `step` from 0. */
+  | { readonly what: 'scene'; readonly id: string; readonly step: number }
+  | { readonly what: 'run'; readonly wish: RunWish; readonly atMs: number };
+
+export const FIRST_ADDRESS: Address = { what: 'play', setup: FIRST_SETUP, acts: [], atMs: 0 };
+
+/** A link that says nothing that the lab can open; the message is for people. */
+export class AddressError extends Error {
+  override readonly name = 'AddressError';
+}
+
+/** Simulated time after which the lab stops, in milliseconds: replaying an hour takes some seconds. */
+export const TIME_MS_MAX = 3_600_000;
+const ACTS_MAX = 10_000;
+
+const whole = (max: number) => z.coerce.number().int().min(0).max(max);
+const flag = z.enum(['true', 'false']).transform((text) => text === 'true');
+const at = whole(TIME_MS_MAX).default(0);
+
+const sceneSchema = z.strictObject({ scene: z.string().max(64), step: z.coerce.number().int().min(1).default(1) });
+const runSchema = z.strictObject({
+  run: whole(Number.MAX_SAFE_INTEGER),
+  schedule: z.enum(SCHEDULES).optional(),
+  wild: flag.optional(),
+  promotable: flag.optional(),
+  at,
+});
+const playSchema = z.strictObject({
+  nodes: z.coerce.number().default(FIRST_SETUP.nodes),
+  leaders: z.string().default(FIRST_SETUP.leaders),
+  seed: z.coerce.number().default(FIRST_SETUP.seed),
+  acts: z.string().optional(),
+  at,
+});
+const actsSchema = z.array(z.tuple([z.number().int().min(0).max(TIME_MS_MAX), actSchema])).max(ACTS_MAX);
+
+/** @returns what follows `#lab` */
+export function writeAddress(address: Address): string {
+  switch (address.what) {
+    case 'scene':
+      return query({ scene: address.id, step: address.step + 1 });
+    case 'run': {
+      const { seed, ...wish } = address.wish;
+      return query({ run: seed, ...wish, at: address.atMs || undefined });
+    }
+    case 'play': {
+      const { setup, acts, atMs } = address;
+      const done = acts.map((each) => [each.atMs, each.act]);
+      return query({ ...setup, acts: done.length === 0 ? undefined : pack(done), at: atMs || undefined });
+    }
+  }
+}
+
+/**
+ * @param text what follows `#lab`; '' opens a new cluster
+ * Throws an `AddressError`.
+ */
+export function readAddress(text: string): Address {
+  const fields = Object.fromEntries(new URLSearchParams(text));
+  if ('scene' in fields) {
+    const { scene, step } = check(sceneSchema, fields);
+    return { what: 'scene', id: scene, step: step - 1 };
+  }
+  if ('run' in fields) {
+    const { at: atMs, run: seed, ...wish } = check(runSchema, fields);
+    return { what: 'run', wish: { seed, ...given(wish) }, atMs };
+  }
+  const { at: atMs, acts, ...setup } = check(playSchema, fields);
+  const done = acts === undefined ? [] : check(actsSchema, unpack(acts));
+  return {
+    what: 'play',
+    setup: check(setupSchema, setup),
+    acts: done.map(([doneAt, act]) => ({ atMs: doneAt, act })),
+    atMs,
+  };
+}
+
+function check<T>(schema: z.ZodType<T>, value: unknown): T {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  throw new AddressError(
+    `This link to the lab is damaged: ${z.prettifyError(parsed.error).replaceAll('✖ ', '').replaceAll('\n', ' ')}`,
+  );
+}
+
+/** Only what is not undefined. */
+function given<T extends object>(fields: T): { [Name in keyof T]: Exclude<T[Name], undefined> } {
+  const said = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(said) as { [Name in keyof T]: Exclude<T[Name], undefined> };
+}
+
+function query(fields: Readonly<Record<string, unknown>>): string {
+  const said = Object.entries(given(fields)).map(([name, value]) => [name, `${value}`]);
+  return `?${new URLSearchParams(Object.fromEntries(said))}`;
+}
+
+function pack(value: unknown): string {
+  const bytes = new TextEncoder().encode(JSON.stringify(value));
+  const text = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+  return btoa(text).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+}
+
+function unpack(text: string): unknown {
+  try {
+    const bytes = Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0));
+    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+  } catch (cause) {
+    throw new AddressError('This link to the lab is cut short or damaged.', { cause });
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Defines what the page and the lab's worker say to each other: calls, their answers, and the state of
+ * what is played. All of it is plain data.
+ */
+import type { AppendOutcome, Biography, Entry, WhatIf } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
+import type { Act } from '../cluster/acts';
+import type { Setup } from '../cluster/setup';
+
+/** Each call is answered with what it returns, or refused with a sentence. Times are simulated milliseconds. */
+export interface LabCalls {
+  /** @param address what follows `#lab` in a link */
+  open(address: string): void;
+  play(): void;
+  pause(): void;
+  /** Until the next event that does something. */
+  step(): void;
+  /** To before the last event that did something. */
+  stepBack(): void;
+  seek(atMs: number): void;
+  /** @param speed simulated milliseconds that pass in a real one */
+  setSpeed(speed: number): void;
+  perform(act: Act): void;
+  /** @returns a link to the present cluster, scene or run at that time, from `#lab` on */
+  link(atMs: number): string;
+  scenes(): readonly SceneTitle[];
+  entries(node: string, from: number, limit: number): readonly Entry[];
+  history(seq: number): Biography | null;
+  whatIf(lost: readonly string[]): WhatIf;
+}
+
+export interface SceneTitle {
+  readonly id: string;
+  readonly title: string;
+}
+
+/** A call by its number, name and arguments. */
+export interface Call<Name extends keyof LabCalls = keyof LabCalls> {
+  readonly call: number;
+  readonly name: Name;
+  readonly args: Parameters<LabCalls[Name]>;
+}
+
+export type FromWorker =
+  | { readonly type: 'answer'; readonly call: number; readonly value: unknown }
+  | { readonly type: 'refusal'; readonly call: number; readonly message: string }
+  | { readonly type: 'state'; readonly view: ClusterView; readonly status: LabStatus }
+  /** An append of the user has ended. */
+  | { readonly type: 'ended'; readonly id: string; readonly outcome: AppendOutcome };
+
+/** What the lab knows beyond the view that live clusters have as well. */
+export interface LabStatus {
+  readonly nowMs: number;
+  /** Up to where time can be moved and something is known to happen. */
+  readonly furthestMs: number;
+  readonly isPlaying: boolean;
+  /** It replays, and will be at the wanted time in a moment. */
+  readonly isSeeking: boolean;
+  readonly speed: number;
+  /** Steps of the nodes' machines in a real second, as measured; 0 while nothing moves. */
+  readonly stepsPerSecond: number;
+  /** Null: a run of `npm run sim`, on which nobody can act. */
+  readonly setup: Setup | null;
+  /** What a run has drawn from its seed, in lines; null: no run. */
+  readonly run: string | null;
+  /** Names what happened in the run so far, as `npm run sim` prints it; null: no run. */
+  readonly hash: string | null;
+  readonly isOver: boolean;
+  /** The rule of the log that was broken; null: none. */
+  readonly failure: string | null;
+  /** Every rule is checked; false: those that hold after any loss. */
+  readonly isFullyChecked: boolean;
+  readonly scene: SceneStatus | null;
+  readonly broker: { readonly isUp: boolean; readonly isBlocked: boolean };
+  readonly nodes: readonly NodeStatus[];
+  /** Appends a second. */
+  readonly load: number;
+  /** The newest steps of the machines, while time stands still. */
+  readonly recent: readonly string[];
+}
+
+export interface SceneStatus extends SceneTitle {
+  /** Of the present step, from 0. */
+  readonly at: number;
+  /** Number of steps. */
+  readonly count: number;
+  readonly caption: string;
+  /** What the caption says is so. */
+  readonly isMet: boolean;
+  /** It did not become so. */
+  readonly isStuck: boolean;
+}
+
+/** What the lab can do to a node, and has done. */
+export interface NodeStatus {
+  readonly id: string;
+  readonly isUp: boolean;
+  /** It does not reach the broker. */
+  readonly isCut: boolean;
+  readonly isFrozen: boolean;
+  readonly isDiskFull: boolean;
+  /** Milliseconds that a write takes longer. */
+  readonly diskDelayMs: number;
+}

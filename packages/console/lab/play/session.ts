@@ -1,0 +1,178 @@
+/**
+ * Plays a stage: lets simulated time pass beside real time, at any pace, by single events, or back.
+ *
+ * Back in time means: from the beginning again, up to that moment. What follows from the seed and the
+ * acts is the same each time. Acts that lie ahead happen again, until the user acts: then the past is
+ * another one, and they are forgotten.
+ *
+ * Nothing here knows of workers or clocks; the caller says how much real time has passed.
+ */
+import type { AppendOutcome } from '#console/model/source';
+import type { Act, TimedAct } from '../cluster/acts';
+import type { Stage } from '../cluster/stage';
+import type { ScenePlay } from '../scenes/scene';
+import { type Address, FIRST_ADDRESS, TIME_MS_MAX } from './address';
+import { type Opened, openStage } from './opening';
+
+/** Between two looks at the real clock, in simulated milliseconds. */
+const SLICE_MS = 10;
+
+/** What a client is told whose append is not in the past any more. */
+const UNDONE = {
+  status: 'unknown',
+  seq: null,
+  detail: 'Time went back to before this append.',
+  stored: false,
+  elapsedMs: 0,
+} as const;
+
+export class Session {
+  isPlaying = false;
+  /** Simulated milliseconds that pass in a real one, as the user wants it. */
+  speed = 1;
+  /** Up to where it is known what happens, in simulated milliseconds. */
+  furthestMs = 0;
+  private address: Address = FIRST_ADDRESS;
+  private opened: Opened;
+  /** Time that is being gone to, as fast as can be; null: none. */
+  private wantedMs: number | null = null;
+  /** Simulated time that is due and has not passed, below a millisecond. */
+  private owedMs = 0;
+
+  /** @param told how the user's appends end, by id; after a step back in time possibly again */
+  constructor(private readonly told: (id: string, outcome: AppendOutcome) => void) {
+    this.opened = openStage(this.address, told);
+  }
+
+  get stage(): Stage {
+    return this.opened.stage;
+  }
+
+  /** Null: no scene is played. */
+  get scene(): ScenePlay | null {
+    return this.opened.scene;
+  }
+
+  get nowMs(): number {
+    return this.stage.world.now;
+  }
+
+  /** It is on its way to a time that the user has chosen. */
+  get isSeeking(): boolean {
+    return this.wantedMs !== null;
+  }
+
+  /** What leads to the present moment again. */
+  get link(): Address {
+    const { address, nowMs: atMs, scene } = this;
+    return address.what === 'scene' ? { ...address, step: scene?.at ?? 0 } : { ...address, atMs };
+  }
+
+  /** Shows something else. Throws an `AddressError`, and changes nothing then. */
+  open(address: Address): void {
+    const opened = openStage(address, this.told);
+    this.undo(this.actsAfter(0));
+    this.address = address;
+    this.opened = opened;
+    this.pause();
+    this.furthestMs = address.what === 'play' ? (address.acts.at(-1)?.atMs ?? 0) : 0;
+    if (address.what === 'scene') this.skipTo(address.step);
+    else this.seek(address.atMs);
+  }
+
+  /** Lets time pass; in a scene until the present step ends. */
+  play(): void {
+    this.isPlaying = !this.stage.isOver;
+  }
+
+  pause(): void {
+    this.isPlaying = false;
+    this.wantedMs = null;
+  }
+
+  /** Goes to that time, back or ahead, by the next calls of `pass`. */
+  seek(atMs: number): void {
+    if (atMs < this.nowMs) this.opened = openStage(this.address, this.told);
+    this.wantedMs = Math.min(atMs, TIME_MS_MAX);
+  }
+
+  /** Runs events until a machine has done something. */
+  step(): void {
+    this.pause();
+    this.runToStep(this.stage.world.trace.busySteps + 1);
+  }
+
+  /** Goes back to before the last event with which a machine did something. */
+  stepBack(): void {
+    this.pause();
+    const { busySteps } = this.stage.world.trace;
+    this.opened = openStage(this.address, this.told);
+    this.runToStep(busySteps - 1);
+  }
+
+  /**
+   * Real time has passed.
+   * @param hasTime whether the caller can spare more of it
+   */
+  pass(realMs: number, hasTime: () => boolean): void {
+    const target = Math.min(this.wantedMs ?? this.nowMs + this.due(realMs), TIME_MS_MAX);
+    let isStepMet = false;
+    while (this.nowMs < target && !this.stage.isOver && !isStepMet && hasTime()) {
+      const wasMet = this.scene?.isMet ?? true;
+      this.stage.runUntil(Math.min(target, this.nowMs + (this.scene === null ? SLICE_MS : 1)));
+      isStepMet = !wasMet && this.scene?.isMet === true && this.wantedMs === null;
+    }
+    if (isStepMet || this.stage.isOver || this.nowMs >= TIME_MS_MAX) this.isPlaying = false;
+    this.arrive();
+  }
+
+  /** Does it now. @returns false: nobody can act on what is shown */
+  perform(act: Act): boolean {
+    const { cluster } = this.opened;
+    if (cluster === null) return false;
+    if (this.wantedMs !== null) this.pass(0, () => true);
+    // Whatever else happens in this millisecond comes first, so that a replay does the same.
+    this.stage.runUntil(this.nowMs);
+    this.undo(this.actsAfter(cluster.acts.length));
+    cluster.follow();
+    this.opened.scene = null;
+    this.furthestMs = this.nowMs;
+    cluster.perform(act);
+    this.address = { what: 'play', setup: cluster.setup, acts: cluster.acts, atMs: 0 };
+    return true;
+  }
+
+  private runToStep(busySteps: number): void {
+    const { stage } = this.opened;
+    while (stage.world.trace.busySteps < busySteps && !stage.isOver) stage.step(this.nowMs + SLICE_MS);
+    this.arrive();
+  }
+
+  /** Acts of the user but the first `count`. */
+  private actsAfter(count: number): readonly TimedAct[] {
+    return this.address.what === 'play' ? this.address.acts.slice(count) : [];
+  }
+
+  private undo(acts: readonly TimedAct[]): void {
+    for (const { act } of acts) if (act.do === 'append') this.told(act.id, UNDONE);
+  }
+
+  private due(realMs: number): number {
+    if (!this.isPlaying) return 0;
+    const dueMs = this.owedMs + realMs * this.speed * (this.scene?.step.pace ?? 1);
+    this.owedMs = dueMs % 1;
+    return Math.floor(dueMs);
+  }
+
+  private arrive(): void {
+    this.furthestMs = Math.max(this.furthestMs, this.nowMs);
+    if (this.wantedMs !== null && (this.nowMs >= this.wantedMs || this.stage.isOver)) this.wantedMs = null;
+  }
+
+  /** Plays the steps before this one at once. */
+  private skipTo(step: number): void {
+    const { scene, stage } = this.opened;
+    while (scene !== null && scene.at < step && !scene.isStuck) stage.runUntil(this.nowMs + 1);
+    this.arrive();
+  }
+}

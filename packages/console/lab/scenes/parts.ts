@@ -1,0 +1,32 @@
+/** What several scenes say in the same way. */
+import type { ClusterView } from '#console/model/view';
+import type { ActOf } from '../cluster/acts';
+import type { SceneStep, Seen } from './scene';
+
+/** The message is the id, too: a scene appends each text once. */
+export function append(
+  message: string,
+  w: ActOf<'append'>['w'],
+  more: Partial<Pick<ActOf<'append'>, 'to' | 'timeoutMs'>> = {},
+): ActOf<'append'> {
+  return { do: 'append', message, id: message, w, timeoutMs: null, expectedSeq: null, ...more };
+}
+
+/** Every node is up, follows the master and has a vote. */
+export function isWell({ closed, nodes }: ClusterView): boolean {
+  return closed === null && nodes.every(({ state, isVoter }) => isVoter && (state === 'ok' || state === 'Healthy'));
+}
+
+/** The first step: the nodes find each other, and every heartbeat has said so. */
+export function beginning(caption: string): SceneStep {
+  return { acts: [], caption, forMs: 1_200, holds: ({ view }) => isWell(view) };
+}
+
+/** Names of the nodes that are known to hold the entry whose client waits; null: none waits with this id. */
+export function acksOf({ view }: Seen, id: string): readonly string[] | null {
+  return view.waiting.find((each) => each.id === id)?.acks ?? null;
+}
+
+export function isEqual(a: readonly string[] | null, b: readonly string[]): boolean {
+  return a !== null && a.length === b.length && b.every((each, at) => a[at] === each);
+}

@@ -1,0 +1,84 @@
+/** What the page consists of. */
+import type { ComponentChildren } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { Refusal } from '#console/model/source';
+import { sentence } from './format';
+import { Lanes } from './lanes/lanes';
+import { type ConsoleState, useConsole } from './state/console-state';
+import { Announcer } from './views/announcer';
+import { Append } from './views/append';
+import { Disturb } from './views/disturb';
+import { Exposure } from './views/exposure';
+import { Header } from './views/header';
+import { Nodes } from './views/nodes';
+import { Notices } from './views/notices';
+import { Outdated } from './views/outdated';
+import { Summary } from './views/summary';
+import { Time } from './views/time';
+import { TokenDialog } from './views/token-dialog';
+import { Waiting } from './views/waiting';
+import { WhatIf } from './views/what-if';
+
+interface PageProps {
+  /** Shown above the state of the log. */
+  readonly controls: ComponentChildren;
+}
+
+/** The page, in a `ConsoleContext`. */
+export function Page({ controls }: PageProps) {
+  const state = useConsole();
+  useEffect(() => state.follow(), [state]);
+  const view = state.view.value;
+  const trouble = troubleOf(state);
+  useEffect(() => {
+    document.title = trouble === null ? 'replicated-log' : `${trouble}: replicated-log`;
+  }, [trouble]);
+  return (
+    <>
+      <Header />
+      <main class={state.isOutdated ? 'page page-old' : 'page'}>
+        <h1 class="hidden">Replicated log</h1>
+        {controls}
+        {view === null ? (
+          <p class="empty first">
+            {state.link.value instanceof Refusal ? (
+              <Unanswered refusal={state.link.value} />
+            ) : (
+              'Waiting for the state of the log.'
+            )}
+          </p>
+        ) : (
+          <>
+            {state.isOutdated ? <Outdated view={view} /> : <Summary view={view} />}
+            <Nodes view={view} />
+            <Lanes view={view} />
+            <Append view={view} />
+            <Waiting view={view} />
+            <Exposure view={view} />
+            <WhatIf view={view} />
+            <Disturb view={view} />
+            <Time view={view} />
+          </>
+        )}
+      </main>
+      <Announcer />
+      <Notices />
+      <TokenDialog />
+    </>
+  );
+}
+
+/** Where no state ever came: `npm run lab` serves this page without a node, too. */
+function Unanswered({ refusal }: { readonly refusal: Refusal }) {
+  return (
+    <>
+      {sentence(refusal.message)} The <a href="#lab">lab</a> needs no node.
+    </>
+  );
+}
+
+/** What the title of the tab says is wrong; null: nothing. */
+function troubleOf({ link, view }: ConsoleState): string | null {
+  if (link.value instanceof Refusal) return 'No connection';
+  return (view.value?.closed ?? null) === null ? null : 'Refuses appends';
+}

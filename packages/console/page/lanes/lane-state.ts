@@ -1,0 +1,60 @@
+/** What the parts of the lanes' panel share: the canvas, and the entries that were fetched. */
+import { type ReadonlySignal, signal } from '@preact/signals';
+import { useMemo } from 'preact/hooks';
+import type { Entry } from '#console/model/source';
+import type { ClusterView, NodeView } from '#console/model/view';
+import { type ConsoleState, useConsole } from '../state/console-state';
+import { isHeard } from '../state/node-states';
+import { throughput } from '../state/samples';
+import { EntryCache } from './entry-cache';
+import { Stage } from './stage';
+
+/** At more entries a second nobody reads the messages in cells, and they are not fetched. */
+const READ_PER_SECOND_MAX = 10;
+
+const lessMotion = matchMedia('(prefers-reduced-motion: reduce)');
+
+export class LaneState {
+  readonly stage: Stage;
+  private readonly cache: EntryCache;
+  private readonly news = signal(0);
+  private atMs = 0;
+
+  constructor(private readonly state: ConsoleState) {
+    this.stage = new Stage({
+      isSmooth: () => !lessMotion.matches,
+      messageOf: (node, seq) => (this.isReadable ? (this.known(node, seq)?.message ?? null) : null),
+    });
+    this.cache = new EntryCache(state.source, () => {
+      this.news.value += 1;
+      this.stage.repaint();
+    });
+  }
+
+  /** Changes when entries have come. */
+  get fetched(): ReadonlySignal<number> {
+    return this.news;
+  }
+
+  /** Takes a new state over. A clock that went back is that of a simulation, and of another history. */
+  show(nodes: readonly NodeView[], view: ClusterView, perSecond: number): void {
+    if (view.atMs < this.atMs) this.cache.clear();
+    this.atMs = view.atMs;
+    this.stage.show(nodes, view, perSecond);
+  }
+
+  /** The entry, if it is here; else it is fetched, and `fetched` tells. */
+  known(node: NodeView, seq: number): Entry | undefined {
+    return isHeard(node) ? this.cache.get(node, seq) : undefined;
+  }
+
+  private get isReadable(): boolean {
+    return (throughput(this.state.samples.peek().slice(-3)).at(-1) ?? 0) <= READ_PER_SECOND_MAX;
+  }
+}
+
+/** Made once for a console. */
+export function useLanes(): LaneState {
+  const state = useConsole();
+  return useMemo(() => new LaneState(state), [state]);
+}

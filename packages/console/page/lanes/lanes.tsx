@@ -1,0 +1,129 @@
+/**
+ * Shows the log as one lane a node on a common axis of seqs, and what is known of the entry that is
+ * looked at. The canvas takes the pointer and the keyboard; the same state is there as a table.
+ */
+import { effect } from '@preact/signals';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { ClusterView } from '#console/model/view';
+import { colours, theme } from '../parts/colours';
+import { Panel } from '../parts/panel';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { inOrder, STATES } from '../state/node-states';
+import { throughput } from '../state/samples';
+import { listen } from './input';
+import { Inspector } from './inspector';
+import { useLanes } from './lane-state';
+import { Legend } from './legend';
+import { COLOUR_NAMES } from './paint';
+import { PositionsTable } from './positions-table';
+import type { Stage } from './stage';
+
+const HELP =
+  'Arrow keys go from entry to entry and from node to node, with Shift ten entries. Plus and minus zoom. Home and End go to the first and the newest entry.';
+
+export function Lanes({ view }: { readonly view: ClusterView }) {
+  const state = useConsole();
+  const lanes = useLanes();
+  const { stage } = lanes;
+  const nodes = inOrder(view.nodes.filter((node) => node.state !== 'removed'));
+  const perSecond = throughput(state.samples.value).at(-1) ?? 0;
+  // Before the screen is painted, so that rows and canvas have the same height in every frame.
+  useLayoutEffect(() => lanes.show(nodes, view, perSecond), [lanes, view]);
+  return (
+    <Panel title="Entries" area="area-lanes" aside={<Controls stage={stage} />}>
+      <div class="lanes">
+        <ul class="lane-names" aria-hidden="true">
+          {nodes.map((node) => (
+            <li key={node.id} title={node.id}>
+              <StateMark tone={STATES[node.state].tone} />
+              <bdi>{node.id}</bdi>
+            </li>
+          ))}
+        </ul>
+        <LaneCanvas stage={stage} />
+        <Scrollbar stage={stage} />
+      </div>
+      <Inspector nodes={nodes} view={view} lanes={lanes} />
+      <Legend />
+      <PositionsTable nodes={nodes} head={view.head} />
+    </Panel>
+  );
+}
+
+function LaneCanvas({ stage }: { readonly stage: Stage }) {
+  const state = useConsole();
+  const frame = useRef<HTMLDivElement>(null);
+  const canvas = useRef<HTMLCanvasElement>(null);
+  useLayoutEffect(() => {
+    const [element, drawn] = [frame.current, canvas.current];
+    if (element === null || drawn === null) return undefined;
+    stage.attach(drawn);
+    stage.resize(element.clientWidth);
+    const observer = new ResizeObserver(() => stage.resize(element.clientWidth));
+    observer.observe(element);
+    const ends = [
+      () => observer.disconnect(),
+      listen(element, stage, state),
+      effect(() => {
+        theme.value;
+        stage.setPalette(colours(COLOUR_NAMES));
+      }),
+      effect(() => stage.setCell(state.cell.value)),
+      effect(() => {
+        if (state.shown.value !== null) stage.showRange(state.shown.value);
+      }),
+      () => stage.end(),
+    ];
+    return () => {
+      for (const end of ends) end();
+    };
+  }, [stage, state]);
+  return (
+    <div
+      class="lane-canvas"
+      ref={frame}
+      // biome-ignore lint/a11y/noNoninteractiveTabindex: it takes the keys that its description names.
+      tabIndex={0}
+      role="application"
+      aria-label="Entries of each node"
+      aria-description={HELP}
+    >
+      <canvas ref={canvas} />
+    </div>
+  );
+}
+
+const ZOOM = 2;
+
+function Controls({ stage }: { readonly stage: Stage }) {
+  return (
+    <span class="controls">
+      <button type="button" class="button-small" aria-label="Zoom out" onClick={() => stage.zoomBy(1 / ZOOM)}>
+        −
+      </button>
+      <button type="button" class="button-small" aria-label="Zoom in" onClick={() => stage.zoomBy(ZOOM)}>
+        +
+      </button>
+      <button type="button" class="button-small" aria-pressed={stage.isFollowing.value} onClick={() => stage.follow()}>
+        Newest
+      </button>
+    </span>
+  );
+}
+
+function Scrollbar({ stage }: { readonly stage: Stage }) {
+  const { left, max } = stage.position.value;
+  return (
+    <input
+      class="lane-scroll"
+      type="range"
+      aria-label="First entry that is shown"
+      min={1}
+      max={max}
+      value={left}
+      disabled={max <= 1}
+      onInput={(event) => stage.scrollTo(event.currentTarget.valueAsNumber)}
+    />
+  );
+}

@@ -1,0 +1,49 @@
+/** What the lanes show, as a table: for screen readers, and for everybody who wants the numbers. */
+import type { NodeView } from '#console/model/view';
+import { count, range, ranges } from '../format';
+import { STATES } from '../state/node-states';
+import { missingOf } from './cells';
+
+interface PositionsTableProps {
+  readonly nodes: readonly NodeView[];
+  readonly head: number;
+}
+
+export function PositionsTable({ nodes, head }: PositionsTableProps) {
+  return (
+    <details>
+      <summary>Positions as a table</summary>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard. */}
+      <section class="scrolls" aria-label="Positions of each node" tabIndex={0}>
+        <table>
+          <thead>
+            <tr>
+              <th>Node</th>
+              <th>State</th>
+              <th class="number-cell">Held up to</th>
+              <th class="number-cell">Committed up to</th>
+              <th>Missing</th>
+              <th>Out of order</th>
+              <th>Cut last</th>
+            </tr>
+          </thead>
+          <tbody>
+            {nodes.map((node) => (
+              <tr key={node.id}>
+                <th scope="row">
+                  <bdi>{node.id}</bdi>
+                </th>
+                <td>{STATES[node.state].word}</td>
+                <td class="number-cell">{count(node.applied)}</td>
+                <td class="number-cell">{count(node.commit)}</td>
+                <td>{ranges(missingOf(node, head))}</td>
+                <td>{ranges(node.buffered)}</td>
+                <td>{node.cut === null ? 'none' : range(node.cut)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </section>
+    </details>
+  );
+}

@@ -1,0 +1,25 @@
+/** Begins the page. */
+import { type ComponentChildren, h, render } from 'preact';
+import type { ClusterSource } from '#console/model/source';
+import { Page } from './app';
+import { ConsoleContext, ConsoleState } from './state/console-state';
+import './style/tokens.css';
+import './style/elements.css';
+import './style/layout.css';
+import './style/nodes.css';
+import './style/lanes.css';
+import './style/append.css';
+import './style/risks.css';
+import './style/charts.css';
+
+interface Start {
+  readonly root: HTMLElement;
+  readonly source: ClusterSource;
+  /** Shown above the state of the log. */
+  readonly controls?: ComponentChildren;
+}
+
+/** Shows the console of a source in `root`. */
+export function startConsole({ root, source, controls }: Start): void {
+  render(h(ConsoleContext.Provider, { value: new ConsoleState(source) }, h(Page, { controls })), root);
+}

@@ -1,0 +1,53 @@
+/** Says whether appends are accepted, and in one sentence why, or what is wrong. Pure. */
+import type { ClusterView, NodeState } from '#console/model/view';
+import { count, list } from '../format';
+import type { Tone } from './node-states';
+
+interface Headline {
+  readonly tone: Tone;
+  readonly text: string;
+  readonly reason: string;
+}
+
+/** What follows a node's name; null: nothing is wrong with it. */
+const PREDICATES: Readonly<Record<NodeState, string | null>> = {
+  ok: null,
+  Healthy: null,
+  standby: null,
+  removed: null,
+  degraded: null,
+  'read-only': null,
+  recovering: 'is recovering',
+  Suspected: 'is silent',
+  Unhealthy: 'is away',
+  Unknown: 'was never heard',
+  foreign: 'holds another log',
+  differs: 'has a log that differs',
+  unreachable: 'is unreachable',
+  stopped: 'is stopped',
+};
+
+/** Nodes in these states acknowledge nothing. */
+const ABSENT: readonly NodeState[] = ['Suspected', 'Unhealthy', 'unreachable', 'stopped'];
+
+export function headline({ closed, nodes, master }: ClusterView): Headline {
+  if (closed !== null) {
+    const { reason, missing, detail } = closed;
+    const isShort = reason === 'no-quorum' && missing.length > 0;
+    const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
+    // A master without the broker hears no node, and they may all be up.
+    if (isShort && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
+    const why = isShort ? `Too few nodes are up without ${list(missing)}. Reads go on.` : detail;
+    return { tone: 'bad', text: 'No appends accepted', reason: why };
+  }
+  if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };
+  const ailing = nodes.filter(({ state }) => PREDICATES[state] !== null);
+  const [first] = ailing;
+  if (first === undefined) {
+    const up = nodes.filter(({ state }) => state !== 'removed').length;
+    return { tone: 'good', text: 'Accepts appends', reason: up === 1 ? 'One node.' : `All ${count(up)} nodes are up.` };
+  }
+  const wrong = list(ailing.map(({ id, state }) => `${id} ${PREDICATES[state]}`));
+  const effect = ABSENT.includes(first.state) ? ' Appends that need every node wait.' : '';
+  return { tone: 'warning', text: 'Accepts appends, degraded', reason: `${wrong}.${effect}` };
+}

@@ -1,0 +1,32 @@
+/** How a node's state is shown: a word, and a tone that has a colour and a shape of its own. Pure. */
+import type { NodeState, NodeView } from '#console/model/view';
+
+/** `good` a disc, `warning` a triangle, `bad` a square, `busy` a half disc, `idle` a ring, `odd` a diamond. */
+export type Tone = 'good' | 'warning' | 'bad' | 'busy' | 'idle' | 'odd';
+
+export const STATES: Readonly<Record<NodeState, { readonly word: string; readonly tone: Tone }>> = {
+  ok: { word: 'OK', tone: 'good' },
+  degraded: { word: 'Degraded', tone: 'warning' },
+  'read-only': { word: 'Read-only', tone: 'bad' },
+  recovering: { word: 'Recovering', tone: 'busy' },
+  standby: { word: 'Standby', tone: 'idle' },
+  Healthy: { word: 'Healthy', tone: 'good' },
+  Suspected: { word: 'Suspected', tone: 'warning' },
+  Unhealthy: { word: 'Unhealthy', tone: 'bad' },
+  Unknown: { word: 'Never heard', tone: 'idle' },
+  foreign: { word: 'Holds another log', tone: 'odd' },
+  differs: { word: 'Log differs', tone: 'odd' },
+  removed: { word: 'Removed', tone: 'idle' },
+  unreachable: { word: 'Unreachable', tone: 'bad' },
+  stopped: { word: 'Stopped', tone: 'idle' },
+};
+
+/** Whether the node's positions are its own word, and not the last that others heard. */
+export function isHeard({ state }: Pick<NodeView, 'state'>): boolean {
+  return state !== 'unreachable' && state !== 'stopped' && state !== 'removed' && state !== 'Unknown';
+}
+
+/** By name, with numbers in them as numbers: one order everywhere, whoever leads. */
+export function inOrder(nodes: readonly NodeView[]): readonly NodeView[] {
+  return [...nodes].sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
+}

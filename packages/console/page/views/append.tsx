@@ -1,0 +1,183 @@
+/** Sends an append, shows who holds it while it is in flight, and lists how appends ended. */
+import { useSignal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
+import type { AppendOutcome, AppendRequest } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
+import { count, duration, sentence } from '../format';
+import { Acks } from '../parts/acks';
+import { Panel } from '../parts/panel';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { inOrder, type Tone } from '../state/node-states';
+import { progressOf, type SentAppend, waitsFor } from '../state/sent-append';
+
+export function Append({ view }: { readonly view: ClusterView }) {
+  const { sent } = useConsole();
+  const nodes = inOrder(view.nodes.filter(({ state }) => state !== 'removed')).map(({ id }) => id);
+  return (
+    <Panel title="Append" area="area-append">
+      <AppendForm nodes={nodes.length} />
+      {sent.value.length === 0 ? (
+        <p class="empty">Appends from this page are listed here, with the nodes that hold them.</p>
+      ) : (
+        <ol class="sent scrolls" aria-label="Appends from this page, newest first">
+          {sent.value.map((append) => (
+            <Sent key={append.sentAt} append={append} view={view} nodes={nodes} />
+          ))}
+        </ol>
+      )}
+    </Panel>
+  );
+}
+
+function AppendForm({ nodes }: { readonly nodes: number }) {
+  const state = useConsole();
+  const message = useRef<HTMLInputElement>(null);
+  const submit = (event: SubmitEvent) => {
+    event.preventDefault();
+    if (!(event.currentTarget instanceof HTMLFormElement)) return;
+    void state.append(requestOf(new FormData(event.currentTarget)));
+    if (message.current === null) return;
+    message.current.value = '';
+    message.current.focus();
+  };
+  return (
+    <form class="append-form" onSubmit={submit}>
+      <div class="append-message">
+        <label class="field">
+          <span>Message</span>
+          <input ref={message} name="message" required autocomplete="off" />
+        </label>
+        <button type="submit" class="button-strong">
+          Append
+        </button>
+      </div>
+      <label class="field">
+        <span>Write concern</span>
+        <select name="w">
+          <option value="all">all</option>
+          <option value="majority">majority</option>
+          {Array.from({ length: nodes }, (_, at) => (
+            <option key={at} value={at + 1}>
+              {at + 1}
+            </option>
+          ))}
+        </select>
+      </label>
+      <label class="field">
+        <span>Timeout in ms</span>
+        <input name="timeoutMs" type="number" min={0} placeholder="none" />
+      </label>
+      <label class="field">
+        <span>Id</span>
+        <input name="id" maxLength={128} autocomplete="off" placeholder="made here" />
+      </label>
+      <label class="field">
+        <span>Expected head</span>
+        <input name="expectedSeq" type="number" min={0} placeholder="any" />
+      </label>
+    </form>
+  );
+}
+
+function requestOf(form: FormData): AppendRequest {
+  const text = (name: string) => String(form.get(name) ?? '');
+  const number = (name: string) => (text(name) === '' ? null : Number(text(name)));
+  const w = text('w');
+  return {
+    message: text('message'),
+    w: w === 'all' || w === 'majority' ? w : Number(w),
+    timeoutMs: number('timeoutMs'),
+    id: text('id') || null,
+    expectedSeq: number('expectedSeq'),
+  };
+}
+
+interface SentProps {
+  readonly append: SentAppend;
+  readonly view: ClusterView;
+  readonly nodes: readonly string[];
+}
+
+function Sent({ append, view, nodes }: SentProps) {
+  const { request, outcome } = append;
+  const { seq, acks, required } = progressOf(append, view);
+  const { tone, word } = outcome === null ? { tone: 'busy' as const, word: 'In flight' } : ENDS[outcome.status];
+  const wait = outcome === null ? waitsFor({ acks, required }, nodes) : null;
+  return (
+    <li class="sent-append">
+      <p class="sent-line">
+        <StateMark tone={tone} />
+        <span class={`sent-word tone-${tone}`}>{word}</span>
+        <bdi class="sent-message">{request.message}</bdi>
+        <span class="quiet">w={request.w}</span>
+        <span class="sent-seq">{seq === null ? '' : `#${count(seq)}`}</span>
+        <Elapsed append={append} />
+      </p>
+      {(outcome === null || outcome.status === 'acknowledged') && <Acks nodes={nodes} acks={acks} />}
+      {outcome === null && <Flight append={append} wait={wait} />}
+      {outcome !== null && outcome.status !== 'acknowledged' && (
+        <p class="quiet">
+          {sentence(outcome.detail)} {STORED[String(outcome.stored) as keyof typeof STORED]}
+        </p>
+      )}
+      {outcome?.status === 'unknown' && <Repetition append={append} />}
+    </li>
+  );
+}
+
+const ENDS: Readonly<Record<AppendOutcome['status'], { readonly tone: Tone; readonly word: string }>> = {
+  acknowledged: { tone: 'good', word: 'Acknowledged' },
+  refused: { tone: 'bad', word: 'Refused' },
+  timeout: { tone: 'warning', word: 'Timed out' },
+  unknown: { tone: 'warning', word: 'Unknown' },
+};
+
+const STORED = {
+  true: 'The entry is in the log.',
+  false: 'Nothing was stored.',
+  unknown: 'It may be in the log. Sent again with the same id, it is stored once.',
+} as const;
+
+function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: string | null }) {
+  const state = useConsole();
+  return (
+    <p class="flight quiet">
+      <span>{wait === null ? 'Sent to the master' : `Waits for ${wait}`}</span>
+      <button type="button" class="button-small" onClick={() => state.stopWaiting(append)}>
+        Stop waiting
+      </button>
+    </p>
+  );
+}
+
+/** The id is there for those who have to go on at another node. */
+function Repetition({ append }: { readonly append: SentAppend }) {
+  const state = useConsole();
+  return (
+    <p class="flight quiet">
+      <span>
+        Id <code>{append.request.id}</code>
+      </span>
+      <button type="button" class="button-small" onClick={() => void state.repeat(append)}>
+        Send again
+      </button>
+    </p>
+  );
+}
+
+/** Between two looks at the clock while an append is in flight, in ms. */
+const TICK_MS = 100;
+
+function Elapsed({ append: { sentAt, outcome } }: { readonly append: SentAppend }) {
+  const now = useSignal(performance.now());
+  const isInFlight = outcome === null;
+  useEffect(() => {
+    if (!isInFlight) return undefined;
+    const timer = setInterval(() => {
+      now.value = performance.now();
+    }, TICK_MS);
+    return () => clearInterval(timer);
+  }, [isInFlight, now]);
+  return <span class="sent-time">{duration(outcome?.elapsedMs ?? now.value - sentAt)}</span>;
+}

@@ -1,0 +1,131 @@
+/** Gives nodes faults, stops and starts them, and heals all of it. */
+import type { ClusterView, Faults, NodeView } from '#console/model/view';
+import { NumberField } from '../parts/number-field';
+import { Panel } from '../parts/panel';
+import { useConsole } from '../state/console-state';
+import { inOrder } from '../state/node-states';
+
+/** Of the fields that take a rate: percent in the page, 0…1 in the source. */
+const RATES = [
+  { name: 'failRate', label: 'Fail' },
+  { name: 'dropRate', label: 'Drop' },
+  { name: 'duplicateRate', label: 'Duplicate' },
+  { name: 'reorderRate', label: 'Reorder' },
+] as const satisfies readonly { readonly name: keyof Faults; readonly label: string }[];
+
+const DELAY_MS_MAX = 60_000;
+
+const NO_FAULTS: Faults = {
+  delayMs: 0,
+  failRate: 0,
+  dropRate: 0,
+  duplicateRate: 0,
+  reorderRate: 0,
+  paused: false,
+};
+
+export function Disturb({ view }: { readonly view: ClusterView }) {
+  const state = useConsole();
+  const nodes = inOrder(view.nodes.filter(({ faults, canStop }) => faults !== null || canStop));
+  const servedBy = nodes.some(({ canStop }) => canStop) ? view.servedBy : undefined;
+  const heal = () => Promise.all(nodes.filter(isDisturbed).map((node) => state.act((source) => healed(source, node))));
+  return (
+    <Panel
+      title="Disturb"
+      area="area-disturb"
+      aside={
+        <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
+          Heal all
+        </button>
+      }
+    >
+      {nodes.length === 0 ? (
+        <p class="empty">
+          No node takes faults. Secondaries take them with <code>FAULT_INJECTION=true</code>.
+        </p>
+      ) : (
+        <div class="disturb">
+          {nodes.map((node) => (
+            <Disturbed key={node.id} node={node} />
+          ))}
+        </div>
+      )}
+      {servedBy !== undefined && (
+        <p class="quiet">
+          <bdi>{servedBy}</bdi> serves this page, and could not be started again from it: another node's page can stop
+          it.
+        </p>
+      )}
+    </Panel>
+  );
+}
+
+function isDisturbed({ state, faults }: NodeView): boolean {
+  return state === 'stopped' || (faults !== null && Object.values(faults).some((value) => value === true || value > 0));
+}
+
+type Source = ReturnType<typeof useConsole>['source'];
+
+async function healed(source: Source, { id, state, faults }: NodeView): Promise<void> {
+  if (state === 'stopped') await source.start(id);
+  else if (faults !== null) await source.setFaults(id, NO_FAULTS);
+}
+
+function Disturbed({ node }: { readonly node: NodeView }) {
+  const { id, faults, canStop } = node;
+  const state = useConsole();
+  const isStopped = node.state === 'stopped';
+  const change = (changed: Partial<Faults>) => state.act((source) => source.setFaults(id, changed));
+  return (
+    <fieldset class="disturbed">
+      <legend>
+        <bdi>{id}</bdi>
+      </legend>
+      {faults !== null && (
+        <>
+          <NumberField
+            label="Delay"
+            unit="ms"
+            value={faults.delayMs}
+            max={DELAY_MS_MAX}
+            disabled={isStopped}
+            onChange={(delayMs) => change({ delayMs })}
+          />
+          {RATES.map(({ name, label }) => (
+            <NumberField
+              key={name}
+              label={label}
+              unit="%"
+              value={Math.round(faults[name] * 100)}
+              max={100}
+              disabled={isStopped}
+              onChange={(percent) => change({ [name]: percent / 100 })}
+            />
+          ))}
+        </>
+      )}
+      <span class="disturbed-ends">
+        {faults !== null && (
+          <button
+            type="button"
+            class="button-small"
+            aria-pressed={faults.paused}
+            disabled={isStopped}
+            onClick={() => void change({ paused: !faults.paused })}
+          >
+            Pause
+          </button>
+        )}
+        {canStop && (
+          <button
+            type="button"
+            class="button-small"
+            onClick={() => void state.act((source) => (isStopped ? source.start(id) : source.stop(id)))}
+          >
+            {isStopped ? 'Start' : 'Stop'}
+          </button>
+        )}
+      </span>
+    </fieldset>
+  );
+}

@@ -1,0 +1,52 @@
+/** How many entries a loss of disks could take at this moment, and which ones. */
+import type { ClusterView, SeqRange } from '#console/model/view';
+import { count, duration, range } from '../format';
+import { Panel } from '../parts/panel';
+import { useConsole } from '../state/console-state';
+
+export function Exposure({ view: { exposure, head } }: { readonly view: ClusterView }) {
+  const last = (entries: number): SeqRange | null => (entries > 0 ? { from: head - entries + 1, to: head } : null);
+  return (
+    <Panel title="Exposure" area="area-exposure">
+      {exposure === null ? (
+        <p class="empty">Only a master knows it, and none leads the log.</p>
+      ) : (
+        <>
+          <dl class="exposed">
+            <Exposed name="On the master only" entries={last(exposure.masterOnly)} />
+            <Exposed name="Not committed" entries={last(exposure.belowMajority)} />
+          </dl>
+          <p class="quiet">
+            {exposure.belowMajority === 0
+              ? 'A majority holds every entry.'
+              : `The oldest one was appended ${duration(exposure.oldestMs)} ago.`}
+          </p>
+        </>
+      )}
+    </Panel>
+  );
+}
+
+function Exposed({ name, entries }: { readonly name: string; readonly entries: SeqRange | null }) {
+  const { shown } = useConsole();
+  const show = () => {
+    // A new object: a second click goes there again.
+    if (entries !== null) shown.value = { ...entries };
+  };
+  return (
+    <div>
+      <dt>{name}</dt>
+      <dd class={entries === null ? 'exposed-none' : 'exposed-some'}>
+        {entries === null ? 0 : count(entries.to - entries.from + 1)}
+      </dd>
+      {entries !== null && (
+        <dd>
+          <button type="button" class="button-small" onClick={show}>
+            {range(entries)}
+            <span class="hidden">: show in the lanes</span>
+          </button>
+        </dd>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,88 @@
+/** Names the log, says whether the page is connected, and switches the theme and the source. */
+import { useSignal } from '@preact/signals';
+import { Refusal } from '#console/model/source';
+import { chooseTheme, type ThemeChoice, themeChoice } from '../parts/colours';
+import { StateMark } from '../parts/state-mark';
+import { type ConsoleState, useConsole } from '../state/console-state';
+import type { Tone } from '../state/node-states';
+
+const THEMES: readonly (readonly [ThemeChoice, string])[] = [
+  ['auto', 'System theme'],
+  ['light', 'Light'],
+  ['dark', 'Dark'],
+];
+
+export function Header() {
+  const state = useConsole();
+  const log = state.view.value?.log ?? null;
+  const isLab = state.source.kind === 'lab';
+  return (
+    <header class="top">
+      <svg class="logo" viewBox="0 0 16 16" aria-hidden="true">
+        <path d="M1 2h14v3H1zM1 6.500h10v3H1zM1 11h14v3H1z" />
+      </svg>
+      <span class="top-name">replicated-log</span>
+      {log !== null && (
+        <span class="top-log quiet" title={`Id of the log: ${log}`}>
+          <bdi>{log}</bdi>
+        </span>
+      )}
+      <Link state={state} />
+      <nav class="top-links" aria-label="Elsewhere">
+        {!isLab && <a href="/docs">HTTP API</a>}
+        <a href={isLab ? '#' : '#lab'}>{isLab ? 'Live cluster' : 'Lab'}</a>
+      </nav>
+      <ThemeSwitch />
+    </header>
+  );
+}
+
+function Link({ state }: { readonly state: ConsoleState }) {
+  const link = state.link.value;
+  const { tone, text } = linkOf(link, state.source.kind);
+  const needsToken = link instanceof Refusal && link.kind === 'token';
+  return (
+    <span class={`link tone-${tone}`} title={link instanceof Refusal ? link.message : undefined}>
+      <StateMark tone={tone} />
+      {text}
+      {needsToken && (
+        <button
+          type="button"
+          class="button-small"
+          onClick={() => {
+            state.tokenQuestion.value = link.message;
+          }}
+        >
+          Give a token
+        </button>
+      )}
+    </span>
+  );
+}
+
+function linkOf(link: ConsoleState['link']['value'], kind: 'live' | 'lab'): { tone: Tone; text: string } {
+  if (link === 'connected') return { tone: 'good', text: kind === 'lab' ? 'Simulation' : 'Live' };
+  if (link === 'connecting') return { tone: 'busy', text: 'Connecting' };
+  return link.kind === 'token' ? { tone: 'bad', text: 'No access' } : { tone: 'bad', text: 'No connection' };
+}
+
+function ThemeSwitch() {
+  const choice = useSignal(themeChoice());
+  return (
+    <select
+      class="theme"
+      aria-label="Theme"
+      value={choice.value}
+      onChange={(event) => {
+        choice.value = event.currentTarget.value as ThemeChoice;
+        chooseTheme(choice.value);
+      }}
+    >
+      {THEMES.map(([value, word]) => (
+        <option key={value} value={value}>
+          {word}
+        </option>
+      ))}
+    </select>
+  );
+}

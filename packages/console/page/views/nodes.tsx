@@ -1,0 +1,87 @@
+/** A card for each node: what it is, how it is, and how far it has the log. */
+import type { ClusterView, NodeView } from '#console/model/view';
+import { count, dayAndTime, duration, rate } from '../format';
+import { NodeName } from '../parts/node-name';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { inOrder, isHeard, STATES } from '../state/node-states';
+import { rateOf } from '../state/samples';
+
+export function Nodes({ view }: { readonly view: ClusterView }) {
+  return (
+    <section class="nodes" aria-labelledby="nodes">
+      <h2 id="nodes" class="hidden">
+        Nodes
+      </h2>
+      {inOrder(view.nodes).map((node) => (
+        <NodeCard key={node.id} node={node} view={view} />
+      ))}
+    </section>
+  );
+}
+
+function NodeCard({ node, view }: { readonly node: NodeView; readonly view: ClusterView }) {
+  const { samples, isOutdated } = useConsole();
+  const perSecond = rateOf(samples.value, node.id);
+  const { word, tone } = STATES[node.state];
+  const figures: readonly (readonly [name: string, value: string])[] = [
+    [node.role === 'master' ? 'Head' : 'Applied', count(node.applied)],
+    ['Lag', count(Math.max(0, view.head - node.applied))],
+    ['Entries/s', isHeard(node) && perSecond !== null ? rate(perSecond) : '–'],
+    ['Commit', count(node.commit)],
+    ['Epoch', count(node.epoch)],
+    ['Queue', node.queue === null ? '–' : count(node.queue.messages)],
+  ];
+  return (
+    <article class={`node tone-${tone}${isHeard(node) ? '' : ' node-silent'}`} aria-label={node.id}>
+      <header class="node-head">
+        <StateMark tone={tone} />
+        <h3>
+          <NodeName node={node} />
+        </h3>
+        {view.master === node.id && <span class="tag tag-strong">Master</span>}
+      </header>
+      <p class="node-state">
+        {word}
+        <Tags node={node} isMaster={view.master === node.id} />
+      </p>
+      <dl class="figures">
+        {figures.map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      <p class="node-note" title={node.trouble ?? undefined}>
+        {isOutdated ? `On ${dayAndTime(view.atMs)}.` : noteOf(node, view)}
+      </p>
+    </article>
+  );
+}
+
+function Tags({ node, isMaster }: { readonly node: NodeView; readonly isMaster: boolean }) {
+  return (
+    <span class="tags">
+      {node.holdsLock && !isMaster && <span class="tag">Lock</span>}
+      {!node.isVoter && <span class="tag">No vote</span>}
+      {hasFaults(node) && <span class="tag tag-warning">Faults</span>}
+    </span>
+  );
+}
+
+function hasFaults({ faults }: NodeView): boolean {
+  return faults !== null && Object.values(faults).some((value) => value === true || value > 0);
+}
+
+/** The most important sentence about the node. There always is one, so that cards keep their height. */
+function noteOf(node: NodeView, { head, master }: ClusterView): string {
+  if (node.trouble !== null) return node.trouble;
+  if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;
+  if (node.differsAt !== null && node.differsAt > 0) return `Its log differs from seq ${count(node.differsAt)} on.`;
+  if (node.isCatchingUp) return `Catches up: ${count(Math.max(0, head - node.applied))} entries to fetch.`;
+  if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';
+  if (master === null) return 'No master hears it.';
+  if (node.lastSeenMs === null) return `Not heard by ${master} yet.`;
+  return node.lastSeenMs < 1000 ? 'Heard within the last second.' : `Last heard ${duration(node.lastSeenMs)} ago.`;
+}

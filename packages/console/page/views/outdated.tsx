@@ -1,0 +1,44 @@
+/**
+ * Stands in the summary's place while nothing new comes from the node that serves the page: since when,
+ * and at which other nodes the page can be opened. It cannot ask them itself, as they are other origins.
+ */
+import { Refusal } from '#console/model/source';
+import type { ClusterView, NodeState } from '#console/model/view';
+import { dayAndTime } from '../format';
+import { NodeName, pageOf } from '../parts/node-name';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { inOrder } from '../state/node-states';
+
+/** Nodes that were down. One that was `unreachable` from a node may be reached from here. */
+const DOWN: readonly NodeState[] = ['Unhealthy', 'stopped', 'removed'];
+
+export function Outdated({ view }: { readonly view: ClusterView }) {
+  const { link } = useConsole();
+  const { servedBy = 'the node' } = view;
+  const isRefused = link.value instanceof Refusal;
+  const others = inOrder(view.nodes).filter(
+    (node) => node.id !== servedBy && !DOWN.includes(node.state) && pageOf(node) !== null,
+  );
+  const tone = isRefused ? 'bad' : 'busy';
+  return (
+    <section class="summary outdated" aria-label="Summary" role="alert">
+      <p class={`headline tone-${tone}`}>
+        <StateMark tone={tone} />
+        <span>
+          {isRefused ? 'No connection to' : 'Connecting to'} <bdi>{servedBy}</bdi>
+        </span>
+      </p>
+      <p>
+        Its last answer came on {dayAndTime(view.atMs)}, and this page shows the state of that time.
+        {others.length > 0 && ' Open the page of another node: '}
+        {others.map((node, at) => (
+          <span key={node.id}>
+            {at > 0 && ', '}
+            <NodeName node={node} />
+          </span>
+        ))}
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,59 @@
+/** The state of the log at a glance: are appends accepted and why, how long is it, what could be lost. */
+import type { ClusterView } from '#console/model/view';
+import { count, rate } from '../format';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { headline } from '../state/headline';
+import { throughput } from '../state/samples';
+
+export function Summary({ view }: { readonly view: ClusterView }) {
+  const { tone, text, reason } = headline(view);
+  const perSecond = throughput(useConsole().samples.value).at(-1) ?? null;
+  const { quorum, exposure } = view;
+  return (
+    <section class="summary" aria-label="Summary">
+      <div class="verdict">
+        <p class={`headline tone-${tone}`}>
+          <StateMark tone={tone} />
+          {text}
+        </p>
+        <p class="reason" title={reason}>
+          {reason}
+        </p>
+      </div>
+      <dl class="figures figures-large">
+        <Figure name="Head" means="The newest entry" value={count(view.head)} />
+        <Figure name="Commit" means="A majority holds every entry up to this one" value={count(view.commit)} />
+        <Figure name="Entries/s" means="New entries a second" value={perSecond === null ? '–' : rate(perSecond)} />
+        <Figure name="Epoch" means="Grows with every change of master" value={count(view.epoch)} />
+        <Figure
+          name="Nodes up"
+          means="Appends need a majority of them"
+          value={quorum === null ? '–' : `${quorum.alive}/${view.nodes.length}`}
+        />
+        <Figure
+          name="Uncommitted"
+          means="Entries that a majority does not hold yet"
+          value={exposure === null ? '–' : count(exposure.belowMajority)}
+        />
+        <Figure name="Waiting" means="Appends that are not answered yet" value={count(view.waitingCount)} />
+      </dl>
+    </section>
+  );
+}
+
+interface FigureProps {
+  readonly name: string;
+  /** Shown while the pointer rests on it. */
+  readonly means: string;
+  readonly value: string;
+}
+
+function Figure({ name, means, value }: FigureProps) {
+  return (
+    <div title={means}>
+      <dt>{name}</dt>
+      <dd>{value}</dd>
+    </div>
+  );
+}

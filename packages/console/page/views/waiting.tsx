@@ -1,0 +1,108 @@
+/** Why appends are refused, if they are, and which ones wait for what. */
+import type { ClusterView, WaitingAppend } from '#console/model/view';
+import { count, duration, list } from '../format';
+import { Panel } from '../parts/panel';
+import { StateMark } from '../parts/state-mark';
+import { useConsole } from '../state/console-state';
+import { inOrder } from '../state/node-states';
+import { waitsFor } from '../state/sent-append';
+
+/** An append that has waited for less, in ms, is on its usual way. */
+const BLOCKED_MS = 200;
+
+export function Waiting({ view }: { readonly view: ClusterView }) {
+  const { waitingCount, atMs } = view;
+  const waiting = view.waiting.filter(({ sinceMs }) => atMs - sinceMs >= BLOCKED_MS);
+  const nodes = inOrder(view.nodes.filter(({ state }) => state !== 'removed')).map(({ id }) => id);
+  const others = waitingCount - view.waiting.length;
+  return (
+    <Panel
+      title="Blocked and refused"
+      area="area-waiting"
+      aside={<span class="quiet">{count(waitingCount)} waiting</span>}
+    >
+      <Gate view={view} />
+      {waiting.length === 0 ? (
+        <p class="empty">No append is blocked.</p>
+      ) : (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard.
+        <section class="scrolls" aria-label="Waiting appends" tabIndex={0}>
+          <table>
+            <thead>
+              <tr>
+                <th class="number-cell">Seq</th>
+                <th class="number-cell">Held by</th>
+                <th class="wide-cell">Waits for</th>
+                <th class="number-cell">Since</th>
+              </tr>
+            </thead>
+            <tbody>
+              {waiting.map((append) => (
+                <Row key={append.seq} append={append} nodes={nodes} atMs={atMs} />
+              ))}
+            </tbody>
+          </table>
+          {others > 0 && <p class="quiet">and {count(others)} newer ones</p>}
+        </section>
+      )}
+    </Panel>
+  );
+}
+
+interface RowProps {
+  readonly append: WaitingAppend;
+  readonly nodes: readonly string[];
+  readonly atMs: number;
+}
+
+function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
+  return (
+    <tr title={`id ${id}`}>
+      <td class="number-cell">{count(seq)}</td>
+      <td class="number-cell">
+        {acks.length} of {w}
+      </td>
+      <td>
+        <bdi>{waitsFor({ acks, required: w }, nodes) ?? 'the commit'}</bdi>
+      </td>
+      <td class="number-cell">{duration(atMs - sinceMs)}</td>
+    </tr>
+  );
+}
+
+/** Whether appends are accepted, and if not, by which rule and what would end it. */
+function Gate({ view: { closed, quorum } }: { readonly view: ClusterView }) {
+  if (useConsole().isOutdated)
+    return (
+      <p class="gate tone-idle">
+        <StateMark tone="idle" />
+        Without a connection it is not known whether appends are accepted.
+      </p>
+    );
+  if (closed === null)
+    return (
+      <p class="gate tone-good">
+        <StateMark tone="good" />
+        <span>
+          <b>Appends are accepted.</b>
+          {quorum !== null && ` ${quorum.required} nodes have to be up, ${quorum.alive} are.`}
+        </span>
+      </p>
+    );
+  const unnamed = closed.missing.filter((node) => !closed.detail.includes(node));
+  return (
+    <p class="gate gate-closed tone-bad">
+      <StateMark tone="bad" />
+      <span>
+        <b>Appends are refused</b> (<a href={`/problems/${encodeURIComponent(closed.reason)}`}>{closed.reason}</a>):{' '}
+        {closed.detail}
+        {unnamed.length > 0 && (
+          <>
+            {' '}
+            Missing: <bdi>{list(unnamed)}</bdi>.
+          </>
+        )}
+      </span>
+    </p>
+  );
+}

@@ -1,0 +1,156 @@
+/**
+ * Lets other programs stop, start, pause and resume the nodes: `rlog stop NODE`, and the console
+ * through a node. An HTTP server on loopback, for whoever has its token:
+ *
+ *   GET  /nodes                                   [{"id", "url", "state", "pid"}]
+ *   POST /nodes/<id>/stop|start|pause|resume      the node as it is then
+ *
+ * Each node gets the address in CONTROL_URL, with the token as its password. Programs of the same
+ * user find it in the data folder (control-file.ts). A node does one thing at a time: a start that
+ * comes during a stop waits for it.
+ */
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { freePorts } from './broker/ports';
+import { removeControlFile, writeControlFile } from './control-file';
+import type { Node } from './node';
+
+/** What is asked of a node. */
+export type ControlledNode = Pick<Node, 'name' | 'url' | 'state' | 'pid' | 'start' | 'awaitAnswer' | 'halt' | 'pause'>;
+
+/** An answer that is no success, by RFC 9457. */
+class Refusal extends Error {
+  constructor(
+    readonly status: number,
+    readonly title: string,
+    detail: string,
+    readonly headers: Readonly<Record<string, string>> = {},
+  ) {
+    super(detail);
+  }
+}
+
+/** Each resolves when it is done, within some seconds. */
+const ACTIONS: Readonly<Record<string, (node: ControlledNode) => Promise<void> | void>> = {
+  stop: (node) => node.halt(),
+  start: async (node) => {
+    if (node.state === 'paused') node.pause(false);
+    node.start();
+    await node.awaitAnswer();
+    if (node.state === 'stopped')
+      throw new Refusal(500, 'The node has ended', `${node.name} ended at its start; its log file says why`);
+  },
+  pause: (node) => setPaused(node, true),
+  resume: (node) => setPaused(node, false),
+};
+
+export class Control {
+  /** For CONTROL_URL. */
+  readonly url: string;
+  private readonly server: Server;
+  /** The last thing that was asked of each node. */
+  private readonly turns = new Map<string, Promise<unknown>>();
+  private isClosed = false;
+
+  private constructor(
+    private readonly dataDir: string,
+    private readonly nodes: () => readonly ControlledNode[],
+    private readonly token: string,
+    port: number,
+  ) {
+    this.url = `http://control:${token}@127.0.0.1:${port}`;
+    this.server = createServer((request, response) => void this.answer(request, response));
+  }
+
+  /** Returns when it listens, and the file that names it is in the data folder. */
+  static async open(dataDir: string, nodes: () => readonly ControlledNode[]): Promise<Control> {
+    const [port = 0] = await freePorts([undefined]);
+    const control = new Control(dataDir, nodes, randomBytes(24).toString('hex'), port);
+    control.server.listen({ host: '127.0.0.1', port });
+    await once(control.server, 'listening');
+    control.writeFile();
+    return control;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    removeControlFile(this.dataDir);
+    this.server.close();
+    this.server.closeAllConnections();
+  }
+
+  private writeFile(): void {
+    if (this.isClosed) return;
+    const paused = this.nodes().flatMap(({ state, pid }) => (state === 'paused' && pid !== null ? [pid] : []));
+    writeControlFile(this.dataDir, { url: this.url, pid: process.pid, paused });
+  }
+
+  private async answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // Nothing here takes a body.
+    request.resume();
+    try {
+      this.requireToken(request);
+      send(response, 200, 'application/json', await this.handle(request));
+    } catch (error) {
+      const { status, title, message, headers } =
+        error instanceof Refusal ? error : new Refusal(500, 'It failed', String(error));
+      send(response, status, 'application/problem+json', { title, status, detail: message }, headers);
+    }
+  }
+
+  private requireToken({ headers }: IncomingMessage): void {
+    const given = Buffer.from(headers.authorization ?? '');
+    const expected = Buffer.from(`Bearer ${this.token}`);
+    if (given.length === expected.length && timingSafeEqual(given, expected)) return;
+    const how = { 'WWW-Authenticate': 'Bearer' };
+    throw new Refusal(401, 'A token is needed', 'send the password of CONTROL_URL as a bearer token', how);
+  }
+
+  private async handle({ method, url = '' }: IncomingMessage): Promise<unknown> {
+    const [, room, id, name = '', ...more] = url.split('/');
+    const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
+    const isList = url === '/nodes';
+    if (!isList && (room !== 'nodes' || action === undefined || more.length > 0))
+      throw new Refusal(404, 'There is nothing here', 'ask GET /nodes or POST /nodes/<id>/stop|start|pause|resume');
+    const allowed = isList ? 'GET' : 'POST';
+    if (method !== allowed) throw new Refusal(405, 'Not this method', `use ${allowed}`, { Allow: allowed });
+    if (action === undefined) return this.nodes().map(shown);
+    const node = this.nodes().find((each) => each.name === id);
+    if (node === undefined) {
+      const names = this.nodes().map((each) => each.name);
+      throw new Refusal(404, 'There is no such node', `the nodes are ${names.join(', ')}`);
+    }
+    await this.inTurn(node, action);
+    return shown(node);
+  }
+
+  private async inTurn(node: ControlledNode, action: (node: ControlledNode) => Promise<void> | void): Promise<void> {
+    const before = this.turns.get(node.name) ?? Promise.resolve();
+    const turn = before.then(() => action(node)).finally(() => this.writeFile());
+    this.turns.set(
+      node.name,
+      turn.catch(() => undefined),
+    );
+    await turn;
+  }
+}
+
+function setPaused(node: ControlledNode, isPaused: boolean): void {
+  if (!node.pause(isPaused)) throw new Refusal(409, 'The node is stopped', `${node.name} is stopped: start it first`);
+}
+
+function shown({ name, url, state, pid }: ControlledNode) {
+  return { id: name, url, state, pid };
+}
+
+function send(
+  response: ServerResponse,
+  status: number,
+  type: string,
+  body: unknown,
+  headers: Readonly<Record<string, string>> = {},
+): void {
+  response.writeHead(status, { 'Content-Type': type, 'Cache-Control': 'no-store', ...headers });
+  response.end(`${JSON.stringify(body)}\n`);
+}

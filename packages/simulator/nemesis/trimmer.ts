@@ -1,0 +1,83 @@
+/**
+ * Gives up the beginning of the log now and then: as an operator, up to any seq or beyond what may be, or
+ * by the age of the entries, while the clock of one node is wrong.
+ */
+import type { Trim } from '#master/core/events';
+import { entryOf } from '#protocol/record';
+import type { SeededRandom } from '#simulator/seeded-random';
+import { Violation } from '../checks/violation';
+import type { MasterProcess } from '../model/master-process';
+import type { World } from '../model/world';
+
+/** Runs in which the log is trimmed. */
+const SHARE = 0.3;
+/** Mean time between two trims, in milliseconds. */
+const REST_MS = 1_500;
+/** Entries that are older are trimmed by age. */
+const AGE_MS = 3_000;
+/** More than the age, and less than the step at which the clocks are not trusted any more. */
+const AHEAD_MS = 50_000;
+
+export class Trimmer {
+  /** Trims that took effect. */
+  done = 0;
+  private isOver = false;
+
+  constructor(
+    private readonly world: World,
+    private readonly random: SeededRandom,
+  ) {}
+
+  start(): void {
+    if (!this.random.chance(SHARE)) return;
+    const { masters, secondaries } = this.world.options;
+    this.world.wrongClock = { node: this.random.pick([...masters, ...secondaries]), aheadMs: AHEAD_MS };
+    this.rest();
+  }
+
+  stop(): void {
+    this.isOver = true;
+  }
+
+  private rest(): void {
+    this.world.timeline.after(1 + this.random.below(2 * REST_MS), () => {
+      if (this.isOver) return;
+      const masters = this.world.options.masters.flatMap((node) => this.world.masterOf(node) ?? []);
+      if (masters.length > 0) this.trim(this.random.pick(masters));
+      this.rest();
+    });
+  }
+
+  private trim(process: MasterProcess): void {
+    const { commit } = process.machine.view;
+    const before = this.random.chance(0.5) ? this.firstYoung(process) : 1 + this.random.below(commit + 3);
+    process.trim(before, (trim) => this.check(process, trim, before));
+  }
+
+  /** Seq of the first entry that RETENTION_AGE would keep. */
+  private firstYoung({ node, machine, disk, time }: MasterProcess): number {
+    const { view } = machine;
+    const voters = view.outline.newestConfiguration().members?.voters ?? [];
+    // One voter has nobody to ask.
+    if (time === null || voters.length < 2) return view.first;
+    const { now } = this.world;
+    for (let seq = view.first; seq <= view.commit; seq += 1) {
+      const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
+      const appendedAt = record === undefined ? now : Number(entryOf(record.bytes).ts.slice(1));
+      if (appendedAt >= time - AGE_MS) return seq;
+      if (appendedAt >= now - AGE_MS)
+        throw new Violation('trim', `${node} takes entry ${seq} of ${now - appendedAt} ms ago for ${AGE_MS} ms old`);
+    }
+    return view.commit + 1;
+  }
+
+  private check({ node, machine }: MasterProcess, trim: Trim, before: number): void {
+    if (trim.outcome !== 'done') return;
+    this.done += 1;
+    if (trim.first < before || machine.view.first !== trim.first)
+      throw new Violation(
+        'trim',
+        `${node} is trimmed to ${trim.first}, asked for ${before}, and shows ${machine.view.first}`,
+      );
+  }
+}

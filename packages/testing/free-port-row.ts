@@ -1,0 +1,19 @@
+/** Finds the ports of a log for tests: the launcher gives its nodes consecutive ones. */
+import { findRefused } from '#launcher/broker/ports';
+
+/** Below the ports that brokers draw (../broker/ports.ts), and those of outgoing connections. */
+const RANGE = { from: 10_000, to: 20_000 };
+/** Logs that are started at once by several processes look at different places. */
+const APART = 10;
+
+let next = RANGE.from + ((APART * process.pid) % (RANGE.to - RANGE.from));
+
+/** The first of `count` free ports on loopback; no call of this process returns the same ones soon again. */
+export async function freePortRow(count: number): Promise<number> {
+  for (;;) {
+    const first = next + count > RANGE.to ? RANGE.from : next;
+    next = first + count;
+    const row = Array.from({ length: count }, (_, at) => ({ name: '', port: first + at }));
+    if ((await findRefused('127.0.0.1', row)).length === 0) return first;
+  }
+}

@@ -1,0 +1,14 @@
+/** The master's process. With PROMOTABLE=true it is the process of a node that may also follow. */
+
+import { masterValues } from '#master/config';
+import { MASTER } from '#master/role';
+import { openNode } from '#node/opening';
+import { printsConfig } from '#process/config/shown';
+import { runProcess } from '#process/lifecycle';
+import { isPromotable, promotableValues } from '#promotable/config';
+import { openPromotable } from '#promotable/opening';
+
+void runProcess(async (handle) => {
+  if (printsConfig(() => (isPromotable() ? promotableValues('master') : masterValues()))) return null;
+  return isPromotable() ? openPromotable(handle, 'master') : openNode(handle, MASTER);
+});

@@ -1,0 +1,47 @@
+/**
+ * Looks for a planted bug as `npm test` and docs/proof.md do: the same seeds, until one breaks a
+ * rule.
+ */
+
+import type { ProfileWish } from '#simulator/nemesis/profile';
+import { type Failure, simulate } from '#simulator/simulation';
+import type { PlantedBug } from './bugs';
+
+export const FIRST_SEED = 50_000;
+
+interface Found {
+  readonly seed: number;
+  readonly failure: Failure;
+}
+
+/**
+ * The runs that a bug is looked for in. Unless the bug says otherwise, the roles of the nodes are fixed:
+ * a bug that only a rare run shows would need more seeds if any node could lead in some of them.
+ */
+export function wishOf({ schedule, wild, promotable }: PlantedBug): ProfileWish {
+  return {
+    promotable: promotable ?? false,
+    ...(schedule === undefined ? {} : { schedule }),
+    ...(wild === undefined ? {} : { wild }),
+  };
+}
+
+/**
+ * Null: not within the bug's own bound.
+ * @param known a seed to try before the others
+ */
+export function findBug(bug: PlantedBug, known: number | null = null): Found | null {
+  const uproot = bug.plant?.() ?? (() => undefined);
+  const wish = wishOf(bug);
+  const cores = bug.cores === undefined ? {} : { cores: bug.cores };
+  try {
+    const seeds = Array.from({ length: bug.seeds }, (_, at) => FIRST_SEED + at);
+    for (const seed of known === null ? seeds : [known, ...seeds]) {
+      const { failure } = simulate({ seed, ...wish, ...cores });
+      if (failure !== null) return { seed, failure };
+    }
+  } finally {
+    uproot();
+  }
+  return null;
+}

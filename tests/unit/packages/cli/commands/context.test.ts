@@ -1,0 +1,85 @@
+/** Contexts, and which nodes and token a command takes. */
+import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { targetOf } from '#cli/target';
+import { Control } from '#launcher/control';
+import { FakeNode } from '#tests/support/fakes/launched-node';
+import { runRlog } from '#tests/support/run-rlog';
+
+let home: string;
+beforeEach(() => {
+  home = mkdtempSync(join(tmpdir(), 'rlog-context-'));
+});
+afterEach(() => rmSync(home, { recursive: true }));
+
+const context = (...args: string[]) => runRlog(['context', ...args], { environment: { HOME: home } });
+
+const NOTHING = { '--url': null, '--token': null, '--token-file': null, '--context': null };
+const target = (values: Partial<Record<keyof typeof NOTHING, unknown>> = {}) =>
+  targetOf({ ...NOTHING, ...values } as Parameters<typeof targetOf>[0], { HOME: home, RLOG_DATA: home });
+
+it('saves, lists, uses and removes them, in a file for the user alone', async () => {
+  const tokenFile = join(home, 'token');
+  writeFileSync(tokenFile, 'secret\n');
+  expect((await context('add', 'prod', '--url', 'https://a,https://b', '--token-file', tokenFile)).code).toBe(0);
+  expect((await context('add', 'test', '--url', 'http://t', '--token', 'open')).out).toBe('test\tis saved\n');
+  expect((await context()).out).toBe(`*\tprod\thttps://a,https://b\t${tokenFile}\n\ttest\thttp://t\tsaved\n`);
+  expect(statSync(join(home, '.config/rlog/contexts.json')).mode & 0o777).toBe(0o600);
+
+  expect(await target()).toMatchObject({ urls: ['https://a', 'https://b'], token: 'secret' });
+  expect(await target({ '--context': 'test' })).toMatchObject({ urls: ['http://t'], token: 'open' });
+  expect((await context('use', 'test')).code).toBe(0);
+  expect((await target()).urls).toEqual(['http://t']);
+  expect((await context('remove', 'test')).code).toBe(0);
+  expect(await target()).toMatchObject({ urls: ['http://127.0.0.1:8000'], token: null });
+});
+
+it('where nothing says which nodes, they are those of the cluster that runs here', async () => {
+  const urls = ['http://127.0.0.1:1', 'http://127.0.0.1:2'];
+  const nodes = urls.map((url, at) => new FakeNode(`node-${at}`, url));
+  const control = await Control.open(home, () => nodes);
+  try {
+    expect((await target()).urls).toEqual(urls);
+    const { out } = await runRlog(['status'], { environment: { HOME: home, RLOG_DATA: home } });
+    expect(out).toMatch(/^node-0\t-\tunreachable\t.*\nnode-1\t-\tunreachable\t/);
+    expect((await target({ '--url': ['http://other'] })).urls).toEqual(['http://other']);
+    await context('add', 'prod', '--url', 'https://a');
+    expect((await target()).urls).toEqual(['https://a']);
+    await context('remove', 'prod');
+  } finally {
+    control.close();
+  }
+  // A launcher that was killed leaves its file.
+  writeFileSync(join(home, 'control.json'), JSON.stringify({ url: control.url }));
+  expect((await target()).urls).toEqual(['http://127.0.0.1:8000']);
+});
+
+it('a token of a context goes to no other node', async () => {
+  await context('add', 'prod', '--url', 'https://a', '--token', 'secret');
+  expect(await target({ '--url': ['http://other'] })).toMatchObject({ urls: ['http://other'], token: null });
+  await expect(target({ '--url': ['http://other'], '--context': 'prod' })).rejects.toThrow('give one of them');
+});
+
+it('a context that is named goes before the variables, and --url before all', async () => {
+  await context('add', 'prod', '--url', 'http://127.0.0.1:1');
+  const environment = { HOME: home, RLOG_URL: 'http://127.0.0.1:2', RLOG_CONTEXT: 'none' };
+  const asked = async (...args: string[]) =>
+    (await runRlog(['get', '1', '--retry', '0', ...args], { environment })).complaints;
+  expect(await asked('--context', 'prod')).toContain('http://127.0.0.1:1 ');
+  expect(await asked('--url', 'http://127.0.0.1:3')).toContain('http://127.0.0.1:3 ');
+});
+
+it('says what is wrong', async () => {
+  const complaint = async (...args: string[]) => {
+    const { code, complaints } = await context(...args);
+    return [code, complaints.split('\n')[0]];
+  };
+  expect(await complaint('use', 'x')).toEqual([2, 'there is no context x']);
+  expect(await complaint('add', 'x')).toEqual([2, '--url is needed: the nodes of the log']);
+  expect(await complaint('add', 'a b', '--url', 'http://a')).toEqual([2, expect.stringContaining('is no name')]);
+  await context('add', 'prod', '--url', 'http://a');
+  await expect(target({ '--context': 'prd' })).rejects.toThrow('did you mean prod?');
+  writeFileSync(join(home, '.config/rlog/contexts.json'), '{');
+  expect(await complaint()).toEqual([2, expect.stringContaining('mend or delete the file')]);
+});

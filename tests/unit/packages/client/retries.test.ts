@@ -1,0 +1,48 @@
+/** How long a call of the client is tried again. */
+import { RefusedError, UnreachableError } from '#client/errors';
+import { Retries } from '#client/retries';
+
+const BUDGET_MS = 30_000;
+const DOWN = new UnreachableError('down', false);
+const CUT = new UnreachableError('cut', 'unknown');
+
+let now: number;
+
+beforeEach(() => {
+  now = 1_000;
+  jest.spyOn(performance, 'now').mockImplementation(() => now);
+});
+afterEach(() => jest.restoreAllMocks());
+
+describe('a call is tried again', () => {
+  it('at each other node at once, then after growing pauses, until the budget is spent', () => {
+    const retries = new Retries(BUDGET_MS, 3);
+    const pauses: (number | null)[] = [];
+    do {
+      pauses.push(retries.afterFailure(DOWN));
+      now += pauses.at(-1) ?? 0;
+    } while (pauses.at(-1) !== null);
+    expect(pauses.slice(0, 2)).toEqual([0, 0]);
+    expect(pauses[2]).toBeGreaterThanOrEqual(100);
+    expect(Math.max(...pauses.map(Number))).toBeLessThanOrEqual(2_000);
+    expect(now).toBeGreaterThan(1_000 + BUDGET_MS - 2_000);
+  });
+
+  it('after the time that the node asks for', () => {
+    const refused = new RefusedError({ status: 503, stored: false }, 7_000);
+    expect(new Retries(BUDGET_MS, 3).afterFailure(refused)).toBe(7_000);
+    expect(new Retries(5_000, 3).afterFailure(refused)).toBeNull();
+  });
+
+  it('for ever, when its connections are sound for a while each time', () => {
+    const retries = new Retries(BUDGET_MS, 1);
+    for (let cuts = 0; cuts < 100; cuts += 1) {
+      expect(retries.afterFailure(CUT)).not.toBeNull();
+      now += 20_000;
+    }
+  });
+
+  it('never with a budget of 0 and one node', () => {
+    expect(new Retries(0, 1).afterFailure(CUT)).toBeNull();
+  });
+});

@@ -1,0 +1,122 @@
+/** The page's end of the lab and the worker's end, joined without a worker. */
+import { LabSource } from '#console/lab/lab-source';
+import type { FromWorker } from '#console/lab/play/calls';
+import { FRAME_MS, LabHost } from '#console/lab/play/host';
+import { type AppendRequest, Refusal } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
+
+const REQUEST: AppendRequest = { message: 'a', w: 'all', timeoutMs: null, id: 'a', expectedSeq: null };
+
+class Joined {
+  readonly source: LabSource;
+  view: ClusterView | null = null;
+  private now = 0;
+  private readonly host: LabHost;
+
+  constructor() {
+    let hear: (message: FromWorker) => void = () => undefined;
+    this.host = new LabHost(
+      (message) => hear(structuredClone(message)),
+      () => this.now,
+    );
+    this.source = new LabSource({
+      send: (call) => this.host.take(structuredClone(call)),
+      listen: (listener) => {
+        hear = listener;
+      },
+    });
+    this.source.subscribe((view) => {
+      this.view = view;
+    });
+  }
+
+  /** Lets the worker's frames come until it is so. */
+  async until(isSo: (view: ClusterView) => boolean): Promise<ClusterView> {
+    for (let frame = 0; frame < 2_000; frame += 1) {
+      if (this.view !== null && isSo(this.view)) return this.view;
+      this.now += FRAME_MS;
+      this.host.frame();
+      await Promise.resolve();
+    }
+    throw new Error(`it does not come to this: ${JSON.stringify(this.view)}`);
+  }
+}
+
+const isWell = ({ closed, nodes }: ClusterView) => closed === null && nodes.every(({ isVoter }) => isVoter);
+
+async function wellCluster(): Promise<Joined> {
+  const joined = new Joined();
+  await joined.source.open('');
+  await joined.until(isWell);
+  return joined;
+}
+
+test('an append is answered, read on every node, and has a history', async () => {
+  const joined = await wellCluster();
+  const { source } = joined;
+  const outcome = source.append(REQUEST, new AbortController().signal);
+  await joined.until(({ commit }) => commit === 1);
+  await expect(outcome).resolves.toMatchObject({ status: 'acknowledged', seq: 1, w: 3 });
+  for (const node of ['master', 'secondary-1', 'secondary-2'])
+    await expect(source.entries(node, 1, 10)).resolves.toMatchObject([{ seq: 1, id: 'a', message: 'a' }]);
+  const history = await source.history(1);
+  expect(history?.acks.map(({ node }) => node).sort()).toEqual(['secondary-1', 'secondary-2']);
+  await expect(source.whatIf(['secondary-1', 'secondary-2'])).resolves.toMatchObject({ canElect: false });
+});
+
+test('an append that waits is shown with the nodes that have it, until its client goes', async () => {
+  const joined = await wellCluster();
+  const { source } = joined;
+  await source.setFaults('secondary-2', { delayMs: 60_000 });
+  const client = new AbortController();
+  const outcome = source.append(REQUEST, client.signal);
+  const isHeld = ({ waiting }: ClusterView) => waiting[0]?.acks.length === 2;
+  const { waiting, nodes } = await joined.until(isHeld);
+  expect(waiting).toMatchObject([{ seq: 1, id: 'a', w: 3, acks: ['master', 'secondary-1'] }]);
+  expect(nodes.find(({ id }) => id === 'secondary-2')?.faults).toMatchObject({ delayMs: 60_000, dropRate: 0 });
+  client.abort();
+  await expect(outcome).rejects.toMatchObject({ name: 'AbortError' });
+  await joined.until(({ waitingCount }) => waitingCount === 0);
+});
+
+test('a node that is stopped and started again is the same', async () => {
+  const joined = await wellCluster();
+  await joined.source.stop('secondary-1');
+  const stateOf = ({ nodes }: ClusterView) => nodes.find(({ id }) => id === 'secondary-1')?.state;
+  await joined.until((view) => stateOf(view) === 'stopped');
+  await joined.source.start('secondary-1');
+  await joined.until((view) => stateOf(view) === 'Healthy' && isWell(view));
+});
+
+test('a damaged link says so, and opens something new', async () => {
+  const { source } = new Joined();
+  await source.open('?scene=nothing');
+  expect(source.problem).toBe('The lab has no scene nothing.');
+  expect(source.status).toMatchObject({ isPlaying: true, setup: { nodes: 3 } });
+});
+
+test('nobody can act on a run of the simulation', async () => {
+  const { source } = new Joined();
+  await source.open('?run=7');
+  expect(source.status?.run).toContain('clients');
+  await expect(source.start('m1')).rejects.toBeInstanceOf(Refusal);
+});
+
+test('a master that was cut off does not stand for the log that went on without it', async () => {
+  const joined = new Joined();
+  const { source } = joined;
+  await source.open('?nodes=3&leaders=any&seed=7');
+  const { master: first } = await joined.until(isWell);
+  await source.perform({ do: 'cut', node: first ?? '' });
+  const { master: second, epoch } = await joined.until(({ master }) => master !== null && master !== first);
+  const third = ['node-1', 'node-2', 'node-3'].find((id) => id !== first && id !== second) ?? '';
+  const candidate = ({ nodes }: ClusterView) => nodes.find(({ id, role }) => id === second && role === 'master');
+  await source.perform({ do: 'kill', node: third });
+  await source.perform({ do: 'kill', node: second ?? '' });
+  await source.perform({ do: 'start', node: second ?? '' });
+  await joined.until((view) => candidate(view)?.holdsLock === true);
+  await source.perform({ do: 'stop broker', losesData: false });
+  const view = await joined.until((each) => candidate(each)?.holdsLock === false);
+  expect(view.master).toBeNull();
+  expect(view.epoch).toBeGreaterThanOrEqual(epoch);
+});

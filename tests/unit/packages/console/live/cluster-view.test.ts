@@ -1,0 +1,118 @@
+import { clusterView } from '#console/live/cluster-view';
+import { withEvent } from '#console/live/known-state';
+import type { NodeState } from '#console/model/view';
+import { knownState, masterReport, memberReport, RECEIVED_MS, secondaryReport } from './reports';
+
+const LIVE = { receivedMs: RECEIVED_MS, isLost: false };
+const nodeIn = (known: ReturnType<typeof knownState>, id: string) =>
+  clusterView(known, RECEIVED_MS).nodes.find((node) => node.id === id);
+
+test('a cluster in which all is well', () => {
+  const view = clusterView(knownState(), RECEIVED_MS + 400);
+  expect(view).toMatchObject({ master: 'master', log: 'aaaa', epoch: 2, head: 4, commit: 4, closed: null });
+  expect(view.nodes.map(({ id, role, state, isVoter, applied }) => [id, role, state, isVoter, applied])).toEqual([
+    ['master', 'master', 'ok', true, 4],
+    ['secondary-1', 'secondary', 'Healthy', true, 4],
+    ['secondary-2', 'secondary', 'Healthy', true, 4],
+  ]);
+  // 100 ms by the clock of the master, and 400 since its report came.
+  expect(view.nodes.map(({ lastSeenMs }) => lastSeenMs)).toEqual([null, 500, 500]);
+});
+
+test('times of the master are told by the clock of the browser', () => {
+  const waiting = [{ seq: 5, id: 'a', w: 3, acks: ['master'], sinceMs: 700 }];
+  const exposure = { masterOnly: 1, belowMajority: 1, oldestMs: 800 };
+  const report = masterReport({ waiting, waitingCount: 1, exposure });
+  const view = clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS);
+  expect(view.waiting[0]?.sinceMs).toBe(RECEIVED_MS - 300);
+  expect(view.exposure?.oldestMs).toBe(200);
+});
+
+test('a master that dies leads no more, keeps its positions, and nothing is appended', () => {
+  const known = withEvent(knownState(), { from: 'secondary-1', nodes: { master: null } }, RECEIVED_MS);
+  const view = clusterView(known, RECEIVED_MS);
+  expect(view).toMatchObject({ master: null, head: 4, exposure: null, closed: { reason: 'no-master' } });
+  expect(view.nodes[0]).toMatchObject({
+    id: 'master',
+    role: 'master',
+    state: 'unreachable',
+    applied: 4,
+    isVoter: true,
+  });
+});
+
+test('of a node that a new master has never heard, what it said itself counts', () => {
+  const unheard = memberReport('secondary-2', { status: 'Unknown', acked: 0, heardMs: null, isVoter: false });
+  const known = knownState({
+    master: { report: masterReport({ members: [unheard] }), ...LIVE },
+    'secondary-2': { report: secondaryReport('secondary-2'), ...LIVE, isLost: true },
+  });
+  expect(nodeIn(known, 'secondary-2')).toMatchObject({ state: 'Unknown', applied: 4, isVoter: true, lastSeenMs: null });
+});
+
+test('of two that lead, the one of the later epoch does', () => {
+  const leader = { node: 'secondary-2', httpUrl: '' };
+  const later = masterReport({ epoch: 3, leader });
+  const view = clusterView(knownState({ 'secondary-2': { report: later, ...LIVE } }), RECEIVED_MS);
+  expect([view.master, view.epoch]).toEqual(['secondary-2', 3]);
+});
+
+test('one that was cut off does not lead while another is elected in a later epoch', () => {
+  const elected = masterReport({ epoch: 3, leader: null, status: 'recovering', applied: 9 });
+  const view = clusterView(knownState({ 'secondary-2': { report: elected, ...LIVE } }), RECEIVED_MS);
+  expect([view.epoch, view.head, view.exposure]).toEqual([3, 9, null]);
+});
+
+test.each<[what: string, known: ReturnType<typeof knownState>, state: NodeState]>([
+  ['that cannot be read, before its master misses it', knownState({ 'secondary-2': null }), 'unreachable'],
+  [
+    'that cannot be read and is not heard',
+    knownState({
+      'secondary-2': null,
+      master: { report: masterReport({ members: [memberReport('secondary-2', { status: 'Unhealthy' })] }), ...LIVE },
+    }),
+    'Unhealthy',
+  ],
+  [
+    'that its launcher has stopped',
+    { ...knownState({ 'secondary-2': null }), launched: [{ id: 'secondary-2', state: 'stopped' }] },
+    'stopped',
+  ],
+  [
+    'whose log differs',
+    knownState({ 'secondary-2': { report: secondaryReport('secondary-2', { status: 'differs' }), ...LIVE } }),
+    'differs',
+  ],
+  [
+    'without a session at the broker',
+    knownState({ 'secondary-2': { report: secondaryReport('secondary-2', { status: 'disconnected' }), ...LIVE } }),
+    'recovering',
+  ],
+])('the state of a node %s', (_, known, state) => {
+  expect(nodeIn(known, 'secondary-2')?.state).toBe(state);
+});
+
+test('a launcher stops any node but the one that serves the page', () => {
+  const launched = ['master', 'secondary-1'].map((id) => ({ id, state: 'running' as const }));
+  const { nodes } = clusterView({ ...knownState(), launched }, RECEIVED_MS);
+  expect(nodes.map(({ canStop }) => canStop)).toEqual([true, false, false]);
+});
+
+test('a node with another log is shown with it, and a removed one only while it runs', () => {
+  const master = masterReport({ foreign: [{ id: 'stray', log: 'bbbb' }], nodes: ['master', 'secondary-1'] });
+  const removed = secondaryReport('secondary-2', { status: 'removed' });
+  const known = knownState({ master: { report: master, ...LIVE }, 'secondary-2': { report: removed, ...LIVE } });
+  expect(nodeIn(known, 'stray')).toMatchObject({ foreignLog: 'bbbb', state: 'unreachable' });
+  expect(nodeIn(known, 'secondary-2')?.state).toBe('removed');
+  expect(nodeIn({ ...known, nodes: { ...known.nodes, 'secondary-2': null } }, 'secondary-2')).toBeUndefined();
+});
+
+test('changes are added to the report, and a whole one replaces it', () => {
+  const first = withEvent(null, { from: 'a', nodes: { a: secondaryReport('a') } }, 1);
+  const second = withEvent(first, { from: 'a', nodes: { a: { atMs: 2_000, applied: 9 }, b: { applied: 1 } } }, 2);
+  expect(second.nodes).toEqual({
+    a: { report: secondaryReport('a', { atMs: 2_000, applied: 9 }), receivedMs: 2, isLost: false },
+  });
+  const third = withEvent(second, { from: 'a', nodes: { a: masterReport() } }, 3);
+  expect(third.nodes.a?.report).toEqual(masterReport());
+});

@@ -1,0 +1,195 @@
+import { LiveSource } from '#console/live/live-source';
+import type { Told } from '#console/live/state-stream';
+import { type AppendRequest, Refusal } from '#console/model/source';
+import type { ClusterView } from '#console/model/view';
+import { knownState } from './reports';
+
+const APPEND: AppendRequest = { message: 'm', w: 'all', timeoutMs: null, id: 'a', expectedSeq: null };
+const BASE = 'http://node/console/';
+
+type Answered = readonly [status: number, body: unknown];
+
+/** The page around the source: its worker, its storage, and the node's answers by path. */
+class Page {
+  readonly asked: { readonly url: string; readonly init: RequestInit }[] = [];
+  readonly posted: unknown[] = [];
+  readonly stored = new Map<string, string>();
+  readonly views: (ClusterView | null)[] = [];
+  readonly refusals: (Refusal | null)[] = [];
+  readonly source: LiveSource;
+  answers: (path: string) => Answered | Promise<Answered> = () => [404, { detail: 'nothing' }];
+  readonly port = {
+    onmessage: null as ((event: { data: Told }) => void) | null,
+    postMessage: (asked: unknown) => this.posted.push(asked),
+  };
+
+  constructor() {
+    const tokens = {
+      getItem: (key: string) => this.stored.get(key) ?? null,
+      setItem: (key: string, value: string) => void this.stored.set(key, value),
+    };
+    const connect = () => this.port as unknown as MessagePort;
+    this.source = new LiveSource({ base: BASE, connect, tokens });
+    jest.spyOn(globalThis, 'fetch').mockImplementation(async (url, init = {}) => {
+      this.asked.push({ url: String(url), init });
+      init.signal?.throwIfAborted();
+      const [status, body] = await this.answers(String(url).slice(BASE.length - 1));
+      return Response.json(body, { status });
+    });
+  }
+
+  watch(): () => void {
+    return this.source.subscribe((view, refusal) => {
+      this.views.push(view);
+      this.refusals.push(refusal);
+    });
+  }
+
+  tell(told: Partial<Told>): void {
+    this.port.onmessage?.({ data: { state: null, refusal: null, ...told } });
+  }
+}
+
+let page: Page;
+let unsubscribe: () => void;
+const seen = Object.assign(new EventTarget(), { visibilityState: 'visible' });
+
+beforeEach(() => {
+  seen.visibilityState = 'visible';
+  Object.assign(globalThis, { document: seen, window: new EventTarget() });
+  page = new Page();
+  unsubscribe = page.watch();
+});
+afterEach(() => {
+  unsubscribe();
+  jest.restoreAllMocks();
+});
+
+test('the state is asked for while somebody looks at the page', () => {
+  const asks = { base: BASE, token: null };
+  expect(page.posted).toEqual([asks]);
+  seen.visibilityState = 'hidden';
+  seen.dispatchEvent(new Event('visibilitychange'));
+  seen.visibilityState = 'visible';
+  seen.dispatchEvent(new Event('visibilitychange'));
+  unsubscribe();
+  expect(page.posted).toEqual([asks, null, asks, null]);
+});
+
+test('a view that nobody looked at does not grow older than what was told', async () => {
+  jest.useFakeTimers();
+  unsubscribe();
+  unsubscribe = page.watch();
+  page.tell({ state: knownState() });
+  await jest.advanceTimersByTimeAsync(2_000);
+  const seenAt = page.views.at(-1)?.atMs;
+  expect(seenAt).toBe(Date.now());
+  seen.visibilityState = 'hidden';
+  seen.dispatchEvent(new Event('visibilitychange'));
+  await jest.advanceTimersByTimeAsync(60_000);
+  expect(page.views.at(-1)?.atMs).toBe(seenAt);
+  jest.useRealTimers();
+});
+
+test('whoever subscribes later is told at once', () => {
+  page.tell({ state: knownState() });
+  const views: (ClusterView | null)[] = [];
+  page.source.subscribe((view) => views.push(view))();
+  expect(views).toMatchObject([{ master: 'master', servedBy: 'secondary-1' }]);
+});
+
+test('a token that the user gives is kept for the tab, and sent with everything', async () => {
+  page.tell({ refusal: { kind: 'token', message: 'send a token' } });
+  expect([page.views.at(-1), page.refusals.at(-1)?.kind]).toEqual([null, 'token']);
+  page.source.useToken('secret');
+  expect(page.posted.at(-1)).toEqual({ base: BASE, token: 'secret' });
+  expect([...page.stored.values()]).toEqual(['secret']);
+  page.answers = () => [200, []];
+  await page.source.entries('secondary-2', 1, 10);
+  expect(page.asked.at(-1)?.init.headers).toMatchObject({ Authorization: 'Bearer secret' });
+});
+
+test('what is for another node goes through the one that serves the page', async () => {
+  page.tell({ state: knownState() });
+  const entry = { seq: 1, epoch: 1, id: 'a', ts: '1970-01-01T00:00:01.000Z', message: 'm' };
+  page.answers = () => [200, [entry]];
+  expect(await page.source.entries('secondary-1', 1, 10)).toEqual([{ ...entry, ts: 1_000 }]);
+  await page.source.entries('secondary-2', 5, 10);
+  await page.source.whatIf(['master', 'secondary-1']);
+  await page.source.setFaults('secondary-2', { paused: true });
+  await page.source.stop('secondary-2');
+  expect(page.asked.map(({ url, init }) => `${init.method} ${url.slice(BASE.length)}`)).toEqual([
+    'GET messages?from=1&limit=10',
+    'GET nodes/secondary-2/messages?from=5&limit=10',
+    'GET nodes/master/members/what-if?lose=master,secondary-1',
+    'PUT nodes/secondary-2/faults',
+    'POST nodes/secondary-2/stop',
+  ]);
+});
+
+test('a refusal has the words of the node, and the history of an old entry is null', async () => {
+  page.tell({ state: knownState() });
+  page.answers = (path) => (path.endsWith('history') ? [404, { detail: 'gone' }] : [403, { detail: 'not permitted' }]);
+  expect(await page.source.history(1)).toBeNull();
+  await expect(page.source.stop('master')).rejects.toMatchObject({ message: 'not permitted', kind: 'token' });
+  page.answers = () => [400, { detail: 'delayMs: must be a number' }];
+  await expect(page.source.setFaults('master', {})).rejects.toEqual(new Refusal('delayMs: must be a number'));
+});
+
+describe('an append', () => {
+  const receipt = { seq: 5, w: 3, acks: ['master', 'secondary-1', 'secondary-2'] };
+  const taken = jest.fn();
+  const append = (request: Partial<AppendRequest> = {}, signal = new AbortController().signal) =>
+    page.source.append({ ...APPEND, ...request }, signal, taken);
+
+  beforeEach(() => page.tell({ state: knownState() }));
+
+  test.each<[status: number, body: object, outcome: object]>([
+    [201, receipt, { status: 'acknowledged', ...receipt }],
+    [503, { detail: 'read-only', stored: false }, { status: 'refused', stored: false, detail: 'read-only' }],
+    [504, { detail: 'late', stored: true, seq: 5 }, { status: 'timeout', stored: true, seq: 5 }],
+    [503, { detail: 'deposed', stored: 'unknown', seq: 5 }, { status: 'unknown', stored: 'unknown', seq: 5 }],
+  ])('that is answered with %i', async (status, body, outcome) => {
+    page.answers = () => [status, body];
+    expect(await append({ timeoutMs: 100 })).toMatchObject(outcome);
+    const { url, init } = page.asked[0] ?? {};
+    expect([url, JSON.parse(String(init?.body))]).toEqual([
+      `${BASE}nodes/master/messages`,
+      { message: 'm', w: 'all', timeoutMs: 100, id: 'a' },
+    ]);
+  });
+
+  test('without an answer may be stored, and one that needs a token is refused', async () => {
+    page.answers = () => Promise.reject(new TypeError('failed to fetch'));
+    expect(await append()).toMatchObject({ status: 'unknown', stored: 'unknown' });
+    page.answers = () => [401, { detail: 'send a token' }];
+    await expect(append()).rejects.toMatchObject({ kind: 'token' });
+  });
+
+  test('waits without a connection of its own while two others have one', async () => {
+    jest.useFakeTimers({ advanceTimers: true });
+    const blocked = new AbortController();
+    const never = new Promise<Answered>((_, reject) => {
+      blocked.signal.addEventListener('abort', () => reject(blocked.signal.reason as Error));
+    });
+    page.answers = () => never;
+    const held = [append({ id: 'one' }, blocked.signal), append({ id: 'two' }, blocked.signal)];
+    let holders = 1;
+    page.answers = (path) => {
+      const acks = receipt.acks.slice(0, holders);
+      if (!path.includes('/replication')) return [504, { seq: 7, w: 3, acks, stored: true, detail: 'late' }];
+      holders += 1;
+      return holders < 3 ? [504, { seq: 7, w: 3, acks, stored: true, detail: 'late' }] : [200, { ...receipt, seq: 7 }];
+    };
+    const third = append({ id: 'three' });
+    await jest.advanceTimersByTimeAsync(3_000);
+    expect(await third).toMatchObject({ status: 'acknowledged', seq: 7 });
+    expect(taken).toHaveBeenLastCalledWith(expect.objectContaining({ seq: 7, w: 3, acks: ['master'] }));
+    const own = page.asked.slice(2).map(({ url }) => url.slice(BASE.length));
+    const poll = 'nodes/master/messages/7/replication?w=all&timeoutMs=0';
+    expect(own).toEqual(['nodes/master/messages', poll, poll]);
+    blocked.abort();
+    expect((await Promise.all(held)).map(({ status }) => status)).toEqual(['unknown', 'unknown']);
+    jest.useRealTimers();
+  });
+});

@@ -1,0 +1,50 @@
+/** What somebody reads first who opens the console. */
+import { headline } from '#console/page/state/headline';
+import { clusterView, masterView, nodeView } from '#tests/support/console-view';
+
+const away = nodeView('secondary-2', { state: 'stopped' });
+
+test.each([
+  ['nothing is wrong', {}, 'Accepts appends', 'All 3 nodes are up.'],
+  [
+    'a node is away',
+    { nodes: [masterView({ state: 'degraded' }), nodeView('secondary-1'), away] },
+    'Accepts appends, degraded',
+    'secondary-2 is stopped. Appends that need every node wait.',
+  ],
+  [
+    'a node follows, with another log',
+    { nodes: [masterView(), nodeView('secondary-1', { state: 'foreign' })] },
+    'Accepts appends, degraded',
+    'secondary-1 holds another log.',
+  ],
+  [
+    'a majority is missing',
+    { closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1', 'secondary-2'] } },
+    'No appends accepted',
+    'Too few nodes are up without secondary-1 and secondary-2. Reads go on.',
+  ],
+  [
+    'the master has lost the broker, and hears nobody',
+    {
+      nodes: [masterView({ state: 'read-only', trouble: 'No session with the broker.' }), nodeView('secondary-1')],
+      closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1'] },
+    },
+    'No appends accepted',
+    'No session with the broker.',
+  ],
+  [
+    'the log is closed for another reason while a node is missing',
+    { closed: { reason: 'recovering', detail: 'Not ready yet.', missing: ['secondary-2'] } },
+    'No appends accepted',
+    'Not ready yet.',
+  ],
+  [
+    'no node leads',
+    { closed: { reason: 'no-master', detail: 'No node leads the log.', missing: [] } },
+    'No appends accepted',
+    'No node leads the log.',
+  ],
+] as const)('%s', (_, change, text, reason) => {
+  expect(headline(clusterView(change))).toMatchObject({ text, reason });
+});

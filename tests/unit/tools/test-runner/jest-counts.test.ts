@@ -1,0 +1,46 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { ROOT } from '#tools/build';
+import { readCounts } from '#tools/test-runner/jest-counts';
+
+let folder: string;
+let file: string;
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'jest-counts-'));
+  file = join(folder, 'results.json');
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** As jest's --json option writes it. */
+function write(testResults: readonly object[], numPassedTests = 0): void {
+  writeFileSync(file, JSON.stringify({ numPassedTests, testResults }));
+}
+
+const ran = (fullName: string, duration: number, status = 'passed') => ({ fullName, duration, status });
+
+test('counts what passed, and names what failed, was skipped or took long', () => {
+  const tests = [ran('short', 9_000), ran('long', 10_400), ran('longer', 61_000, 'failed')];
+  const skipped = { fullName: 'left out', duration: null, status: 'pending' };
+  write([{ name: join(ROOT, 'a.test.ts'), status: 'failed', assertionResults: [...tests, skipped] }], 2);
+  expect(readCounts(file, 'exit code 1')).toEqual({
+    passed: 2,
+    failures: ['a.test.ts: longer'],
+    skips: ['a.test.ts: left out'],
+    longest: ['  61 s a.test.ts: longer', '  10 s a.test.ts: long'],
+  });
+});
+
+test('a file that did not load is one failure, and so is a run without results', () => {
+  write([{ name: join(ROOT, 'a.test.ts'), status: 'failed', assertionResults: [] }]);
+  expect(readCounts(file, 'exit code 1').failures).toEqual(['a.test.ts did not run']);
+  rmSync(file);
+  expect(readCounts(file, null).failures).toEqual(['it wrote no results']);
+  expect(readCounts(file, 'took longer than 60 s').failures).toEqual(['took longer than 60 s']);
+});
+
+test('a run that ended badly though no test failed is a failure', () => {
+  write([{ name: join(ROOT, 'a.test.ts'), status: 'passed', assertionResults: [ran('short', 1)] }], 1);
+  expect(readCounts(file, 'killed by SIGKILL')).toMatchObject({ passed: 1, failures: ['killed by SIGKILL'] });
+});

@@ -1,0 +1,67 @@
+/**
+ * Bundles what is quicker or only possible as one file. A bundle that is newer than its sources and
+ * this file stays.
+ */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type BuildOptions, buildSync } from 'esbuild';
+
+/**
+ * The client library for browsers: one ES module without imports, for bundlers and for pages that
+ * have none.
+ * @throws Error with the complaints of esbuild
+ */
+export function bundleClient(root: string): void {
+  const sources = ['packages/client', 'shared/process/nearest.ts'];
+  const outfile = 'dist/packages/client/browser.mjs';
+  bundle(root, { sources, entry: 'packages/client/index.ts', outfile }, ES_MODULE);
+}
+
+const ES_MODULE: BuildOptions = { format: 'esm', platform: 'browser', target: 'es2022' };
+
+/**
+ * The programs of the nodes, each with this project's modules and zod's in one file: a node starts in
+ * two thirds of the time that it needs to find and read them one by one. Other packages are loaded
+ * from node_modules, as they rely on their own files.
+ * @throws Error with the complaints of esbuild
+ */
+export function bundleNodes(root: string): void {
+  const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+    readonly dependencies: Readonly<Record<string, string>>;
+  };
+  const external = Object.keys(dependencies).filter((name) => name !== 'zod');
+  for (const role of ['master', 'secondary']) {
+    const entry = `services/main/${role}.ts`;
+    const outfile = `dist/services/${role}/main.js`;
+    const sources = ['services', 'shared', 'package-lock.json'];
+    bundle(root, { sources, entry, outfile }, { ...COMMON_JS, external });
+  }
+}
+
+const COMMON_JS: BuildOptions = { format: 'cjs', platform: 'node', target: 'node20', sourcemap: true };
+
+interface Bundle {
+  /** Files and folders. */
+  readonly sources: readonly string[];
+  readonly entry: string;
+  readonly outfile: string;
+}
+
+function bundle(root: string, { sources, entry, outfile }: Bundle, options: BuildOptions): void {
+  const builtAt = changedAt(join(root, outfile));
+  const paths = [__filename, ...sources.map((source) => join(root, source))];
+  if (paths.every((path) => newestIn(path) < builtAt)) return;
+  buildSync({ ...options, entryPoints: [join(root, entry)], outfile: join(root, outfile), bundle: true });
+}
+
+/** Of a file, or of a folder and all that is in it: what is removed changes its folder. */
+function newestIn(path: string): number {
+  const isFolder = statSync(path).isDirectory();
+  const inside = isFolder ? readdirSync(path, { recursive: true, encoding: 'utf8' }) : [];
+  return Math.max(changedAt(path), ...inside.map((name) => changedAt(join(path, name))));
+}
+
+/** 0 when there is no such file. */
+function changedAt(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+}

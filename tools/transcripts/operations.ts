@@ -1,0 +1,210 @@
+/**
+ * The transcripts of docs/operations.md: starts a cluster with `npm start` in an empty folder, and
+ * has its nodes lose and exchange their folders. In the end the folder is deleted; where RabbitMQ
+ * was a container, its volume too.
+ */
+import { join } from 'node:path';
+import { ROOT } from '../build';
+import { health, post, removeVolume, startCluster, untilAllVote } from './cluster';
+import { type Place, type Running, run, type Terminal, transcribe, until } from './terminal';
+
+const append = (message: string) => post(`{"message": "${message}"}`);
+const PAID = post('{"message": "paid", "id": "order-1"}');
+const fields = (port: number, names: string) =>
+  `curl -s localhost:${port}/health | node -pe 'const {${names}} = JSON.parse(fs.readFileSync(0)); ({${names}})'`;
+
+/** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
+export function operations(home: string): Promise<Record<string, string>> {
+  return new Operations(home).run();
+}
+
+class Operations {
+  private readonly place: Place;
+  private readonly started: Running[] = [];
+
+  constructor(private readonly home: string) {
+    const data = join(home, 'data');
+    const backup = join(home, 'log.backup');
+    this.place = {
+      cwd: ROOT,
+      real: (command) => command.replaceAll('./data', data).replaceAll('./log.backup', backup),
+      // Without the noise of the build.
+      shown: (text) =>
+        text
+          .replaceAll(data, './data')
+          .replaceAll(backup, './log.backup')
+          .replaceAll(/\S*\.\.\/\S*\/data\//g, './data/')
+          .replaceAll('building …\n', '')
+          .trimEnd(),
+    };
+  }
+
+  async run(): Promise<Record<string, string>> {
+    const transcript = (use: (terminal: Terminal) => Promise<void>) => transcribe(this.place, use.bind(this));
+    const typed = (use: (terminal: Terminal) => Promise<void>) =>
+      transcribe({ ...this.place, isTerminal: true }, use.bind(this));
+    try {
+      return {
+        identity: await transcript(this.identity),
+        inspect: await transcript(this.inspect),
+        begin: await transcript(this.begin),
+        foreign: await transcript(this.foreign),
+        force: await transcript(this.force),
+        backup: await typed(this.backup),
+        'same-log': await typed(this.sameLog),
+        trim: await typed(this.trim),
+      };
+    } finally {
+      await this.stop();
+      for (const cluster of this.started) await removeVolume(this.place, cluster);
+    }
+  }
+
+  private async start(environment = ''): Promise<Running> {
+    const command = `${environment} node tools/run.js tools/start.ts --data ./data`;
+    const cluster = await startCluster(this.place, command);
+    this.started.push(cluster);
+    return cluster;
+  }
+
+  private async stop(): Promise<void> {
+    await this.started.at(-1)?.stop();
+  }
+
+  private async identity(terminal: Terminal): Promise<void> {
+    await this.start();
+    await run(this.place, append('one'));
+    await run(this.place, append('two'));
+    await terminal.type(fields(8000, 'status, log, voters'));
+    await terminal.type('cat ./data/log-id');
+    await this.stop();
+  }
+
+  private async inspect(terminal: Terminal): Promise<void> {
+    await terminal.type('npm run -s inspect -- ./data/secondary-1');
+    await terminal.type('npm run -s inspect -- ./data/secondary-1 --entries 2> /dev/null');
+  }
+
+  private async begin(terminal: Terminal): Promise<void> {
+    await terminal.type('npm run -s begin -- ./data/new-master');
+    await terminal.type('npm run -s inspect -- ./data/new-master');
+    await terminal.type('npm run -s begin -- ./data/master');
+    await run(this.place, 'rm -r ./data/new-master');
+  }
+
+  /** secondary-2 comes with the folder of a log that was begun somewhere else. */
+  private async foreign(terminal: Terminal): Promise<void> {
+    await this.exchangeFolder();
+    terminal.say('with the kept id the node does not start, and npm start says why');
+    terminal.show('npm start', this.said(await this.start(), 'secondary-2 (pid'));
+    terminal.say('with LOG_ID=auto it runs, and takes part in nothing');
+    await this.start('LOG_ID=auto');
+    await until('the master has heard of it', async () => ((await health()).foreign as unknown[]).length === 1);
+    terminal.show('LOG_ID=auto npm start', '…');
+    await terminal.type(fields(8000, 'status, log, foreign'));
+    await terminal.type(fields(8002, 'status, log, applied, foreign'));
+    await terminal.type('curl -s localhost:8002/messages');
+    terminal.say('look at what it holds, by the id of its log');
+    await terminal.type(`curl -s 'localhost:8002/messages?log=${(await health(8002)).log}'`);
+    await this.stop();
+    terminal.say('stop it, save what it holds, give it an empty folder, and start again');
+    await terminal.type('npm run -s inspect -- ./data/secondary-2 --entries > ./data/saved.ndjson 2> /dev/null');
+    await terminal.type('cat ./data/saved.ndjson');
+    await terminal.type('mv ./data/secondary-2 ./data/secondary-2.foreign');
+    await this.start();
+    await untilAllVote();
+    terminal.show('npm start', '…');
+    await terminal.type(fields(8000, 'status, log, voters'));
+    await this.stop();
+  }
+
+  private async exchangeFolder(): Promise<void> {
+    await run(this.place, `mv ./data ${this.home}/kept`);
+    await this.start('LOG_NAME=rlog');
+    await run(this.place, append('of another log'));
+    await until('secondary-2 has it', async () => (await health(8002)).applied === 1);
+    await this.stop();
+    await run(this.place, `rm -r ${this.home}/kept/secondary-2 && mv ./data/secondary-2 ${this.home}/kept`);
+    await run(this.place, `mv ./data ${this.home}/spare && mv ${this.home}/kept ./data`);
+  }
+
+  private async force(terminal: Terminal): Promise<void> {
+    terminal.say('two of three folders are lost');
+    await terminal.type('rm -r ./data/secondary-1 ./data/secondary-2');
+    const cluster = await this.start();
+    terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nWatch it')}`);
+    const command = 'npm run -s force -- --url http://127.0.0.1:8000 --log rlog';
+    const output = await run(this.place, command, 'rlog\n');
+    terminal.show(command, output.replace('to force it: ', 'to force it: rlog\n'));
+    await untilAllVote();
+    await terminal.type(fields(8000, 'status, log, branch, forcedEpoch, voters'));
+  }
+
+  /** A log of its own, of which everything is lost. */
+  private async backup(terminal: Terminal): Promise<void> {
+    await this.stop();
+    await run(this.place, 'rm -r ./data');
+    await this.start();
+    await untilAllVote();
+    await run(this.place, append('hello'));
+    await run(this.place, PAID);
+    await terminal.type('npx rlog backup ./log.backup');
+    await terminal.type('npx rlog verify ./log.backup');
+    await this.stop();
+    terminal.say('all nodes and the broker are lost');
+    await terminal.type('rm -r ./data');
+    await terminal.type('npx rlog restore ./log.backup --data ./data/master');
+    await this.start();
+    await untilAllVote();
+    terminal.show('npm start', '…');
+    terminal.say('a client does not know whether its append is in the log, and sends it again');
+    await terminal.type(PAID);
+    await terminal.type(append('next'));
+    await terminal.type('curl -s localhost:8001/messages');
+    await this.stop();
+  }
+
+  private async sameLog(terminal: Terminal): Promise<void> {
+    await terminal.type('rm -r ./data');
+    await terminal.type('npx rlog restore ./log.backup --data ./data/master --same-log');
+    const cluster = await this.start();
+    terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nIt goes on')}`);
+    await terminal.type('npx rlog members force rlog --yes');
+    await untilAllVote();
+    await terminal.type(fields(8000, 'status, log, branch, head'));
+  }
+
+  /** A log of three files, of which the last one is kept. */
+  private async trim(terminal: Terminal): Promise<void> {
+    await this.stop();
+    await run(this.place, 'rm -r ./data');
+    await this.start();
+    await untilAllVote();
+    await run(this.place, PAID);
+    const lines = 'node -e \'for (let i = 2; i <= 4000; i++) console.log(i + "x".repeat(50_000))\'';
+    await run(this.place, `${lines} | npx rlog append --w all`);
+    await terminal.type('du -sh ./data/master');
+    await terminal.type('npx rlog trim 3990 --yes');
+    await until('the disk of the master is freed', async () => {
+      return (await run(this.place, 'ls ./data/master')).match(/\.log$/gm)?.length === 1;
+    });
+    await terminal.type('du -sh ./data/master');
+    await terminal.type("curl -s 'localhost:8000/messages?from=1'");
+    terminal.say('the id is known for as long as the log lives');
+    await terminal.type(PAID);
+    terminal.say('a node that has lost its disk fetches what is kept');
+    await terminal.type('npx rlog stop secondary-2 --data ./data');
+    await terminal.type('rm -r ./data/secondary-2');
+    await terminal.type('npx rlog start secondary-2 --data ./data');
+    await untilAllVote();
+    await until('secondary-2 knows of the trim', async () => (await health(8002)).first === 3990);
+    await terminal.type('npx rlog verify');
+  }
+
+  /** A part of what the cluster has printed. @param to left out: the end */
+  private said({ text }: Running, from: string, to?: string): string {
+    const start = text.indexOf(from);
+    if (start < 0) throw new Error(`npm start did not say: ${from}`);
+    return this.place.shown(text.slice(start, to === undefined ? undefined : text.indexOf(to, start)));
+  }
+}
