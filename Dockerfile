@@ -19,7 +19,7 @@ FROM ${NODE_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-update-notifier
-COPY tsconfig.json tsconfig.build.json ./
+COPY tsconfig.json ./
 COPY shared shared
 COPY services services
 COPY tools tools

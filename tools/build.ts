@@ -1,23 +1,18 @@
 /**
- * `npm run build`: compiles what runs to dist/, and nothing when that is up to date. `tsc -b` finds
- * that out from the files' times and contents within half a second; what is compiled anew takes
- * some seconds. Beside it lie bundles: the programs of the nodes, the client for browsers (bundles.ts)
- * and the console's page (build-console.ts).
+ * `npm run build`: compiles what ships to dist/, and nothing when that is up to date. Beside the
+ * modules lie bundles: the programs of the nodes, the client for browsers (bundles.ts) and the console's
+ * page (build-console.ts). Types are checked by `npm run typecheck`, not here.
  */
-import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineProgram } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { buildConsole } from './build-console';
-import { bundleClient, bundleNodes } from './bundles';
+import { bundleClient, bundleNodes, compileModules } from './bundles';
 import { writeReleasedPaths } from './released-paths';
 
 /** Of the checkout. */
 export const ROOT = join(__dirname, '..');
-
-/** A cold build takes 8 s here. */
-const BUILD_MS_MAX = 300_000;
 
 const PROGRAM = defineProgram({
   does: 'Compiles what runs to dist/.',
@@ -32,26 +27,23 @@ const SILENT_MS = 1500;
 /** Resolves with whether dist/ is up to date. The complaints of compiler and bundler are on stderr. */
 export async function build(): Promise<boolean> {
   const notice = setTimeout(() => process.stderr.write('building …\n'), SILENT_MS);
-  const done = await Promise.all([compile(), buildConsole(ROOT)]).finally(() => clearTimeout(notice));
+  const done = await Promise.all([buildConsole(ROOT), compile()]).finally(() => clearTimeout(notice));
   return done.every(Boolean);
 }
 
 async function compile(): Promise<boolean> {
-  const child = spawn(process.execPath, [require.resolve('typescript/bin/tsc'), '-b', 'tsconfig.build.json'], {
-    cwd: ROOT,
-    stdio: ['ignore', 2, 2],
-    timeout: BUILD_MS_MAX,
-  });
-  const endWithUs = () => child.kill();
-  process.once('exit', endWithUs);
-  const code = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
-  process.removeListener('exit', endWithUs);
-  if (code !== 0) return false;
+  try {
+    compileModules(ROOT);
+    bundleClient(ROOT);
+    bundleNodes(ROOT);
+  } catch (error) {
+    // esbuild has printed its diagnostics.
+    if (error instanceof Error && 'errors' in error) return false;
+    throw error;
+  }
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   mapImports(manifest);
   makeRunnable(manifest);
-  bundleClient(ROOT);
-  bundleNodes(ROOT);
   writeReleasedPaths(join(ROOT, 'dist'));
   return true;
 }

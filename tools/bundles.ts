@@ -1,10 +1,31 @@
 /**
- * Bundles what is quicker or only possible as one file. A bundle that is newer than its sources and
- * this file stays.
+ * Compiles the modules with esbuild, and bundles what is quicker or only possible as one file. An output
+ * that is newer than its sources and this file stays.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
+
+/** These ship inside a bundle only. */
+const BUNDLED = /^(services.main|packages.console|packages.simulator)\b/;
+
+/**
+ * Each shipped module to its own file in dist/.
+ * @throws Error with the complaints of esbuild
+ */
+export function compileModules(root: string): void {
+  const configuredAt = Math.max(changedAt(__filename), changedAt(join(root, 'tsconfig.json')));
+  const isStale = (source: string): boolean =>
+    changedAt(join(root, 'dist', source.replace(/\.ts$/, '.js'))) <=
+    Math.max(configuredAt, changedAt(join(root, source)));
+  const entryPoints = ['services', 'shared', 'packages']
+    .flatMap((top) =>
+      readdirSync(join(root, top), { recursive: true, encoding: 'utf8' }).map((name) => join(top, name)),
+    )
+    .filter((source) => source.endsWith('.ts') && !BUNDLED.test(source) && isStale(source));
+  if (entryPoints.length > 0)
+    buildSync({ ...COMMON_JS, absWorkingDir: root, entryPoints, outbase: '.', outdir: 'dist' });
+}
 
 /**
  * The client library for browsers: one ES module without imports, for bundlers and for pages that
