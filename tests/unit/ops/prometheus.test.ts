@@ -23,24 +23,12 @@ const ALERTS: readonly Alert[] = read('ops/prometheus/rules.yml')
     runbook: /runbook: (.+)/.exec(text)?.[1] ?? '',
   }));
 
-/** The anchors that a forge makes of the headings of a page. */
-function anchorsOf(page: string): readonly string[] {
-  const headings = [...page.replaceAll(/```[\s\S]*?```/g, '').matchAll(/^#+ (.+)$/gm)].map(
-    ([, heading = '']) => heading,
-  );
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\w\s-]/g, '')
-      .replaceAll(' ', '-'),
-  );
-}
-
 test.each(ALERTS)('$name asks for metrics that nodes export, and names its runbook', ({ name, query, runbook }) => {
   expect(metricsIn(query)).not.toEqual([]);
   for (const metric of metricsIn(query)) expect(Object.keys(METRICS)).toContain(metric);
-  const [page = '', anchor = ''] = runbook.split('#');
-  expect(anchorsOf(read(page))).toContain(anchor);
+  // The link check resolves the anchor.
+  expect(runbook).toMatch(/^docs\/.+\.md#./);
+  const [page = ''] = runbook.split('#');
   expect(read(page)).toContain(`\`${name}\``);
 });
 

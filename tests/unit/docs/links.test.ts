@@ -1,0 +1,44 @@
+/** Links and anchors resolve: in the pages, and in source files and alert rules that name a page. */
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { brokenReferences } from '#tests/support/links';
+
+const ROOT = join(__dirname, '../../..');
+const FOLDERS = '.ci .github bench docs examples ops packages rabbitmq services shared tests tools'.split(' ');
+/** Not our present text: dependencies, build output, and recordings of earlier releases. */
+const EXCLUDED = ['node_modules', 'dist', 'recorded', 'images'];
+
+function filesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isFile()) return folder !== '' || /\.(md|yaml|json|m?js)$|^Dockerfile$/.test(path) ? [path] : [];
+    const isOurs = folder === '' ? FOLDERS.includes(path) : !EXCLUDED.includes(entry.name);
+    return entry.isDirectory() && isOurs ? filesIn(path) : [];
+  });
+}
+
+const FILES = filesIn('').filter((path) => path !== relative(ROOT, __filename));
+
+test('every link, anchor and named page exists', () => {
+  expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml')]));
+  expect(FILES.flatMap((path) => brokenReferences(ROOT, path).map((target) => `${path} → ${target}`))).toEqual([]);
+});
+
+test.each([
+  ['docs/a.md', '[ok](b.md#get-messagesseq) [ok](https://example.com) `[code](x.md)`', []],
+  ['docs/a.md', '[page](gone.md) ![picture](gone.png)', [join('docs/gone.md'), join('docs/gone.png')]],
+  ['docs/a.md', '# Here\n[ok](#here) [wrapped\nlink](#there)', ['docs/a.md#there']],
+  ['rules.yml', 'runbook: docs/b.md#a-shell-comment', ['docs/b.md#a-shell-comment']],
+  ['error.ts', "'See docs/b.md, docs/old/page.md or GONE.md.'", ['docs/old/page.md', 'GONE.md']],
+])('in %s with %j the check finds %j', (path, text, broken) => {
+  const root = mkdtempSync(join(tmpdir(), 'rlog-links-'));
+  try {
+    mkdirSync(join(root, 'docs'));
+    writeFileSync(join(root, 'docs/b.md'), '## `GET /messages/:seq`\n\n```sh\n# a shell comment\n```\n');
+    writeFileSync(join(root, path), text);
+    expect(brokenReferences(root, path)).toEqual(broken);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
