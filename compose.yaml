@@ -14,7 +14,7 @@
 #   docker compose --profile '*' down                    stops it all; the log stays in the volumes (`down --volumes` deletes it)
 #
 # Every value has a default that works on a laptop; what is secret must be set anywhere else, in the environment or in a file
-# `.env` (docs/docker.md). Passwords become part of URLs: letters, digits, `-` and `_`.
+# `.env` (docs/operations/containers.md). Passwords become part of URLs: letters, digits, `-` and `_`.
 name: replicated-log
 
 x-broker: &broker

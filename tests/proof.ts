@@ -1,4 +1,4 @@
-/** `npm run proof`: writes what can be measured into docs/proof.md, between its marks. */
+/** `npm run proof`: writes what can be measured into docs/internals/verification.md, between its marks. */
 import { readFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { resolve } from 'node:path';
@@ -10,7 +10,7 @@ import type { Summary } from './chaos/report';
 import { FIRST_SEED, findBug } from './simulation/planted/alarm';
 import { PLANTED_BUGS } from './simulation/planted/bugs';
 
-const PAGE = resolve(__dirname, '../docs/proof.md');
+const PAGE = resolve(__dirname, '../docs/internals/verification.md');
 const RATE_RUNS = 400;
 const RATE_SEED = 1_000;
 /** The size of run that the rate is stated for. */
@@ -109,7 +109,7 @@ function put(place: string, text: string): void {
 }
 
 const PROGRAM = defineProgram({
-  does: `Writes into docs/proof.md after how many seeds each planted bug is found, how many runs a second are simulated, and, from
+  does: `Writes into docs/internals/verification.md after how many seeds each planted bug is found, how many runs a second are simulated, and, from
 the reports of chaos runs that are named, what these came to.`,
   synopsis: ['npm run proof -- [chaos-reports/chaos-N.json …]'],
   options: {},

@@ -19,10 +19,10 @@ interface FaultRow {
 }
 
 const PROGRAM = defineProgram({
-  does: 'Makes the table of docs/faults.md from what the fault tests measured.',
+  does: 'Makes the table of docs/reference/faults.md from what the fault tests measured.',
   synopsis: [
     'RLOG_FAULT_REPORT=faults.jsonl npm run test:integration',
-    'npx tsx tools/fault-table.ts faults.jsonl --into docs/faults.md --on "which machine, and how busy"',
+    'npx tsx tools/fault-table.ts faults.jsonl --into docs/reference/faults.md --on "which machine, and how busy"',
   ],
   options: {
     '--into': option('FILE', 'write the page there (stdout)', textField(null)),
@@ -81,7 +81,7 @@ function rowOf({ fault, clientSees, writableAgainMs, convergedMs, broughtBackBy,
     duration(writableAgainMs),
     duration(convergedMs),
     broughtBackBy,
-    `[${name.join(': ')}](../${file})`,
+    `[${name.join(': ')}](../../${file})`,
   ];
   return `| ${cells.map((cell) => String(cell).replaceAll('|', '\\|')).join(' | ')} |\n`;
 }

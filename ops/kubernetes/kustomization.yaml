@@ -1,5 +1,5 @@
 # A replicated log on Kubernetes: three nodes of which any may lead, and RabbitMQ by its cluster
-# operator. docs/docker.md says how to begin.
+# operator. docs/operations/containers.md says how to begin.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 

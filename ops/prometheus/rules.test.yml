@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
               summary: No master reigns over the log orders, so it takes no appends.
-              runbook: docs/operations.md#no-master
+              runbook: docs/operations/monitoring.md#no-master
 
   - name: no node answers at all
     interval: 15s
@@ -29,7 +29,7 @@ tests:
           - exp_labels: { severity: page }
             exp_annotations:
               summary: No master reigns over the log , so it takes no appends.
-              runbook: docs/operations.md#no-master
+              runbook: docs/operations/monitoring.md#no-master
 
   - name: a standby takes over within seconds
     interval: 15s
@@ -59,7 +59,7 @@ tests:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
               summary: Too few nodes of the log orders are alive, so it takes no appends.
-              runbook: docs/operations.md#no-quorum
+              runbook: docs/operations/monitoring.md#no-quorum
 
   - name: an entry stays uncommitted
     interval: 15s
@@ -75,7 +75,7 @@ tests:
             exp_annotations:
               summary: >-
                 An entry of the log orders has not been committed for 45s. A lost disk could take it.
-              runbook: docs/operations.md#exposed-entries
+              runbook: docs/operations/monitoring.md#exposed-entries
 
   - name: one member lags for long, another one catches up
     interval: 15s
@@ -92,7 +92,7 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master, member: secondary-1 }
             exp_annotations:
               summary: secondary-1 is 5000 entries behind in the log orders.
-              runbook: docs/operations.md#a-member-lags
+              runbook: docs/operations/monitoring.md#a-member-lags
 
   - name: the states of members
     interval: 15s
@@ -113,7 +113,7 @@ tests:
           - exp_labels: { severity: ticket, log: orders, node: master, member: secondary-1, status: Unhealthy }
             exp_annotations:
               summary: secondary-1 of the log orders is Unhealthy.
-              runbook: docs/operations.md#a-member-is-down
+              runbook: docs/operations/monitoring.md#a-member-is-down
       - { eval_time: 15s, alertname: RlogMemberForeign, exp_alerts: [] }
       - eval_time: 1m
         alertname: RlogMemberForeign
@@ -121,7 +121,7 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master, member: secondary-2, status: Foreign }
             exp_annotations:
               summary: secondary-2 holds another log than the master of orders.
-              runbook: docs/operations.md#a-foreign-node
+              runbook: docs/operations/recovery.md#a-foreign-node
       - { eval_time: 30s, alertname: RlogMemberDiffers, exp_alerts: [] }
       - eval_time: 1m
         alertname: RlogMemberDiffers
@@ -129,7 +129,7 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master, member: secondary-3, status: Differs }
             exp_annotations:
               summary: secondary-3 holds other entries than the master of orders.
-              runbook: docs/operations.md#a-member-differs
+              runbook: docs/operations/monitoring.md#a-member-differs
 
   - name: a disk fills up, also one without a minimum
     interval: 15s
@@ -151,12 +151,12 @@ tests:
             exp_annotations:
               summary: >-
                 The disk of master has 512MiB free. Below DISK_FREE_MIN the node takes no entries.
-              runbook: docs/operations.md#the-disk-is-nearly-full
+              runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
           - exp_labels: { severity: page, log: orders, node: secondary-1 }
             exp_annotations:
               summary: >-
                 The disk of secondary-1 has 100MiB free. Below DISK_FREE_MIN the node takes no entries.
-              runbook: docs/operations.md#the-disk-is-nearly-full
+              runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
   - name: the broker has an alarm, then is gone
     interval: 15s
@@ -173,7 +173,7 @@ tests:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
               summary: RabbitMQ takes no messages of the log orders, so it takes no appends.
-              runbook: docs/operations.md#the-broker-is-blocked
+              runbook: docs/operations/monitoring.md#the-broker-is-blocked
       - { eval_time: 3m, alertname: RlogBrokerDisconnected, exp_alerts: [] }
       - eval_time: 5m
         alertname: RlogBrokerDisconnected
@@ -181,7 +181,7 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master }
             exp_annotations:
               summary: master of the log orders has no session with RabbitMQ.
-              runbook: docs/operations.md#no-session-with-the-broker
+              runbook: docs/operations/monitoring.md#no-session-with-the-broker
 
   - name: the queue of a member is full
     interval: 15s
@@ -196,4 +196,4 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master, member: secondary-1 }
             exp_annotations:
               summary: The queue of secondary-1 is full and has dropped batches.
-              runbook: docs/operations.md#a-queue-has-overflowed
+              runbook: docs/operations/monitoring.md#a-queue-has-overflowed

@@ -1,6 +1,6 @@
 # Alerts for replicated logs. `severity: page` wakes somebody, `ticket` can wait for the morning.
-# `runbook` names the section of docs/operations.md that says what to do. `promtool test rules
-# ops/prometheus/rules.test.yml` tests them; docs/metrics.md lists the metrics.
+# `runbook` names the section of docs/operations/monitoring.md that says what to do. `promtool test rules
+# ops/prometheus/rules.test.yml` tests them; docs/reference/metrics.md lists the metrics.
 groups:
   - name: replicated-log
     rules:
@@ -10,7 +10,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: No master reigns over the log {{ $labels.log }}, so it takes no appends.
-          runbook: docs/operations.md#no-master
+          runbook: docs/operations/monitoring.md#no-master
 
       - alert: RlogNoQuorum
         expr: max by (log) (rlog_quorum_ok) == 0
@@ -18,7 +18,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: Too few nodes of the log {{ $labels.log }} are alive, so it takes no appends.
-          runbook: docs/operations.md#no-quorum
+          runbook: docs/operations/monitoring.md#no-quorum
 
       - alert: RlogExposed
         expr: max by (log) (rlog_exposed_seconds) > 30
@@ -27,7 +27,7 @@ groups:
           summary: >-
             An entry of the log {{ $labels.log }} has not been committed for
             {{ $value | humanizeDuration }}. A lost disk could take it.
-          runbook: docs/operations.md#exposed-entries
+          runbook: docs/operations/monitoring.md#exposed-entries
 
       - alert: RlogMemberLagging
         expr: rlog_member_lag_entries > 1000
@@ -35,7 +35,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.member }} is {{ $value }} entries behind in the log {{ $labels.log }}.'
-          runbook: docs/operations.md#a-member-lags
+          runbook: docs/operations/monitoring.md#a-member-lags
 
       - alert: RlogMemberDown
         expr: rlog_member_status{status=~"Suspected|Unhealthy|Unknown"} == 1
@@ -43,7 +43,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: '{{ $labels.member }} of the log {{ $labels.log }} is {{ $labels.status }}.'
-          runbook: docs/operations.md#a-member-is-down
+          runbook: docs/operations/monitoring.md#a-member-is-down
 
       - alert: RlogMemberForeign
         expr: rlog_member_status{status="Foreign"} == 1
@@ -51,14 +51,14 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.member }} holds another log than the master of {{ $labels.log }}.'
-          runbook: docs/operations.md#a-foreign-node
+          runbook: docs/operations/recovery.md#a-foreign-node
 
       - alert: RlogMemberDiffers
         expr: rlog_member_status{status="Differs"} == 1
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.member }} holds other entries than the master of {{ $labels.log }}.'
-          runbook: docs/operations.md#a-member-differs
+          runbook: docs/operations/monitoring.md#a-member-differs
 
       - alert: RlogDiskNearlyFull
         expr: rlog_store_free_bytes < 4 * clamp_min(rlog_store_free_min_bytes, 268435456)
@@ -68,7 +68,7 @@ groups:
           summary: >-
             The disk of {{ $labels.node }} has {{ $value | humanize1024 }}B free. Below DISK_FREE_MIN
             the node takes no entries.
-          runbook: docs/operations.md#the-disk-is-nearly-full
+          runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
       - alert: RlogBrokerBlocked
         expr: max by (log) (rlog_broker_blocked) == 1
@@ -76,7 +76,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: RabbitMQ takes no messages of the log {{ $labels.log }}, so it takes no appends.
-          runbook: docs/operations.md#the-broker-is-blocked
+          runbook: docs/operations/monitoring.md#the-broker-is-blocked
 
       - alert: RlogBrokerDisconnected
         expr: rlog_broker_connected == 0
@@ -84,11 +84,11 @@ groups:
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.node }} of the log {{ $labels.log }} has no session with RabbitMQ.'
-          runbook: docs/operations.md#no-session-with-the-broker
+          runbook: docs/operations/monitoring.md#no-session-with-the-broker
 
       - alert: RlogQueueOverflowed
         expr: rlog_member_queue_overflowed == 1
         labels: { severity: page }
         annotations:
           summary: The queue of {{ $labels.member }} is full and has dropped batches.
-          runbook: docs/operations.md#a-queue-has-overflowed
+          runbook: docs/operations/monitoring.md#a-queue-has-overflowed

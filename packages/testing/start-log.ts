@@ -37,7 +37,7 @@ export interface LogOptions {
    * private node of an installed one. That takes some seconds, so let several logs share a broker.
    */
   readonly amqpUrl?: string | undefined;
-  /** Settings of all nodes, as in docs/configuration.md. The environment of this process has no effect. */
+  /** Settings of all nodes, as in docs/reference/configuration.md. The environment of this process has no effect. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Called with what `npm start` would print. */
   readonly onOutput?: ((text: string) => void) | undefined;

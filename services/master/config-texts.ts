@@ -1,4 +1,4 @@
-/** Says what each variable of a master does, for docs/configuration.md. */
+/** Says what each variable of a master does, for docs/reference/configuration.md. */
 import { NODE_TEXTS, type SettingTexts } from '#process/config/texts';
 import type { MASTER_FIELDS } from './config';
 
@@ -51,14 +51,14 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
     does: "Entries whose clients' ids stay known at least, also after a trim. An append that is repeated later is appended again.",
     unset: 'all stay known',
   },
-  APPEND_QUEUE: { does: '`true`: appends are taken from the queue `<log>.appends` too: [amqp.md](amqp.md).' },
+  APPEND_QUEUE: { does: '`true`: appends are taken from the queue `<log>.appends` too: [amqp.md](../amqp.md).' },
   COMMITTED_STREAM: {
-    does: '`true`: committed entries also go to the RabbitMQ stream `<log>.committed`: [amqp.md](amqp.md).',
+    does: '`true`: committed entries also go to the RabbitMQ stream `<log>.committed`: [amqp.md](../amqp.md).',
   },
   COMMITTED_STREAM_MAX_AGE: { does: 'Age up to which the stream keeps entries: `7D`, `12h`.' },
   COMMITTED_STREAM_MAX_BYTES: { does: 'Size that the stream keeps; 0 for no bound.', unit: 'bytes' },
   QUEUE_TYPE: {
-    does: "Type of the members' queues, `classic` or `quorum`: [which one when](broker.md#the-queues-of-the-members).",
+    does: "Type of the members' queues, `classic` or `quorum`: [which one when](../operations/rabbitmq.md#the-queues-of-the-members).",
   },
   QUEUE_MAX_BYTES: {
     does: 'Bound of the queue of each member. Above it the broker drops the oldest batches, and the member fetches them.',

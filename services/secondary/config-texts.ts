@@ -1,4 +1,4 @@
-/** Says what each variable of a secondary does, for docs/configuration.md. */
+/** Says what each variable of a secondary does, for docs/reference/configuration.md. */
 import { NODE_TEXTS, type SettingTexts } from '#process/config/texts';
 import type { SECONDARY_FIELDS } from './config';
 

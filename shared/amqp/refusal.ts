@@ -31,7 +31,7 @@ export function remedyOf(said: string): string {
   const denied = /access to (?:.* in )?vhost '(.*?)' refused for user '(.*?)'/.exec(said);
   if (denied === null) return '';
   const [, where = '/', user = ''] = denied;
-  return `. Grant it: rabbitmqctl set_permissions --vhost ${quoted(where)} ${quoted(user)} <configure> <write> <read>, see docs/broker.md`;
+  return `. Grant it: rabbitmqctl set_permissions --vhost ${quoted(where)} ${quoted(user)} <configure> <write> <read>, see docs/operations/rabbitmq.md`;
 }
 
 function quoted(word: string): string {

@@ -280,7 +280,8 @@ export const PROBLEM_KINDS = {
     title: 'The members hold another log',
     meaning: 'Most members hold another log than this master.',
     stored: AS_SAID,
-    remedy: 'Find out which log is the right one, and stop or wipe the nodes with the other: docs/operations.md.',
+    remedy:
+      'Find out which log is the right one, and stop or wipe the nodes with the other: docs/operations/recovery.md.',
   },
   standby: {
     name: 'standby',

@@ -1,5 +1,5 @@
 /**
- * Names the exit codes of the processes, after sysexits.h where it has one. docs/configuration.md
+ * Names the exit codes of the processes, after sysexits.h where it has one. docs/reference/configuration.md
  * lists them.
  */
 export const EXIT = {

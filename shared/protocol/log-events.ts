@@ -1,7 +1,7 @@
 /**
  * Names every event of the log: each line that a node logs has its `event` and this sentence as its
  * message. The names are stable; programs may rely on them, the sentences are for people.
- * docs/logs.md lists them.
+ * docs/reference/logs.md lists them.
  */
 
 /** Event name → the constant sentence of its log lines. */

@@ -1,4 +1,4 @@
-/** The text of docs/configuration.md, from the fields that read the settings and from their texts. */
+/** The text of docs/reference/configuration.md, from the fields that read the settings and from their texts. */
 import { MASTER_FIELDS } from '#master/config';
 import { MASTER_TEXTS } from '#master/config-texts';
 import type { SettingText } from '#process/config/texts';

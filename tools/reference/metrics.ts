@@ -1,4 +1,4 @@
-/** The text of docs/metrics.md, from the catalogue of the metrics. */
+/** The text of docs/reference/metrics.md, from the catalogue of the metrics. */
 import { METRICS } from '#node/metrics/catalogue';
 import { tableOf } from './table';
 
@@ -14,9 +14,9 @@ prom-client collects (\`process_…\`, \`nodejs_…\`). Each series also has the
 and \`node\`. With a token set the request needs one, like other reads. Both roles have all metrics;
 what a role does not know has no series.
 
-[ops/prometheus/rules.yml](../ops/prometheus/rules.yml) has alerts,
-[ops/grafana/replicated-log.json](../ops/grafana/replicated-log.json) a dashboard, and
-[operations.md](operations.md#watch) says how to use them.
+[ops/prometheus/rules.yml](../../ops/prometheus/rules.yml) has alerts,
+[ops/grafana/replicated-log.json](../../ops/grafana/replicated-log.json) a dashboard, and
+[operations.md](../operations/monitoring.md#watch) says how to use them.
 
 \`npm run reference\` generated this page.
 

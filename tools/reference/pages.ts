@@ -3,6 +3,6 @@ import { configurationPage } from './configuration';
 import { metricsPage } from './metrics';
 
 export const PAGES: Readonly<Record<string, () => string>> = {
-  'docs/configuration.md': configurationPage,
-  'docs/metrics.md': metricsPage,
+  'docs/reference/configuration.md': configurationPage,
+  'docs/reference/metrics.md': metricsPage,
 };

@@ -1,5 +1,5 @@
 /**
- * The transcripts of docs/api.md: asks a running cluster for every path, and shows each answer with its
+ * The transcripts of docs/http-api.md: asks a running cluster for every path, and shows each answer with its
  * status. Long answers are cut by the command itself, so that a reader sees what was cut.
  */
 import { join } from 'node:path';

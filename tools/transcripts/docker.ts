@@ -1,5 +1,5 @@
 /**
- * The transcripts of docs/docker.md: clones this checkout into an empty folder, brings the cluster
+ * The transcripts of docs/operations/containers.md: clones this checkout into an empty folder, brings the cluster
  * up there with `docker compose` as a newcomer would, and goes through the iterations of the task.
  */
 import { join } from 'node:path';

@@ -2,7 +2,7 @@
  * `npm run transcript`: makes the transcripts of a page again, by doing what they show, and puts
  * them between the marks of the page.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineProgram } from '#process/cli/program';
@@ -23,15 +23,21 @@ import { tutorial } from './tutorial';
 /** Takes an empty folder to work in. Resolves with the transcripts by the names of their marks. */
 type Make = (home: string) => Promise<Readonly<Record<string, string>>>;
 
-const PAGES: ReadonlyMap<string, { readonly file: string; readonly make: Make }> = new Map([
-  ['readme', { file: 'README.md', make: readme }],
-  ['tutorial', { file: 'docs/tutorial.md', make: tutorial }],
-  ['api', { file: 'docs/api.md', make: api }],
-  ['cli', { file: 'docs/cli.md', make: cli }],
-  ['docker', { file: 'docs/docker.md', make: docker }],
-  ['operations', { file: 'docs/operations.md', make: operations }],
-  ['console', { file: 'docs/console.md', make: consolePictures }],
-  ['pictures', { file: 'docs/docker.md', make: pictures }],
+interface Script {
+  /** The pages that hold its marks. */
+  readonly files: readonly string[];
+  readonly make: Make;
+}
+
+const PAGES: ReadonlyMap<string, Script> = new Map([
+  ['readme', { files: ['README.md'], make: readme }],
+  ['tutorial', { files: ['docs/tutorial.md'], make: tutorial }],
+  ['api', { files: ['docs/http-api.md'], make: api }],
+  ['cli', { files: ['docs/cli.md'], make: cli }],
+  ['docker', { files: ['docs/operations/containers.md'], make: docker }],
+  ['operations', { files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md'], make: operations }],
+  ['console', { files: ['docs/console.md'], make: consolePictures }],
+  ['pictures', { files: ['docs/operations/containers.md'], make: pictures }],
 ]);
 const NAMES = [...PAGES.keys()];
 
@@ -40,24 +46,26 @@ const PROGRAM = defineProgram({
   synopsis: [`npm run transcript -- [${NAMES.join(' | ')}] …`],
   options: {},
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
-  notes: `readme (when none is named): README.md, and tutorial: docs/tutorial.md, from a fresh clone of this checkout's last commit; api: docs/api.md; cli: docs/cli.md; docker: docs/docker.md,
-from such a clone, too; operations: docs/operations.md, from this checkout; console: the pictures of README.md,
-docs/console.md and docs/lab.md; pictures: those of docs/docker.md.
+  notes: `readme (when none is named): README.md, and tutorial: docs/tutorial.md, from a fresh clone of this checkout's last commit; api: docs/http-api.md; cli: docs/cli.md; docker: docs/operations/containers.md,
+from such a clone, too; operations: docs/operations/recovery.md, from this checkout; console: the pictures of README.md,
+docs/console.md and docs/lab.md; pictures: those of docs/operations/containers.md.
 
 All need the ports 8000 to 8002; docker and pictures need a Docker engine and port 15672, console and pictures a
 Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,
 });
 
 async function write(name: string): Promise<void> {
-  const { file, make } = PAGES.get(name) as { file: string; make: Make };
+  const { files, make } = PAGES.get(name) as Script;
   const home = mkdtempSync(join(tmpdir(), `replicated-log-${name}-`));
   try {
     const transcripts = Object.entries(await make(home));
     for (const [mark, text] of transcripts) {
       const marks = [`<!-- transcript ${mark} -->`, '<!-- /transcript -->'] as const;
+      const file = files.find((each) => readFileSync(join(ROOT, each), 'utf8').includes(marks[0]));
+      if (file === undefined) throw new Error(`${marks[0]} is missing from ${files.join(' and ')}`);
       putBetween(join(ROOT, file), marks, `\n\n\`\`\`console\n${text}\n\`\`\`\n\n`);
     }
-    if (transcripts.length > 0) process.stderr.write(`${file} has ${transcripts.length} new transcripts\n`);
+    if (transcripts.length > 0) process.stderr.write(`${files.join(', ')}: ${transcripts.length} new transcripts\n`);
   } finally {
     rmSync(home, { recursive: true, force: true });
   }

@@ -1,5 +1,5 @@
 /**
- * The transcripts of docs/operations.md: starts a cluster with `npm start` in an empty folder, and
+ * The transcripts of docs/operations/recovery.md: starts a cluster with `npm start` in an empty folder, and
  * has its nodes lose and exchange their folders. In the end the folder is deleted; where RabbitMQ
  * was a container, its volume too.
  */

@@ -75,7 +75,7 @@ export const RESTORE = defineLocal(
     notes: `A backup that was made with --since follows the one that it names there.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
-that this command shows, and the others with empty folders: docs/operations.md.
+that this command shows, and the others with empty folders: docs/operations/backup-retention.md.
 
 Examples:
   rlog restore rlog.backup --data ./data/master

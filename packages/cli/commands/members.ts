@@ -19,7 +19,7 @@ const PROGRAM = defineProgram({
   ],
   options: { '--yes': YES },
   operands: { min: 0, max: 2, rule: 'an action and a node at most' },
-  notes: `A force is the last resort when a majority of the voters is lost for good: docs/operations.md.
+  notes: `A force is the last resort when a majority of the voters is lost for good: docs/operations/recovery.md.
 
 Examples:
   rlog members what-if secondary-1,secondary-2

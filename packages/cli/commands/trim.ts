@@ -12,7 +12,7 @@ export const TRIM = defineCommand(
     operands: { min: 1, max: 1, rule: 'the seq of the first entry to keep is needed' },
     notes: `All nodes give them up, once they are committed. Their ids stay known: a repeated append is still
 found. Each node frees its disk in files of 64 MiB. To trim by itself, a master has RETENTION_ENTRIES and
-its like: docs/operations.md.
+its like: docs/operations/backup-retention.md.
 
 Example:
   rlog trim 1000000`,

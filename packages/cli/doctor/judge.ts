@@ -77,7 +77,7 @@ function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   const logs = new Set(nodes.flatMap(({ health }) => health.log ?? []));
   if (logs.size > 1) {
     const each = nodes.map(({ name, health }) => `${name} ${health.log}`);
-    yield ['fault', `The nodes hold different logs: ${each.join(', ')}. See docs/operations.md.`];
+    yield ['fault', `The nodes hold different logs: ${each.join(', ')}. See docs/operations/recovery.md.`];
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Names every metric that a node exports beside those of Node.js. The names, labels and types are
  * stable: alerts and dashboards rely on them. Every series also has the labels `log` (LOG_NAME) and
- * `node`. docs/metrics.md lists them.
+ * `node`. docs/reference/metrics.md lists them.
  *
  * Both roles export all of them. Where a role has nothing to say the metric has no series, or 0 if
  * nothing has happened.

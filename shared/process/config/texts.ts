@@ -1,5 +1,5 @@
 /**
- * Says what each setting does, for docs/configuration.md. A table needs a text for every variable of
+ * Says what each setting does, for docs/reference/configuration.md. A table needs a text for every variable of
  * its fields, so a new variable does not compile without one.
  */
 import type { nodeFields } from '../node-settings';
@@ -64,14 +64,14 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   },
   AMQP_URL: { does: 'Address of RabbitMQ, `amqp://` or `amqps://`. Several, comma-separated, are tried in turn.' },
   AMQP_HEARTBEAT_S: { does: 'Heartbeat of the AMQP connections.', unit: 's' },
-  AMQP_CONNECTIONS: { does: '`1` where the broker allows few connections: [broker.md](broker.md).' },
+  AMQP_CONNECTIONS: { does: '`1` where the broker allows few connections: [broker.md](../operations/rabbitmq.md).' },
   MANAGEMENT_URL: { does: "RabbitMQ's management API. With it `/health` and `/metrics` show the members' queues." },
   CONTROL_URL: {
-    does: 'Where nodes can be stopped and started over HTTP, with the token as its password. `npm start` sets it: [cli.md](cli.md#stop-and-start-over-http).',
+    does: 'Where nodes can be stopped and started over HTTP, with the token as its password. `npm start` sets it: [cli.md](../cli.md#stop-and-start-over-http).',
   },
   LOG_NAME: { does: 'Name of the log, and prefix of all its objects at the broker.' },
   LOG_ID: {
-    does: 'The log to follow: an id, `auto` or `new`. Set the id for all nodes after the first start: [operations.md](operations.md#how-a-log-begins-and-log_id).',
+    does: 'The log to follow: an id, `auto` or `new`. Set the id for all nodes after the first start: [operations.md](../operations/recovery.md#how-a-log-begins-and-log_id).',
   },
   PROMOTABLE: {
     does: '`true`: this node may become the master, and a secondary again. Set it on all nodes; they have the settings of both roles then, and `SECONDARIES` may be the same list everywhere.',

@@ -1,5 +1,5 @@
 /**
- * Looks for a planted bug as `npm test` and docs/proof.md do: the same seeds, until one breaks a
+ * Looks for a planted bug as `npm test` and docs/internals/verification.md do: the same seeds, until one breaks a
  * rule.
  */
 
