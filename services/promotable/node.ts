@@ -15,7 +15,7 @@ import type Koa from 'koa';
 import type { Logger } from 'pino';
 import { BrokerAddresses } from '#amqp/addresses';
 import type { MasterNode } from '#master/compose';
-import type { MasterChange } from '#master/http/ports';
+import type { MasterChange } from '#master/ports';
 import { MASTER } from '#master/role';
 import type { MetricsPage } from '#node/metrics/page';
 import { type MeasuredNode, type NodeContext, openStore } from '#node/opening';

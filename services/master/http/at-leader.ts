@@ -5,7 +5,7 @@
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
 import { sendProblem } from '#http/problem';
-import type { MasterPort } from './ports';
+import type { MasterPort } from '../ports';
 
 /** A handler that answers with 307 on such a standby. */
 export function atLeader(

@@ -2,8 +2,8 @@
 import type { Context } from 'koa';
 import { onlyAtMaster } from '#http/not-master';
 import type { Problem } from '#http/problem';
-import { refusedProblem } from './append/answer';
-import type { MasterPort } from './ports';
+import { refusedProblem } from '../appends/answer';
+import type { MasterPort } from '../ports';
 
 /**
  * Resolves with the head that the read has to show, or with a problem: 307 from a standby that knows

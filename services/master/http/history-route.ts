@@ -4,8 +4,8 @@ import type { Context } from 'koa';
 import { PROBLEM_KINDS, sendProblem } from '#http/problem';
 import { noSuchEntry, seqParameter } from '#http/reading/routes';
 import { entryOf } from '#protocol/record';
+import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
-import type { MasterPort } from './ports';
 
 /** Adds the route to `router`. */
 export function addHistoryRoute(router: Router, master: Pick<MasterPort, 'reader' | 'history' | 'leaderUrl'>): void {

@@ -14,11 +14,11 @@ import type { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
 import { NAME_PATTERN } from '#protocol/topology';
+import { refusedProblem } from '../appends/answer';
 import type { ForcePlan, ForceRefusal } from '../core/election/force';
 import type { MemberChange } from '../core/events';
-import { refusedProblem } from './append/answer';
+import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
-import type { MasterPort } from './ports';
 
 const FORCE_REFUSALS: Readonly<Record<ForceRefusal, ProblemKind>> = {
   'not-recovering': PROBLEM_KINDS.notRecovering,

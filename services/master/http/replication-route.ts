@@ -10,10 +10,10 @@ import { readsQuery } from '#http/query';
 import { noSuchEntry, seqParameter } from '#http/reading/routes';
 import { HttpClient } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';
-import { committedAt, problemOfOutcome } from './append/answer';
+import { committedAt, problemOfOutcome } from '../appends/answer';
+import { parseWaitQuery } from '../appends/wait-query';
+import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
-import type { MasterPort } from './ports';
-import { parseWaitQuery } from './wait-query';
 
 /** The parts of the route. `defaultWriteConcern` applies to a request with only `timeoutMs`. */
 interface ReplicationOptions {

@@ -6,9 +6,9 @@ import type { BodyBounds } from '#http/body/raw';
 import type { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
+import { refusedProblem } from '../appends/answer';
 import type { Trim } from '../core/events';
-import { refusedProblem } from './append/answer';
-import type { MasterPort } from './ports';
+import type { MasterPort } from '../ports';
 
 /** The body of `POST /log/trim`. */
 export const TRIM = z.strictObject(

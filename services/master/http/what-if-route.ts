@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { invalidRequest, type RequestFault, sendProblem } from '#http/problem';
 import { once, parseQuery, readsQuery } from '#http/query';
 import { nearestName } from '#process/nearest';
-import { refusedProblem } from './append/answer';
+import { refusedProblem } from '../appends/answer';
+import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
-import type { MasterPort } from './ports';
 
 export const WHAT_IF_QUERY = z.strictObject({
   lose: once

@@ -17,7 +17,7 @@ import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
 import type { Refused } from '#master/core/refusals';
 import type { Biography } from '#master/history/entry-history';
-import type { MasterHealth, MasterPort, MemberHealth } from '#master/http/ports';
+import type { MasterHealth, MasterPort, MemberHealth } from '#master/ports';
 import type { MasterReport } from '#node/state/report';
 import { FakeBackups } from './backups';
 import { FakeLogReader } from './log-reader';

@@ -1,7 +1,7 @@
 /** Serves the HTTP edge of a master, at a real listening server. */
 import pino, { type Logger } from 'pino';
 import { createMasterApp } from '#master/http/app';
-import type { MasterPort } from '#master/http/ports';
+import type { MasterPort } from '#master/ports';
 import type { AccessToken } from '#process/access-tokens';
 import type { WriteConcern } from '#protocol/write-concern';
 import { HttpService } from './http-service';

@@ -13,9 +13,9 @@ import type { Message } from 'amqplib/callback_api';
 import { replyToOf } from '#amqp/wire';
 import { invalidRequest, type Problem, type RequestFault } from '#http/problem';
 import type { Query } from '#http/query';
+import { messageTooLarge } from '#master/appends/answer';
+import { parseAppendRequest } from '#master/appends/request';
 import type { AppendRequest } from '#master/core/append';
-import { messageTooLarge } from '#master/http/append/answer';
-import { parseAppendRequest } from '#master/http/append/request';
 import { nearestName } from '#process/nearest';
 
 /** Headers that are part of an append. */

@@ -20,8 +20,8 @@ import type { Trace } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Problem } from '#http/problem';
 import type { WaitingClient } from '#http/wait-signal';
-import { answerOf, committedAt, notStored, problemOfOutcome } from '#master/http/append/answer';
-import type { MasterPort } from '#master/http/ports';
+import { answerOf, committedAt, notStored, problemOfOutcome } from '#master/appends/answer';
+import type { MasterPort } from '#master/ports';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import {

@@ -5,7 +5,6 @@
 import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { answerText } from '#http/text-answer';
-import type { BulkOutcome } from '#master/core/append';
 import {
   type IsCommitted,
   notStored,
@@ -14,7 +13,8 @@ import {
   unresolvedProblem,
   unsatisfiableProblem,
   wrongExpectedSeq,
-} from './answer';
+} from '#master/appends/answer';
+import type { BulkOutcome } from '#master/core/append';
 
 type OutcomeOf<Name extends BulkOutcome['outcome']> = Extract<BulkOutcome, { readonly outcome: Name }>;
 

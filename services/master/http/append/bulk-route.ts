@@ -8,13 +8,13 @@ import { requestIdOf } from '#http/app';
 import { readRawBody } from '#http/body/raw';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault, sendProblem } from '#http/problem';
 import { HttpClient } from '#http/wait-signal';
+import { committedAt, notStored } from '#master/appends/answer';
+import { ID_HEADER } from '#master/appends/request';
+import { type BulkQuery, parseBulkQuery } from '#master/appends/wait-query';
 import type { BulkOutcome } from '#master/core/append';
-import { type BulkQuery, parseBulkQuery } from '../wait-query';
-import { committedAt, notStored } from './answer';
 import { sendBulkOutcome } from './bulk-answer';
 import { BULK_LINES_MAX, type BulkBody, type BulkLines, type LineFault, NO_LINE, parseBulkBody } from './bulk-request';
 import { type AppendOptions, boundsOf } from './options';
-import { ID_HEADER } from './request';
 import { LineAnswers, sendAnswers } from './separate-answer';
 import { parseSeparateBody } from './separate-request';
 

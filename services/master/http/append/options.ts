@@ -1,7 +1,7 @@
 /** What both kinds of append need: the master, and the limits of a request. */
 import type { BodyBounds, BodyBudget } from '#http/body/raw';
+import type { MasterPort } from '#master/ports';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { MasterPort } from '../ports';
 
 /** The parts of the append routes. Sizes are bytes. */
 export interface AppendOptions {

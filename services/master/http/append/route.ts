@@ -11,12 +11,22 @@ import { requestIdOf } from '#http/app';
 import { createJsonBodyReader, type JsonBodyReader } from '#http/body/json';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
+import { answerText } from '#http/text-answer';
 import { HttpClient } from '#http/wait-signal';
+import {
+  committedAt,
+  type IsCommitted,
+  messageTooLarge,
+  notStored,
+  problemOfOutcome,
+  receiptOf,
+  trimmedReceipt,
+} from '#master/appends/answer';
+import { parseAppendRequest, readIdHeader } from '#master/appends/request';
 import type { AppendOutcome } from '#master/core/append';
-import { committedAt, messageTooLarge, notStored, sendOutcome } from './answer';
+import { type Answered, answered } from '#process/steps';
 import { answerBulk, isBulk } from './bulk-route';
 import { type AppendOptions, boundsOf } from './options';
-import { parseAppendRequest, readIdHeader } from './request';
 
 type Begun = { readonly outcome: Promise<AppendOutcome> } | { readonly problem: Problem };
 
@@ -52,6 +62,17 @@ async function beginAppend(ctx: Context, options: AppendOptions, readBody: JsonB
   // Each member by its name: a spread costs microseconds, here more than the parsing.
   const request = { message, id, writeConcern, timeoutMs, expectedSeq, requestId: requestIdOf(ctx) };
   return { outcome: master.append(request, new HttpClient(ctx.res)) };
+}
+
+function sendOutcome(ctx: Context, outcome: AppendOutcome, isCommitted: IsCommitted): void {
+  if (outcome.outcome === 'acknowledged') sendAcknowledged(ctx, outcome);
+  else if (outcome.outcome === 'trimmed') answerText(ctx, trimmedReceipt(outcome));
+  else sendProblem(ctx, problemOfOutcome(outcome, isCommitted));
+}
+
+function sendAcknowledged(ctx: Context, outcome: Extract<AppendOutcome, { outcome: 'acknowledged' }>): void {
+  answerText(ctx, receiptOf(outcome));
+  if (answered.hasSubscribers) answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
 }
 
 /** The append failed at an unknown point, so `stored` is "unknown". */

@@ -10,10 +10,10 @@ import { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import { type Problem, problemBody } from '#http/problem';
 import { CHUNK_BYTES } from '#http/reading/reads';
+import { committedAt, notStored, problemOfOutcome } from '#master/appends/answer';
 import type { LineListener, SectionOutcome } from '#master/core/append';
+import type { MasterPort } from '#master/ports';
 import { generatedId, parseGeneratedId } from '#protocol/entry';
-import type { MasterPort } from '../ports';
-import { committedAt, notStored, problemOfOutcome } from './answer';
 import type { SeparateLines } from './separate-request';
 
 type OutcomeOf<Name extends SectionOutcome['outcome']> = Extract<SectionOutcome, { readonly outcome: Name }>;

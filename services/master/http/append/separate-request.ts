@@ -12,12 +12,12 @@ import { textOf } from '#http/body/json';
 import { invalidRequest, type Problem } from '#http/problem';
 import type { Query } from '#http/query';
 import { WAIT_MS_MAX } from '#http/wait-signal';
+import { messageTooLarge } from '#master/appends/answer';
+import { parseAppendRequest } from '#master/appends/request';
 import type { AppendRequest, Section } from '#master/core/append';
 import { idFault } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
-import { messageTooLarge } from './answer';
 import { BULK_LINES_MAX, isLarger } from './bulk-request';
-import { parseAppendRequest } from './request';
 
 /** Bounds of a section: what one outcome answers, and what one gate lets in, stay small. */
 const SECTION_LINES_MAX = 1_024;

@@ -8,13 +8,13 @@ import { answersJson, type Operations } from '#http/openapi/operation';
 import { SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
+import { APPEND_BODY, APPEND_QUERY } from '#master/appends/request';
+import { BULK_QUERY, waitSchema } from '#master/appends/wait-query';
 import { BACKUP_OPERATIONS } from '#node/backup/operations';
 import { PEER_OPERATIONS } from '#node/peers/operations';
 import { STATE_OPERATIONS } from '#node/state/operations';
-import { APPEND_BODY, APPEND_QUERY } from '../append/request';
 import { ADMIT, forceBody, TRANSFER } from '../member-routes';
 import { TRIM } from '../trim-route';
-import { BULK_QUERY, waitSchema } from '../wait-query';
 import { WHAT_IF_QUERY } from '../what-if-route';
 import {
   BULK_RECEIPT,

@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { ACKS, ENTRY, MISSING_NODE, SHORTAGE, WHOLE } from '#http/openapi/schemas';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
+import type { MasterHealth, MemberHealth } from '#master/ports';
 import type { RetentionBounds } from '#master/retention/retention';
-import type { MasterHealth, MemberHealth } from '../ports';
 
 const W = WHOLE.describe('The number of nodes that the write concern came to.');
 

@@ -9,7 +9,7 @@ import pino from 'pino';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
-import type { MasterPort } from '#master/http/ports';
+import type { MasterPort } from '#master/ports';
 import { entryOf } from '#protocol/record';
 import type { EntriesMessage } from '#protocol/wire/messages';
 import { StorageError } from '#storage/log-store';

@@ -1,4 +1,4 @@
-import type { MasterHealth, MemberHealth } from '#master/http/ports';
+import type { MasterHealth, MemberHealth } from '#master/ports';
 import { MasterReporter } from '#master/report';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { openMaster, type ViewHarness } from './core/view-harness';

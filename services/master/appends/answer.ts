@@ -1,14 +1,12 @@
 /**
- * Answers `POST /messages` for each outcome of an append: this is its table of statuses. Every
+ * Forms the HTTP or AMQP answer for each outcome of an append: this is its table of statuses. Every
  * problem says in `stored` whether the entry is in the log: `false` (in none, now or later), `true`
  * (in the master's, and on its way), or `"unknown"`. Where it is in the master's, `committed` says
  * whether a majority of the voters holds it: only then no later master can remove it.
  */
-import type { Context } from 'koa';
-import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, problemBody, sendProblem } from '#http/problem';
-import { answerText, type TextAnswer } from '#http/text-answer';
+import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, problemBody } from '#http/problem';
+import type { TextAnswer } from '#http/text-answer';
 import type { AppendOutcome, MissingNode, Refusal } from '#master/core/append';
-import { type Answered, answered } from '#process/steps';
 import type { MasterPort } from '../ports';
 
 type OutcomeOf<Name extends AppendOutcome['outcome']> = Extract<AppendOutcome, { readonly outcome: Name }>;
@@ -37,12 +35,6 @@ export function committedAt(master: Pick<MasterPort, 'reader' | 'replication'>):
   return (seq) => seq < master.reader.position().first || (master.replication(seq)?.committed ?? false);
 }
 
-export function sendOutcome(ctx: Context, outcome: AppendOutcome, isCommitted: IsCommitted): void {
-  if (outcome.outcome === 'acknowledged') sendAcknowledged(ctx, outcome);
-  else if (outcome.outcome === 'trimmed') answerText(ctx, trimmedReceipt(outcome));
-  else sendProblem(ctx, problemOfOutcome(outcome, isCommitted));
-}
-
 /** Marks the problem of an append that is in no log and never will be. */
 export function notStored(problem: Problem): Problem {
   return { ...problem, members: { ...problem.members, stored: false } };
@@ -56,11 +48,6 @@ export function refusedAppend(outcome: OutcomeOf<'refused'>): Problem {
   const problem = refusedProblem(outcome);
   if (outcome.stored === undefined) return notStored(problem);
   return { ...problem, members: { ...problem.members, stored: outcome.stored } };
-}
-
-function sendAcknowledged(ctx: Context, outcome: OutcomeOf<'acknowledged'>): void {
-  answerText(ctx, receiptOf(outcome));
-  if (answered.hasSubscribers) answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
 }
 
 /**

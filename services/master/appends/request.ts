@@ -14,7 +14,7 @@ import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { AppendRequest } from '#master/core/append';
 import { idFault } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
-import { appendSchema, EXPECTED_SEQ_RULE, TIMEOUT_RULE, W_RULE } from '../wait-query';
+import { appendSchema, EXPECTED_SEQ_RULE, TIMEOUT_RULE, W_RULE } from './wait-query';
 
 /** The header that may give the id of an entry. */
 export const ID_HEADER = 'Idempotency-Key';

@@ -1,5 +1,5 @@
 /**
- * Defines the port through which the HTTP edge uses its master. `compose.ts` implements it; the
+ * Defines the port through which the edges use their master. `compose.ts` implements it; the
  * tests of the edge have their own implementation.
  */
 import type { LogReader } from '#http/reading/log-reader';
@@ -17,15 +17,15 @@ import type {
   LineListener,
   MissingNode,
   Section,
-} from '../core/append';
-import type { Counters } from '../core/counters';
-import type { ForcePlan } from '../core/election/force';
-import type { MemberChange, ReadIndex, Transfer, Trim } from '../core/events';
-import type { Exposure } from '../core/members/exposure';
-import type { WhatIf } from '../core/members/what-if';
-import type { Refused } from '../core/refusals';
-import type { Biography } from '../history/entry-history';
-import type { RetentionBounds } from '../retention/retention';
+} from './core/append';
+import type { Counters } from './core/counters';
+import type { ForcePlan } from './core/election/force';
+import type { MemberChange, ReadIndex, Transfer, Trim } from './core/events';
+import type { Exposure } from './core/members/exposure';
+import type { WhatIf } from './core/members/what-if';
+import type { Refused } from './core/refusals';
+import type { Biography } from './history/entry-history';
+import type { RetentionBounds } from './retention/retention';
 
 /** How a planned change of master ends. */
 export type MasterChange =
