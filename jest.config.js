@@ -1,7 +1,29 @@
 /**
- * Three projects: `pure` needs nothing but Node; `integration` runs real processes against a real broker, two files at a time;
- * `compose` runs containers on a real Docker engine.
+ * A project says what a test needs: `pure` no broker, `integration` real processes and a broker,
+ * `compose` a Docker engine. A tier says when it runs: `quick` in `npm test`, `system` in
+ * `npm run test:system`. The runner sets RLOG_TEST_TIER; without it, jest sees every file.
  */
+
+// These may name a production system. Workers and child processes inherit the cleaned environment.
+for (const name of Object.keys(process.env))
+  if (/^(AMQP_|MANAGEMENT_URL|PEER_URLS|RLOG_(URL|TOKEN|DATA))/.test(name)) delete process.env[name];
+
+/** Pure tests are quick, except these: exhaustive searches, and tests that need other programs. */
+const PURE_SYSTEM = ['model/', 'simulation/planted/', 'simulation/sweep', 'unit/ops/'];
+/** Integration tests are system tests, except these. */
+const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
+
+const under = (prefixes) => `<rootDir>/tests/(${prefixes.join('|')})`;
+const outside = (prefixes) => `<rootDir>/tests/(?!${prefixes.join('|')})`;
+const tier = process.env.RLOG_TEST_TIER || 'all';
+const ignored = {
+  all: { pure: [], integration: [] },
+  quick: { pure: [under(PURE_SYSTEM)], integration: [outside(INTEGRATION_QUICK)] },
+  system: { pure: [outside(PURE_SYSTEM)], integration: [under(INTEGRATION_QUICK)] },
+}[tier];
+if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick or system, not "${tier}"`);
+
+const testsIn = (...folders) => folders.map((folder) => `<rootDir>/tests/${folder}/**/*.test.ts`);
 const common = {
   testEnvironment: 'node',
   transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
@@ -15,15 +37,14 @@ module.exports = {
     {
       ...common,
       displayName: 'pure',
-      testMatch: ['unit', 'scenario', 'simulation', 'model', 'contract'].map(
-        (d) => `<rootDir>/tests/${d}/**/*.test.ts`,
-      ),
+      testMatch: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
+      testPathIgnorePatterns: ignored.pure,
     },
     {
       ...common,
       displayName: 'integration',
-      testMatch: ['integration', 'acceptance'].map((d) => `<rootDir>/tests/${d}/**/*.test.ts`),
-      testPathIgnorePatterns: ['<rootDir>/tests/acceptance/compose'],
+      testMatch: testsIn('integration', 'acceptance'),
+      testPathIgnorePatterns: ['<rootDir>/tests/acceptance/compose', ...ignored.integration],
       globalSetup: '<rootDir>/tests/support/real/global-setup.ts',
       globalTeardown: '<rootDir>/tests/support/real/global-teardown.ts',
     },

@@ -18,11 +18,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        node: [20, 22, 24, 26]
     steps:
       - uses: actions/checkout@v6
         with:
-          # The benchmark builds earlier versions, to compare with them.
+          # The rolling upgrade builds earlier releases.
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:

@@ -65,17 +65,18 @@ export async function endLeftProjects(run: string): Promise<readonly string[]> {
  * containers that were left.
  */
 export async function endLeftBrokers(run: string): Promise<readonly string[]> {
-  try {
-    const label = `label=replicated-log.test-run=${run}`;
-    const { stdout } = await docker(['ps', '--all', '--quiet', '--filter', label], ANSWER_MS_MAX);
-    const left = stdout.split('\n').filter((id) => id !== '');
-    if (left.length > 0) await docker(['rm', '--force', '--volumes', ...left], DOWN_MS_MAX);
-    return left;
-  } catch (error) {
-    // Without an engine there are no containers.
-    process.stderr.write(`no containers are looked for: ${firstLine(error)}\n`);
-    return [];
-  }
+  const label = `label=replicated-log.test-run=${run}`;
+  const { stdout } = await docker(['ps', '--all', '--quiet', '--filter', label], ANSWER_MS_MAX);
+  const left = stdout.split('\n').filter((id) => id !== '');
+  if (left.length > 0) await docker(['rm', '--force', '--volumes', ...left], DOWN_MS_MAX);
+  return left;
+}
+
+export function hasEngine(): Promise<boolean> {
+  return docker(['version'], ANSWER_MS_MAX).then(
+    () => true,
+    () => false,
+  );
 }
 
 function docker(args: readonly string[], timeout: number) {

@@ -1,50 +1,56 @@
 /**
- * `npm test`: everything that can be tested on this machine, and what was skipped and why.
- *
- * Without a name: build, typecheck, lint, the pure tests, the integration tests, a minute of
- * chaos, in CI some minutes of the benchmark, the acceptance tests on containers, and some of the
- * integration tests once more on the other RabbitMQ version with the other type of queue; a failed
- * one does not keep the others from running, except that integration tests, chaos and benchmark need
- * the build. Without a Docker engine the last two are skipped; with REQUIRE_DOCKER=1 that is a
- * failure. The last line is "N passed, N failed", of jest's tests, where chaos and the benchmark are
- * one each, and a failed build, typecheck or lint, or a process or container left running, counts as
- * one failure. Exit code 0 for no failure.
- *
- * Ctrl-C, SIGTERM and SIGHUP end all that runs, and then us.
+ * The entry point of `npm test` and the `test:*` scripts; plan.ts says what each runs. Ctrl-C,
+ * SIGTERM and SIGHUP stop everything that the run has started.
  */
-
+import { randomInt } from 'node:crypto';
 import { endWithNpm } from '#launcher/end-with-npm';
 import { defineProgram, option } from '#process/cli/program';
 import { runProgram, terminate } from '#process/cli/run-program';
 import { textField } from '#process/setting-fields';
-import { PROJECTS, say, TestRun } from './test-run';
+import { whyNoDocker } from './docker-tests';
+import { planOf, SELECTIONS, wantsDocker } from './plan';
+import { say, TestRun } from './test-run';
 
 const EXIT_INTERRUPTED = 130;
 
 const PROGRAM = defineProgram({
-  does: 'Tests everything that can be tested on this machine, and says what was skipped and why.',
-  synopsis: [`npm test -- [${PROJECTS.join(' | ')}] [part of a path …] [options] [-- options of jest]`],
+  does: 'Runs one tier of the tests, and lists what was slow, was skipped or failed.',
+  synopsis: [`npm test -- [${SELECTIONS.join(' | ')}] [part of a path …] [options] [-- options of jest]`],
   options: {
     '--testNamePattern': option('NAME', 'only tests whose name matches', textField(null), { short: 't' }),
   },
   operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '', hasRest: true },
-  notes: `Without a name: build, typecheck, lint, the pure tests, the integration tests, chaos, and the tests on containers.
-REQUIRE_DOCKER=1 makes it a failure when there is no Docker engine. RLOG_TEST_QUEUE_TYPE=quorum runs the integration tests
-with members' queues of that type.
+  notes: `(no name)    build, lint, types, unit, then the walk-throughs and failovers on a real broker
+unit         unit, scenario and contract tests and a short simulation; needs no broker
+system       the rest: faults, browser, package, upgrade, compose, model, planted bugs, chaos
+long         fresh seeds, long chaos, and every integration test on a private broker
+integration  every integration test, and a minute of chaos
+compose      the acceptance tests on containers
+
+Without a name or with "unit", a path or -t also finds system tests. Running no test is a failure.
+
+Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable
+broker; RLOG_TEST_BROKER=container or private chooses the kind to start instead.
+RLOG_TEST_QUEUE_TYPE=quorum tests with quorum queues. SIM_SEED replaces the fixed seed.
+REQUIRE_DOCKER=1 fails instead of skipping the compose tests when there is no Docker engine.
 
 The last line is "N passed, N failed". Exit codes: 0 no failure; 1 some; 2 wrong use; 130 interrupted.`,
 });
 
 async function main(operands: readonly string[], jestOptions: readonly string[]): Promise<number> {
-  const selection = PROJECTS.find((project) => project === operands[0]);
+  const selection = SELECTIONS.find((project) => project === operands[0]);
   const patterns = selection === undefined ? operands : operands.slice(1);
-  const given = [...patterns, ...jestOptions];
-  // A pattern is of one project, as a rule.
-  const jestArgs = given.length === 0 ? [] : [...given, '--passWithNoTests'];
+  const jestArgs = [...patterns, ...jestOptions];
+  const isFiltered = jestArgs.some((arg) => /^([^-]|-t|--test(Name|Path)Pattern)/.test(arg));
+  const noDocker = wantsDocker({ selection, isFiltered }) ? await whyNoDocker() : null;
+  const freshSeed = Number(process.env.SIM_SEED ?? randomInt(1_000_000_000));
+  if (selection === 'long') say(`Repeat this run with SIM_SEED=${freshSeed}`);
   const run = new TestRun();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => run.interruption.abort());
   try {
-    await run.run(selection, jestArgs);
+    await run.run(planOf({ selection, jestArgs, isFiltered, hasDocker: noDocker === null, freshSeed }));
+    if (noDocker !== null)
+      (process.env.REQUIRE_DOCKER === '1' ? run.failures : run.skips).push(`compose tests: ${noDocker}`);
   } finally {
     await run.clean();
   }

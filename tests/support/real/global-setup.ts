@@ -2,7 +2,7 @@
  * What all integration tests of a run share: the build that they start processes from, a broker of
  * our own on free ports, and a folder for data. All but the build is gone when the run is over.
  */
-import { mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LaunchError } from '#launcher/broker/launch-error';
@@ -20,17 +20,13 @@ export default async function globalSetup(): Promise<void> {
   (globalThis as { rlogTestBroker?: unknown }).rlogTestBroker = broker;
 }
 
-/**
- * `npm test` names a file for the reason why there is no broker: then it skips what needs one
- * instead of failing.
- */
 async function provide(): Promise<TestBroker> {
-  const { RLOG_TEST_NO_BROKER: note } = process.env;
   try {
     return await startTestBroker((line) => process.stderr.write(`${line}\n`));
   } catch (error) {
-    if (note !== undefined && error instanceof LaunchError && error.code === 'no-way')
-      writeFileSync(note, error.message);
+    if (error instanceof LaunchError && error.code === 'no-way')
+      error.message +=
+        '\nTests ignore AMQP_URL: set RLOG_TEST_BROKER_URL instead. `npm run test:unit` needs no broker.';
     throw error;
   }
 }

@@ -3,7 +3,7 @@
  * there and has or can pull the image, else whatever the product itself would find.
  * RLOG_TEST_BROKER chooses:
  *
- *   unset       AMQP_URL if set, a container, or a private node of the installed package
+ *   unset       RLOG_TEST_BROKER_URL (and RLOG_TEST_BROKER_MANAGEMENT_URL), a container, or a private node
  *   container   a container, or no tests
  *   private     a private node, or no tests: Debian's package is RabbitMQ 3.10, which the same tests must pass
  */
@@ -11,7 +11,7 @@ import { RabbitMQContainer } from '@testcontainers/rabbitmq';
 import { IMAGE, whyNoContainer } from '#launcher/broker/docker';
 import { LaunchError } from '#launcher/broker/launch-error';
 import { freePorts } from '#launcher/broker/ports';
-import { provideBroker } from '#launcher/broker/provide';
+import { provideBroker, WAYS } from '#launcher/broker/provide';
 
 export interface TestBroker {
   readonly amqpUrl: string;
@@ -21,6 +21,7 @@ export interface TestBroker {
   stop(): Promise<void>;
 }
 
+const PRIVATE_WAYS = WAYS.filter((way) => way !== 'container');
 /** User and password. */
 const LOGIN = 'test';
 const READY_MS = 120_000;
@@ -31,13 +32,15 @@ const MANAGEMENT = 15672;
 export async function startTestBroker(log: (line: string) => void): Promise<TestBroker> {
   const wanted = process.env.RLOG_TEST_BROKER ?? '';
   if (!['', 'container', 'private'].includes(wanted)) throw new Error(`RLOG_TEST_BROKER=${wanted} is not known`);
-  if (wanted !== 'private' && (wanted === 'container' || !process.env.AMQP_URL)) {
+  const { RLOG_TEST_BROKER_URL: AMQP_URL, RLOG_TEST_BROKER_MANAGEMENT_URL: MANAGEMENT_URL } = process.env;
+  if (wanted === '' && AMQP_URL) return provideBroker({ name: 'rlog-test', env: { AMQP_URL, MANAGEMENT_URL }, log });
+  if (wanted !== 'private') {
     const reason = await whyNoContainer({ env: process.env, log });
     if (reason === undefined) return startContainer(log);
     if (wanted === 'container') throw new LaunchError(`no container: ${reason}`, { code: 'no-way' });
     log(`no container for the integration tests: ${reason}`);
   }
-  return startFound(log, wanted === 'private');
+  return provideBroker({ name: 'rlog-test', env: process.env, log, ways: PRIVATE_WAYS });
 }
 
 /**
@@ -68,13 +71,4 @@ async function startContainer(log: (line: string) => void): Promise<TestBroker> 
       await container.stop({ remove: true, removeVolumes: true });
     },
   };
-}
-
-function startFound(log: (line: string) => void, isPrivate: boolean): Promise<TestBroker> {
-  if (!isPrivate) return provideBroker({ name: 'rlog-test', env: process.env, log });
-  const { AMQP_URL: _given, ...env } = process.env;
-  // Installing a package is for CI to decide, or for whoever has no other broker; not for a second
-  // run of the same tests.
-  const isCi = Boolean(env.CI) && env.CI !== 'false';
-  return provideBroker({ name: 'rlog-test', env, log, ways: isCi ? ['private-node', 'install'] : ['private-node'] });
 }

@@ -20,15 +20,26 @@ function write(testResults: readonly object[], numPassedTests = 0): void {
 
 const ran = (fullName: string, duration: number, status = 'passed') => ({ fullName, duration, status });
 
-test('counts what passed, and names what failed, was skipped or took long', () => {
+test('counts what passed, names what failed or was skipped, and times each file', () => {
   const tests = [ran('short', 9_000), ran('long', 10_400), ran('longer', 61_000, 'failed')];
   const skipped = { fullName: 'left out', duration: null, status: 'pending' };
-  write([{ name: join(ROOT, 'a.test.ts'), status: 'failed', assertionResults: [...tests, skipped] }], 2);
+  write(
+    [
+      {
+        name: join(ROOT, 'a.test.ts'),
+        status: 'failed',
+        startTime: 1_000,
+        endTime: 82_000,
+        assertionResults: [...tests, skipped],
+      },
+    ],
+    2,
+  );
   expect(readCounts(file, 'exit code 1')).toEqual({
     passed: 2,
     failures: ['a.test.ts: longer'],
     skips: ['a.test.ts: left out'],
-    longest: ['  61 s a.test.ts: longer', '  10 s a.test.ts: long'],
+    files: [{ name: 'a.test.ts', ms: 81_000 }],
   });
 });
 

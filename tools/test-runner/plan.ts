@@ -1,0 +1,133 @@
+/** Decides which steps each test command runs. jest.config.js assigns the files to the tiers. */
+
+export const SELECTIONS = ['unit', 'integration', 'compose', 'system', 'long'] as const;
+export type Selection = (typeof SELECTIONS)[number];
+
+export interface Step {
+  readonly title: string;
+  /** `jest` reports its own counts; a `program` counts as one test; a `check` counts only if it fails. */
+  readonly kind: 'check' | 'jest' | 'program';
+  /** Arguments of node. */
+  readonly args: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
+  /** Stops a step that hangs: several times its duration on two busy cores. */
+  readonly minutesMax: number;
+}
+
+/** Stages run in order. The lanes of a stage run concurrently, and the steps of a lane in order. */
+export type Stage = readonly (readonly Step[])[];
+
+export interface PlanRequest {
+  /** Undefined: plain `npm test`. */
+  readonly selection: Selection | undefined;
+  /** Paths and options for jest. With any of them, only jest runs tests. */
+  readonly jestArgs: readonly string[];
+  /** The arguments select tests, which are then looked for in both tiers. */
+  readonly isFiltered: boolean;
+  readonly hasDocker: boolean;
+  /** Used by the long tier only. */
+  readonly freshSeed: number;
+}
+
+type Project = 'pure' | 'integration' | 'compose';
+type Tier = 'quick' | 'system' | 'all';
+
+/** A cluster keeps about one core busy; with more clusters than cores, heartbeats are late. */
+const REAL_WORKERS = 2;
+/** Chaos draws its faults from this seed, except in the long tier. */
+const CHAOS_SEED = 1;
+
+/** The container has RabbitMQ 4 and classic queues; a private node may be as old as 3.10. */
+const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
+/** What depends on the broker's kind. The outage tests always start a private node. */
+const SECOND_BROKER_TESTS = ['integration/amqp/(?!broker-outages)', 'settings/rights', 'walkthroughs-replication'];
+
+const TSC = 'node_modules/typescript/bin/tsc';
+export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
+const CHECKS: Stage = [
+  [check('eslint', 'node_modules/eslint/bin/eslint.js', '.')],
+  [
+    check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
+    check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
+    check('types of the console', TSC, '-p', 'packages/console'),
+  ],
+];
+
+/** Whether the command includes the compose tests, if there is an engine. */
+export function wantsDocker({ selection, isFiltered }: Pick<PlanRequest, 'selection' | 'isFiltered'>): boolean {
+  return selection === undefined ? isFiltered : selection === 'compose' || selection === 'system';
+}
+
+export function planOf(request: PlanRequest): readonly Stage[] {
+  const { selection, jestArgs, isFiltered, hasDocker, freshSeed } = request;
+  const tier = isFiltered ? 'all' : 'quick';
+  const real: Project[] = hasDocker && wantsDocker(request) ? ['integration', 'compose'] : ['integration'];
+  const tests = (projects: readonly Project[], of: Tier): Step => jest(projects, of, jestArgs);
+  const extras = (...steps: Step[]): Step[] => (jestArgs.length === 0 ? steps : []);
+  switch (selection) {
+    case undefined:
+      return [[[BUILD]], CHECKS, ...inOrder(tests(['pure'], tier), tests(real, tier))];
+    case 'unit':
+      return inOrder(tests(['pure'], tier));
+    case 'integration':
+      return inOrder(BUILD, tests(real, 'all'), ...extras(chaos(1, CHAOS_SEED)));
+    case 'compose':
+      return hasDocker ? inOrder(tests(['compose'], 'all')) : [];
+    case 'system':
+      return inOrder(
+        BUILD,
+        tests(['pure'], 'system'),
+        tests(real, 'system'),
+        ...extras(chaos(1, CHAOS_SEED), onSecondBroker(SECOND_BROKER_TESTS)),
+      );
+    case 'long':
+      return inOrder(
+        BUILD,
+        { ...tests(['pure'], 'all'), env: { RLOG_TEST_TIER: 'all', SIM_SEED: String(freshSeed) } },
+        onSecondBroker(jestArgs),
+        ...extras(
+          program('sim', 'tests/simulation/main.ts', 10, ['--seed', String(freshSeed + 1_000_000)]),
+          chaos(10, freshSeed),
+          chaos(10, freshSeed + 1, '--equal'),
+          chaos(10, freshSeed + 2, '--equal', '--brokers', '3'),
+        ),
+      );
+  }
+}
+
+function inOrder(...steps: readonly Step[]): Stage[] {
+  return steps.map((step) => [[step]]);
+}
+
+function check(title: string, ...args: readonly string[]): Step {
+  return { title, kind: 'check', args, minutesMax: 10 };
+}
+
+function jest(projects: readonly Project[], tier: Tier, given: readonly string[]): Step {
+  const workers = projects.includes('pure') ? '100%' : REAL_WORKERS;
+  // A filter usually matches in one project only. The run fails if it matches in none.
+  const rest = given.length === 0 ? [] : [...given, '--passWithNoTests'];
+  return {
+    title: `${projects.join(' and ')} tests`,
+    kind: 'jest',
+    args: ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, `--maxWorkers=${workers}`, ...rest],
+    env: { RLOG_TEST_TIER: tier },
+    minutesMax: tier === 'quick' ? 15 : 45,
+  };
+}
+
+function onSecondBroker(given: readonly string[]): Step {
+  const step = jest(['integration'], 'all', given);
+  return { ...step, title: `${step.title} on a private broker, quorum queues`, env: { ...step.env, ...SECOND_BROKER } };
+}
+
+function chaos(minutes: number, seed: number, ...options: readonly string[]): Step {
+  return program('chaos', 'tests/chaos/main.ts', minutes, ['--seed', String(seed), ...options]);
+}
+
+/** Its title is the command that repeats it. */
+function program(script: string, file: string, minutes: number, options: readonly string[]): Step {
+  const args = ['--minutes', String(minutes), ...options];
+  const title = `npm run ${script} -- ${args.join(' ')}`;
+  return { title, kind: 'program', args: ['tools/run.js', file, ...args], minutesMax: minutes + 8 };
+}
