@@ -17,6 +17,8 @@ export const RLOG = IS_FETCHED ? 'npx --package replicated-log rlog' : 'npx rlog
 /** Starts a cluster; options follow. */
 export const START = IS_CHECKOUT ? 'npm start --' : `${RLOG} up`;
 
+export const LAB = IS_CHECKOUT ? 'npm run lab' : `${RLOG} lab`;
+
 /** The data folder unless an option names another. */
 export const DATA_DIR = 'data';
 

@@ -4,7 +4,7 @@
  *   - One Ctrl-C can arrive twice, from the terminal and from npm: within a second it is the same
  *     one. A later one exits at once, and what still runs ends by itself (packages/launcher/broker/leash).
  *   - A terminal that is closed (SIGHUP) counts as SIGTERM.
- *   - The exit waits for what must not be cut, the unpacking of a package.
+ *   - The exit waits until an interrupted download or start of RabbitMQ has been cleaned up.
  */
 import type { ProcessHost } from '#process/lifecycle';
 

@@ -30,10 +30,7 @@ export const PROGRAM = defineProgram({
     '--port': option('N', "the master's port; secondary-1 has the next one, and so on (8000)", portField),
     '--data': option('DIR', "where the logs and RabbitMQ's data are kept (./data)", textField(null)),
     '--memory': flag('keep nothing: logs in memory, RabbitMQ in a temporary folder'),
-    '--no-install': flag(
-      'do not install RabbitMQ where there is neither it nor Docker; without this, the package is installed on\n' +
-        'Debian and Ubuntu, after a question where a terminal can answer it',
-    ),
+    '--no-install': flag("do not download RabbitMQ into the user's cache when neither it nor Docker is available"),
     '--log-level': option(
       'LEVEL',
       "what this terminal shows of the nodes' logs: fatal, error, warn, info, debug, trace, silent (warn);\n" +

@@ -17,7 +17,7 @@ import { RlogClient } from '#client/client';
 import { checked, type Names } from '#client/options';
 import { messageOf } from '#launcher/broker/launch-error';
 import { OwnBroker } from '#launcher/broker/own-broker';
-import { provideBroker, WAYS } from '#launcher/broker/provide';
+import { provideBroker } from '#launcher/broker/provide';
 import { retry } from '#launcher/broker/retry';
 import { Launcher } from '#launcher/launcher';
 import { checkNodes, planNodes } from '#launcher/node-plan';
@@ -34,7 +34,8 @@ export interface LogOptions {
   readonly equal?: boolean | undefined;
   /**
    * A RabbitMQ to use. Left out: the one that the variable AMQP_URL names, else a container, else a
-   * private node of an installed one. That takes some seconds, so let several logs share a broker.
+   * private node, downloaded into the user's cache if none is installed. That takes some seconds, so let
+   * several logs share a broker.
    */
   readonly amqpUrl?: string | undefined;
   /** Settings of all nodes, as in docs/reference/configuration.md. The environment of this process has no effect. */
@@ -79,8 +80,6 @@ export interface TestLog {
 
 /** From the first answer of the nodes until each of them has a vote, on a busy machine. */
 const VOTES_WAIT = { boundMs: 30_000, everyMs: 50 };
-/** To install packages is a decision of the user, not of a test. */
-const TEST_WAYS = WAYS.filter((way) => way !== 'install');
 
 /**
  * Resolves once every node has a vote: from then on the log survives the loss of any minority.
@@ -112,7 +111,7 @@ async function launch(options: LogOptions, say: (text: string) => void, cleanup:
   const wanted = settingsOf(options, dataDir);
   checkNodes(wanted, null);
   const env = { ...process.env, AMQP_URL: options.amqpUrl ?? process.env.AMQP_URL };
-  const broker = await provideBroker({ name: 'rlog-testing', env, ways: TEST_WAYS, log: say });
+  const broker = await provideBroker({ name: 'rlog-testing', env, log: say });
   cleanup.add(() => broker.stop());
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };

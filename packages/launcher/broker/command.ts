@@ -14,8 +14,7 @@ export interface CommandOptions {
   readonly signal?: AbortSignal | undefined;
   /** Each line of stdout, as it comes. */
   readonly onLine?: ((line: string) => void) | undefined;
-  /** It may ask at our terminal, as sudo does for a password, and stays in its process group. */
-  readonly isInteractive?: boolean | undefined;
+  readonly cwd?: string | undefined;
 }
 
 /**
@@ -23,12 +22,11 @@ export interface CommandOptions {
  * code such as ENOENT, when it cannot be started; the signal's reason when aborted.
  */
 export async function runCommand(command: readonly string[], options: CommandOptions): Promise<string> {
-  const { env = process.env, timeoutMs, signal, onLine, isInteractive = false } = options;
+  const { env = process.env, timeoutMs, signal, onLine, cwd } = options;
   const [program = '', ...args] = command;
   signal?.throwIfAborted();
-  const stdio = [isInteractive ? 'inherit' : 'ignore', 'pipe', 'pipe'] as ['ignore', 'pipe', 'pipe'];
-  // Ctrl-C at our terminal is for us alone, as far as that can be.
-  const child = spawn(program, args, { env, stdio, detached: !isInteractive, ...(signal && { signal }) });
+  // Ctrl-C at our terminal is for us alone.
+  const child = spawn(program, args, { env, cwd, signal, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
   // Not spawn's own timeout: that one goes on when the command cannot be started.
   const timer = setTimeout(() => child.kill(), timeoutMs);
   const said: Record<'stdout' | 'stderr', string[]> = { stdout: [], stderr: [] };

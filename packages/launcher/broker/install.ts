@@ -1,112 +1,104 @@
 /**
- * Installs the package rabbitmq-server on Debian or Ubuntu, without the service that the package
- * would start on the default ports, now and at every boot.
+ * Downloads a RabbitMQ into the user's cache. It needs no root and leaves the system unchanged.
  *
- * Loading the packages may be interrupted; unpacking may not, because it would leave a
- * half-configured package.
+ * One process downloads while others wait for the cache's lock. Each attempt has a new folder, which is
+ * published by a symbolic link once its Erlang has run. An interrupted attempt is therefore never used,
+ * and the next one deletes it.
  */
-import { existsSync } from 'node:fs';
-import { createInterface } from 'node:readline/promises';
-import type { Environment } from '#process/settings';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { type StoreLock, takeStoreLock } from '#storage/disk/lock/lock';
+import { StorageError } from '#storage/log-store';
 import { runCommand } from './command';
+import { CURRENT, createCache } from './download/cache';
+import { findSources, type Source, type Unpacked } from './download/sources';
 import { messageOf } from './launch-error';
-import type { OwnBroker, StartOptions } from './own-broker';
-import { findExecutable, tryPrivateNode } from './private-node';
+import { DELETE, type OwnBroker, type StartOptions } from './own-broker';
+import { findServer, foreignEnvironment, tryPrivateNode } from './private-node';
 
-const PACKAGE = 'rabbitmq-server';
-const REMOVE = `apt-get purge --autoremove ${PACKAGE}`;
-const QUESTION = `There is neither Docker nor RabbitMQ here. Install the package ${PACKAGE} with apt-get?
-To remove it later: ${REMOVE} [y/N] `;
-/** About 50 MB, over a slow line; half a minute to unpack on a laptop. */
+type InstallOptions = Pick<StartOptions, 'env' | 'log' | 'signal'>;
+
+/** Up to 100 MB over a slow line. */
 const STEP_MS = 15 * 60_000;
-/** Waits a minute for another apt; Debian asks nothing, Ubuntu restarts nothing. */
-const APT = 'DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get --option DPkg::Lock::Timeout=60 --yes';
-const INSTALL = `${APT} --no-install-recommends install ${PACKAGE}`;
-/** The lists that are there may do, and if not, the second command says it better. */
-const LOAD = `${APT} update; ${INSTALL} --download-only`;
+const PROGRESS_MS = 15_000;
+const LOCK_POLL_MS = 250;
 
-/**
- * Starts no service: a temporary /usr/sbin/policy-rc.d forbids it (see invoke-rc.d(8); 101 is
- * "action forbidden by policy"). One that somebody else has put there stays as it is; one that a
- * killed run has left is replaced. What the installation has enabled for the next boot is disabled.
- */
-const UNPACK = `
-policy=/usr/sbin/policy-rc.d
-mark='replicated-log: no service is started while ${PACKAGE} is installed'
-enabled() {
-  for unit in ${PACKAGE}.service epmd.service epmd.socket; do
-    if systemctl --quiet is-enabled $unit 2>/dev/null; then echo $unit; fi
-  done
-}
-trap '' INT
-before=$(enabled)
-if [ ! -e $policy ] || grep -q "$mark" $policy; then
-  trap 'rm -f $policy' EXIT
-  printf '#!/bin/sh\\n# %s\\nexit 101\\n' "$mark" >$policy && chmod 755 $policy || exit
-fi
-${INSTALL} || exit
-for unit in $(enabled); do
-  case "$before" in *$unit*) ;; *) systemctl --quiet disable $unit ;; esac
-done`;
-
-const isRoot = () => process.getuid?.() === 0;
-/** Some CI systems have a terminal that nobody looks at. */
-const canAsk = ({ CI }: Environment) => Boolean(process.stdin.isTTY && process.stdout.isTTY && !CI);
-
-/** undefined: the package can be installed. */
-export function whyNoInstall(env: Environment): string | undefined {
-  // Ubuntu and what is like it have this file too.
-  if (!existsSync('/etc/debian_version')) return 'only done on Debian and Ubuntu';
-  if (isRoot()) return undefined;
-  if (findExecutable('sudo', env, []) === undefined) return 'needs root, and there is no sudo';
-  return canAsk(env) ? undefined : 'needs a yes at a terminal, and there is none';
-}
-
-/**
- * Installs the package, after a question where a terminal can answer it, and starts a private node from
- * it; otherwise returns why not. @throws LaunchError `start-failed`; the signal's reason.
- */
+/** Starts a private node from a download, or returns why there is none. @throws as `tryPrivateNode` */
 export async function tryInstall(options: StartOptions): Promise<OwnBroker | string> {
-  const refusal = await installServer(options);
-  if (refusal !== undefined) return refusal;
-  const node = await tryPrivateNode(options);
-  return typeof node === 'string' ? `the package is installed, but its server is ${node}` : node;
+  return (await installServer(options)) ?? tryPrivateNode(options);
 }
 
-/** Installs the package; starts nothing. Returns why not; undefined: it is installed. */
-export async function installServer({
-  env,
-  log,
-  signal,
-}: Pick<StartOptions, 'env' | 'log' | 'signal'>): Promise<string | undefined> {
-  const refusal = whyNoInstall(env);
-  if (refusal !== undefined) return refusal;
-  if (canAsk(env) && !(await confirm(signal))) return 'you said no';
-  const isInteractive = !isRoot();
-  const run = (script: string, interruption?: AbortSignal) => {
-    const command = [...(isInteractive ? ['sudo'] : []), 'sh', '-c', script];
-    return runCommand(command, { env, signal: interruption, timeoutMs: STEP_MS, isInteractive });
-  };
+/**
+ * Downloads a server unless `findServer` finds one; starts nothing.
+ * @returns why there is no server; undefined when there is one
+ * @throws the signal's reason
+ */
+export async function installServer(options: InstallOptions, find = findServer): Promise<string | undefined> {
+  const { env, log, signal } = options;
+  if ('script' in find(env)) return undefined;
+  if (process.platform === 'win32') return 'not supported on Windows outside WSL 2';
+  const sources = findSources(env);
+  if (sources.length === 0) return 'needs apt-get, micromamba, mamba or conda';
+  const progress = setInterval(() => log('  still working …'), PROGRESS_MS);
+  let lock: StoreLock | undefined;
   try {
-    log(`there is no RabbitMQ here: installing the package ${PACKAGE} (about a minute)`);
-    log('  1/2 loading the packages');
-    await run(LOAD, signal);
-    log('  2/2 unpacking them (no service is started; Ctrl-C waits for the end of it)');
-    await run(UNPACK);
-    log(`${PACKAGE} is installed; remove it with: ${REMOVE}`);
-    signal?.throwIfAborted();
-    return undefined;
+    const cache = createCache(env);
+    lock = await awaitLock(cache, options);
+    return 'script' in find(env) ? undefined : await downloadFromAny(sources, cache, options);
   } catch (error) {
     signal?.throwIfAborted();
-    return `failed: ${messageOf(error)}`;
+    return messageOf(error);
+  } finally {
+    clearInterval(progress);
+    await lock?.release();
   }
 }
 
-async function confirm(signal: AbortSignal | undefined): Promise<boolean> {
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  try {
-    return /^y(es)?$/i.test((await terminal.question(QUESTION, signal ? { signal } : {})).trim());
-  } finally {
-    terminal.close();
+async function awaitLock(cache: string, { log, signal }: InstallOptions): Promise<StoreLock> {
+  for (let waitedMs = 0; ; waitedMs += LOCK_POLL_MS) {
+    try {
+      return await takeStoreLock(cache);
+    } catch (error) {
+      if (!(error instanceof StorageError) || error.code !== 'locked' || waitedMs >= STEP_MS) throw error;
+      if (waitedMs === 0) log(`waiting for another download of RabbitMQ: ${error.message}`);
+    }
+    await delay(LOCK_POLL_MS, undefined, { signal });
+  }
+}
+
+async function downloadFromAny(sources: Source[], cache: string, options: InstallOptions): Promise<string | undefined> {
+  const { log, signal } = options;
+  const env = { ...foreignEnvironment(options.env), HOME: options.env.HOME ?? cache };
+  for (const name of readdirSync(cache)) if (!name.startsWith('lock')) rmSync(join(cache, name), DELETE);
+  const failures: string[] = [];
+  for (const { name, unpack } of sources) {
+    log(`downloading RabbitMQ with ${name} into ${cache} (once; delete that folder to remove it)`);
+    const folder = mkdtempSync(join(cache, 'server-'));
+    const run = (...command: string[]): Promise<string> =>
+      runCommand(command, { env, signal, cwd: folder, timeoutMs: STEP_MS });
+    try {
+      const commands = join(folder, 'commands');
+      writeCommands(commands, await unpack({ folder, run, log: (line) => log(`  ${line}`) }));
+      // Fails if a shared library is missing, or if the file system forbids running programs.
+      await run(join(commands, 'erl'), '-noshell', '-eval', 'crypto:strong_rand_bytes(1), halt().');
+      symlinkSync(commands, join(cache, CURRENT));
+      return undefined;
+    } catch (error) {
+      rmSync(folder, DELETE);
+      signal?.throwIfAborted();
+      failures.push(`${name} failed: ${messageOf(error)}`);
+    }
+  }
+  return failures.join('\n  ');
+}
+
+/** Writes wrappers that run the unpacked commands from any environment. */
+function writeCommands(folder: string, { scripts, erlang, env }: Unpacked): void {
+  const variables = Object.entries({ ...env, PATH: `${erlang}:$PATH` }).map(([name, value]) => `${name}="${value}"`);
+  mkdirSync(folder);
+  for (const target of [`${scripts}/rabbitmq-server`, `${scripts}/rabbitmqctl`, `${erlang}/erl`, `${erlang}/epmd`]) {
+    const text = `#!/bin/sh\nexport ${variables.join(' ')}\nexec ${target} "$@"\n`;
+    writeFileSync(join(folder, basename(target)), text, { mode: 0o755 });
   }
 }

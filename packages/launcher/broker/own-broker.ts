@@ -58,7 +58,7 @@ const WIPE_MS = 20_000;
 /** Of each log, shown when a start fails. */
 const TAIL_LINES = 15;
 /** A freshly killed server's files can still appear while they are being deleted. */
-const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
+export const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
 
 export class OwnBroker {
   readonly amqpUrl: string;

@@ -1,5 +1,5 @@
 /**
- * A private RabbitMQ node from an installed package. It shares nothing with a RabbitMQ that the
+ * A private RabbitMQ node from an installed or downloaded package. It shares nothing with one that the
  * machine may have: all that RabbitMQ would take from the system (/etc/rabbitmq, /var/lib/rabbitmq,
  * ~/.erlang.cookie, epmd's port 4369, the distribution port 25672) is given here.
  * Its name and folders are the same at every start, so the next start finds the queues.
@@ -9,6 +9,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, extname, join } from 'node:path';
 import type { Environment } from '#process/settings';
+import { cachedCommandFolders } from './download/cache';
 import { LOGIN, OwnBroker, type StartOptions } from './own-broker';
 import { freePorts } from './ports';
 
@@ -37,9 +38,11 @@ export function findServer(
   const found = findExecutable('rabbitmq-server', env, SERVER_FOLDERS);
   const isWrapped = found === undefined || WRAPPER_FOLDERS.includes(dirname(found));
   const script = isWrapped && existsSync(innerScript) ? innerScript : found;
-  if (script === undefined) return { missing: 'not installed' };
-  const epmd = findExecutable('epmd', env, [dirname(script), '/usr/lib/erlang/bin']);
-  return epmd === undefined ? { missing: `found as ${script}, but without Erlang's epmd` } : { script, epmd };
+  const epmd = script && findExecutable('epmd', env, [dirname(script), '/usr/lib/erlang/bin']);
+  if (script && epmd) return { script, epmd };
+  const cached = findExecutable('rabbitmq-server', {}, cachedCommandFolders(env));
+  if (cached !== undefined) return { script: cached, epmd: join(dirname(cached), 'epmd') };
+  return { missing: script === undefined ? 'not installed' : `found as ${script}, but without Erlang's epmd` };
 }
 
 /** Its path, in the folders of the PATH or in `more`. */
@@ -196,6 +199,7 @@ export function nodeEnvironment(dataDir: string, nodeName: string, ports: Ports)
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
     ERL_EPMD_PORT: String(ports.epmd),
     ERL_EPMD_ADDRESS: '127.0.0.1',
+    ERL_CRASH_DUMP: below('log', 'erl_crash.dump'),
     // Where Erlang keeps the cookie.
     HOME: below('home'),
     // The script replaces itself by the server, so that signals arrive there.

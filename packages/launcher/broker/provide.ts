@@ -4,17 +4,17 @@
  *   1. AMQP_URL names one: that one, or an error
  *   2. a Docker engine that has the image, or can pull it: a container
  *   3. rabbitmq-server is installed: a private node, apart from the system's in every respect
- *   4. Debian or Ubuntu, and we may: the package is installed, then 3
+ *   4. apt-get or conda can download it into the user's cache: then 3
  *   5. an error which shows the ways out
- *
- * The order is from "the user said so" over "leaves nothing behind" to "changes the machine".
  */
+import type { Environment } from '#process/settings';
+import { LAB } from '../commands';
 import { tryContainer } from './docker';
 import { useGiven } from './given-broker';
 import { tryInstall } from './install';
 import { LaunchError } from './launch-error';
 import type { OwnBroker, StartOptions } from './own-broker';
-import { tryPrivateNode } from './private-node';
+import { findExecutable, tryPrivateNode } from './private-node';
 
 /** In the order in which they are tried. */
 export const WAYS = ['container', 'private-node', 'install'] as const;
@@ -46,21 +46,32 @@ export async function provideBroker(options: ProvideOptions): Promise<ProvidedBr
     if (typeof broker !== 'string') return broker;
     refusals[way] = broker;
   }
-  throw new LaunchError(explainWaysOut(refusals), { code: 'no-way' });
+  throw new LaunchError(explainWaysOut(refusals, env), { code: 'no-way' });
 }
 
+/** By the package manager that the machine has. */
+const INSTALL_COMMANDS = {
+  brew: 'brew install rabbitmq',
+  'apt-get': 'sudo apt-get install rabbitmq-server',
+  dnf: 'sudo dnf install rabbitmq-server',
+  zypper: 'sudo zypper install rabbitmq-server',
+  pacman: 'sudo pacman -S rabbitmq',
+  'wsl.exe': 'wsl --install, then run this inside WSL',
+};
+
 /** For each way why it did not apply, and what helps. */
-export function explainWaysOut(refusals: Readonly<Record<Way, string>>): string {
-  return `No RabbitMQ could be had on this machine.
+export function explainWaysOut(refusals: Readonly<Record<Way, string>>, env: Environment): string {
+  const install = Object.entries(INSTALL_COMMANDS).find(([manager]) => findExecutable(manager, env, []))?.[1];
+  return `No RabbitMQ is available on this machine.
   AMQP_URL          not set
   Docker            ${refusals.container}
   rabbitmq-server   ${refusals['private-node']}
-  installing it     ${refusals.install}
+  downloading it    ${refusals.install.replaceAll(/\n */g, '\n'.padEnd(21))}
 
-Any one of these helps; then run the same command again:
-  1. name a RabbitMQ that runs already:  export AMQP_URL=amqp://user:password@host:5672
-  2. start Docker:                       https://docs.docker.com/get-docker/
-  3. install RabbitMQ:                   sudo apt-get install rabbitmq-server   (Debian, Ubuntu)
-                                         brew install rabbitmq                  (macOS)
-                                         https://www.rabbitmq.com/docs/download (other systems)`;
+Do one of these, then run the same command again:
+  1. install RabbitMQ:        ${install ?? 'https://www.rabbitmq.com/docs/download'}
+  2. start Docker:            https://docs.docker.com/get-docker/
+  3. use a running RabbitMQ:  export AMQP_URL=amqp://user:password@host:5672
+
+The lab simulates a cluster in your browser and needs no broker: ${LAB}`;
 }

@@ -1,5 +1,4 @@
 import { redact } from '#launcher/broker/given-broker';
-import { whyNoInstall } from '#launcher/broker/install';
 import { freePorts } from '#launcher/broker/ports';
 import { explainWaysOut, provideBroker } from '#launcher/broker/provide';
 
@@ -30,17 +29,13 @@ describe('providing a broker', () => {
   });
 });
 
-it('the package is not installed where nobody can be asked', () => {
-  jest.spyOn(process, 'getuid').mockReturnValue(1000);
-  expect(whyNoInstall({ PATH: '/nonexistent' })).toMatch(/only done on Debian|no sudo/);
-});
-
 it('when no way applies, it is said of every way why, and what helps', () => {
-  const text = explainWaysOut({ container: 'cannot connect', 'private-node': 'not installed', install: 'no sudo' });
+  const text = explainWaysOut({ container: 'cannot connect', 'private-node': 'not installed', install: 'offline' }, {});
   for (const row of [
     'Docker            cannot connect',
     'rabbitmq-server   not installed',
-    'installing it     no sudo',
+    'downloading it    offline',
+    'npm run lab',
   ])
     expect(text).toContain(row);
 });
