@@ -22,6 +22,8 @@ export interface Receipt extends Partial<Omit<Entry, 'seq' | 'id'>> {
   readonly w?: number;
   /** Names of nodes that hold it. */
   readonly acks: readonly string[];
+  /** The id was in the log already, from an earlier call or an earlier attempt of this one. */
+  readonly repeated: boolean;
   /**
    * The id is that of an earlier append, whose entry was trimmed since: no node holds it, and only seq
    * and id are known.
@@ -29,13 +31,14 @@ export interface Receipt extends Partial<Omit<Entry, 'seq' | 'id'>> {
   readonly trimmed?: true;
 }
 
-/** A bulk append that is done; `first` and `last` are seqs. `trimmed` as in a `Receipt`. */
+/** A bulk append that is done; `first` and `last` are seqs. `repeated` and `trimmed` as in a `Receipt`. */
 export interface BulkReceipt {
   readonly first: number;
   readonly last: number;
   readonly count: number;
   readonly w?: number;
   readonly acks: readonly string[];
+  readonly repeated: boolean;
   readonly trimmed?: true;
 }
 

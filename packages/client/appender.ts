@@ -1,168 +1,289 @@
 /**
- * Gathers concurrent appends into requests with `atomic=false`, in the order of the calls.
+ * Sends the appends of one producer so that they are stored in call order, and gathers concurrent ones
+ * into one request.
  *
- *     queued     → under way   with all that are due, as soon as the request before it has ended, or
- *                              has been waiting for HELD_MS
- *     under way  → settled     its line was answered for good
- *                → queued      before all later calls: the connection was lost, or no append is taken
- *                              now; the queue rests as long as the node asks for
+ *     queued     → in flight   when the previous request has ended, or has been waiting for a while
+ *     in flight  → settled     it got a final answer
+ *                → queued      after a transient failure, together with all later calls (go-back-N)
  *
- * A single append leaves at once. A request has appends with one `w` and one `timeoutMs`: a line
- * that waits holds back the answers behind it. It does not hold back later requests for longer than
- * HELD_MS, so an append that waits for an absent node stops no other.
+ * Requests overlap so that an append that waits for an absent node blocks no other. To keep the order,
+ * they are numbered, and each names the last one that is still in flight (`Rlog-Order`). A master that
+ * has not accepted that one refuses with `out-of-order` (Kafka: the idempotent producer).
  */
-import type { Receipt } from './answers';
-import { cutOffError, errorOf, type Problem, RlogError, refusalOf, TimeoutError } from './errors';
-import { linesOf } from './lines';
+import type { BulkReceipt, Receipt } from './answers';
+import { AppendRequest } from './append-request';
+import { AbortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from './errors';
 import type { Nodes } from './nodes';
-import { type AppendOptions, PendingAppend } from './pending-append';
+import { type AppendContent, type AppendOptions, PendingAppend } from './pending-append';
+import { RequestSize } from './request-size';
 import { isPassing } from './retries';
 
 /** Of one request. A node takes 100,000 lines. */
 const LINES_MAX = 1_000;
-/** Of one request, in UTF-16 units, each at most 3 bytes. A node takes 16 MiB unless set otherwise. */
-const LENGTH_MAX = 2 ** 20;
 /** Longer than an append to a busy log takes, shorter than a person notices. */
-const HELD_MS = 100;
-/** A refused line has no `Retry-After`. */
-const REFUSED_PAUSE_MS = 1_000;
+const HOLD_MS = 100;
+/** Units of a body that a usual link (8 Mbit/s) and a very slow one (160 kbit/s) carry in a ms. */
+const USUAL_RATE = 1_000;
+const SLOW_RATE = 20;
+/** Time after which a request that the master does not know counts as lost, its upload aside. */
+const OVERDUE_MS = 1_000;
+/** Bulk appends cannot share a request; so many of them overlap to share the master's disk sync. */
+const OVERLAPPING_MAX = 16;
 
-/** After all that runs in this turn, so that callers who go on together are gathered. */
+/** After all that runs in this turn, so that callers who continue together are gathered. */
 const soon: (run: () => void) => void = typeof setImmediate === 'function' ? setImmediate : queueMicrotask;
 
+/** A message of a bulk append. */
+export interface NewEntry {
+  readonly message: string;
+  readonly id?: string | undefined;
+}
+
 export class Appender {
+  /** Names the producer, and makes its generated ids unique. */
+  private readonly name = `c_${randomName()}`;
+  private readonly size = new RequestSize();
+  /** Both in call order. */
   private queue: PendingAppend[] = [];
-  private calls = 0;
-  private isScheduled = false;
-  /** The last request holds back the next one. */
-  private isHeld = false;
-  private restsUntil = 0;
+  private inFlight: AppendRequest[] = [];
+  private readonly counts = { ids: 0, calls: 0, requests: 0, overdue: 0 };
+  private lastResult: 'none' | 'delivered' | 'failed' = 'none';
+  private failedAt = 0;
+  private pausedUntil = 0;
+  private isDue = false;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  /** Fail-stop: the earliest call that failed, and the newest entry that was acknowledged. */
+  private stop: { readonly order: number; readonly error: RlogError } | null = null;
+  private newest: Receipt | null = null;
 
-  constructor(private readonly nodes: Nodes) {}
+  constructor(
+    private readonly nodes: Nodes,
+    /** No entry is stored after one that failed or was lost. Requests then never overlap. */
+    private readonly isFailStop: boolean = false,
+  ) {}
 
-  append(message: string, id: string, options: AppendOptions): Promise<Receipt> {
-    this.calls += 1;
-    const pending = new PendingAppend({ order: this.calls, message, id, options, retries: this.nodes.retries() });
-    if (!pending.isSettled) this.queue.push(pending);
-    this.schedule();
-    return pending.receipt;
+  append(message: string, options: AppendOptions): Promise<Receipt> {
+    const id = options.id ?? this.newId();
+    const body = JSON.stringify({ message, id, expectedSeq: options.expectedSeq });
+    return this.enqueue({ body, isBulk: false, options }, [id], id === options.id) as Promise<Receipt>;
   }
 
-  private schedule(): void {
-    if (this.isScheduled || this.isHeld || this.queue.length === 0) return;
-    this.isScheduled = true;
-    const run = () => {
-      this.isScheduled = false;
-      // It may have been made longer meanwhile.
-      if (this.restsUntil > performance.now()) this.schedule();
-      else this.sendNext();
-    };
-    const restMs = this.restsUntil - performance.now();
-    if (restMs > 0) setTimeout(run, restMs);
-    else soon(run);
+  appendMany(entries: readonly NewEntry[], options: AppendOptions): Promise<BulkReceipt> {
+    const ids = entries.map(({ id }) => id ?? this.newId());
+    const body = entries.map((entry, at) => JSON.stringify({ ...entry, id: ids[at] })).join('\n');
+    const hasGivenId = entries.some(({ id }, at) => id === ids[at]);
+    return this.enqueue({ body, isBulk: true, options }, ids, hasGivenId) as Promise<BulkReceipt>;
   }
 
-  private sendNext(): void {
-    const batch = this.takeBatch();
-    if (batch.length === 0) return this.schedule();
-    this.isHeld = true;
-    let isOver = false;
-    const release = () => {
-      clearTimeout(timer);
-      if (isOver) return;
-      isOver = true;
-      this.isHeld = false;
-      this.schedule();
-    };
-    const timer = setTimeout(release, HELD_MS);
-    void this.send(batch).then(release);
+  private newId(): string {
+    this.counts.ids += 1;
+    return `${this.name}_${this.counts.ids}`;
   }
 
-  /** The next appends that may share a request. */
-  private takeBatch(): PendingAppend[] {
-    this.queue = this.queue.filter(({ isSettled }) => !isSettled);
-    const [first] = this.queue;
-    let length = 0;
-    const end = this.queue.findIndex(({ line, options }, at) => {
-      length += line.length;
-      const isAlike = options.w === first?.options.w && options.timeoutMs === first?.options.timeoutMs;
-      return at > 0 && (!isAlike || at === LINES_MAX || length > LENGTH_MAX);
+  private enqueue(content: AppendContent, ids: readonly string[], hasGivenId: boolean): Promise<Receipt | BulkReceipt> {
+    const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
+    this.counts.calls += 1;
+    const append = new PendingAppend(this.counts.calls, content, call);
+    this.queue.push(append);
+    call.watch((error) => {
+      this.fail(append, error);
+      this.wake();
     });
-    return this.queue.splice(0, end < 0 ? this.queue.length : end);
+    if (this.timer === undefined) this.wake();
+    return append.receipt;
   }
 
-  /** Settles each append of the batch or queues it again; never rejects. */
-  private async send(batch: readonly PendingAppend[]): Promise<void> {
-    const hangUp = new AbortController();
-    for (const pending of batch) {
-      pending.sent();
-      pending.onLeave = () => {
-        if (batch.every(({ isSettled }) => isSettled)) hangUp.abort();
-      };
-    }
-    const { turns } = this.nodes;
-    let answered = 0;
-    let isRefused = false;
-    try {
-      for await (const line of this.answers(batch, hangUp.signal)) {
-        const answer = JSON.parse(line) as LineAnswer;
-        const pending = batch[answered];
-        answered += 1;
-        isRefused ||= answer.status === 503;
-        if (pending !== undefined) this.settle(pending, answer);
+  private fail(append: PendingAppend, error: RlogError): void {
+    if (append.isSettled) return;
+    append.fail(error);
+    if (!this.isFailStop || (this.stop !== null && this.stop.order < append.order)) return;
+    const stopped = new AbortedError(`an earlier append of this writer failed: ${error.message}`, false, {
+      cause: error,
+    });
+    this.stop = { order: append.order, error: stopped };
+  }
+
+  private wake(): void {
+    if (this.isDue) return;
+    this.isDue = true;
+    soon(() => {
+      this.isDue = false;
+      this.advance();
+    });
+  }
+
+  /** Sends what is due, and sets the timer for the rest. */
+  private advance(): void {
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    this.prune();
+    for (let [next] = this.queue; next !== undefined; [next] = this.queue) {
+      const waitMs = this.dueAt(next) - performance.now();
+      if (waitMs > 0) {
+        this.timer = setTimeout(() => this.advance(), Math.min(waitMs, HOLD_MS));
+        return;
       }
-      if (answered < batch.length) throw new Error('the answer lacks lines');
-    } catch (error) {
-      const failure = error instanceof RlogError ? error : cutOffError('the node', error);
-      isRefused ||= isPassing(failure);
-      for (const pending of batch.slice(answered)) this.failed(pending, failure);
-    } finally {
-      hangUp.abort();
+      const { order } = next;
+      this.recall(({ first }) => first.order > order);
+      void this.send(this.gather(next));
     }
-    if (isRefused) this.nodes.turn(turns);
   }
 
-  private async *answers(batch: readonly PendingAppend[], signal: AbortSignal): AsyncGenerator<string> {
-    const body = batch.map(({ line }) => line).join('\n');
-    const headers = { 'Content-Type': 'application/x-ndjson' };
-    const response = await this.nodes.ask({
-      method: 'POST',
-      path: pathFor(batch),
-      headers,
-      body,
-      signal,
-      isForMaster: true,
-      isSlowBody: true,
+  /** Drops the calls and requests that nobody waits for. */
+  private prune(): void {
+    const { stop } = this;
+    if (stop !== null) for (const append of this.queue) if (append.order > stop.order) this.fail(append, stop.error);
+    this.queue = this.queue.filter(({ isSettled }) => !isSettled);
+    this.recall(({ appends, answered }) => answered < appends.length && appends.every(({ isSettled }) => isSettled));
+  }
+
+  /** The last request whose calls may still have to be sent again. */
+  private get predecessor(): AppendRequest | undefined {
+    return this.inFlight.findLast(({ appends }) => appends.some(({ isSettled }) => !isSettled));
+  }
+
+  private dueAt(next: PendingAppend): number {
+    const last = this.predecessor;
+    if (last === undefined) return this.pausedUntil;
+    if (this.isFailStop) return Number.POSITIVE_INFINITY;
+    // Later requests are about to fail too, and their answers tell more than a recall.
+    if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
+    if (this.mayOverlap(last, next)) return this.pausedUntil;
+    // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
+    const rate = this.queue.every((append) => append.waitsLike(last.first.content.options)) ? SLOW_RATE : USUAL_RATE;
+    const backedOff = this.failedAt + Math.min(this.failedAt - last.sentAt, OVERDUE_MS);
+    return Math.max(this.pausedUntil, last.sentAt + HOLD_MS + last.length / rate, backedOff);
+  }
+
+  private mayOverlap(last: AppendRequest, next: PendingAppend): boolean {
+    const hasRoom = this.inFlight.length < OVERLAPPING_MAX && last.length * OVERLAPPING_MAX <= this.size.lengthMax;
+    return hasRoom && this.lastResult === 'delivered' && last.first.content.isBulk && next.content.isBulk;
+  }
+
+  /** Takes `first` and the appends that share its request from the queue. */
+  private gather(first: PendingAppend): AppendRequest {
+    let length = 0;
+    const end = this.queue.findIndex((append, at) => {
+      length += append.content.body.length + 1;
+      return at > 0 && (!append.canShareWith(first) || at === LINES_MAX || length > this.size.lengthMax);
     });
-    if (!response.ok) throw await refusalOf(response);
-    yield* linesOf(response);
+    const [, ...others] = this.queue.splice(0, end < 0 ? this.queue.length : end);
+    this.counts.requests += 1;
+    return new AppendRequest(this.counts.requests, [first, ...others]);
   }
 
-  private settle(pending: PendingAppend, { status, ...answer }: LineAnswer): void {
-    if (status < 300) pending.succeed({ acks: [], ...answer } as Receipt);
-    else this.failed(pending, errorOf({ ...answer, status }, status === 503 ? REFUSED_PAUSE_MS : null));
+  /** Abandons these requests, and queues their open calls again. */
+  private recall(isRecalled: (request: AppendRequest) => boolean): void {
+    for (const request of this.inFlight.filter(isRecalled)) {
+      request.hangUp.abort();
+      for (const { call } of request.appends.slice(request.answered)) call.returned(null);
+      this.retire(request);
+    }
   }
 
-  private failed(pending: PendingAppend, error: RlogError): void {
-    if (pending.isSettled) return;
-    // A node may have a shorter limit than the caller.
-    const mayRepeat = isPassing(error) || error instanceof TimeoutError;
-    const pauseMs = mayRepeat ? pending.retries.afterFailure(error) : null;
-    if (pauseMs === null || pauseMs >= pending.leftMs) return pending.fail(error);
-    pending.attemptFailed(error);
-    this.restsUntil = Math.max(this.restsUntil, performance.now() + pauseMs);
-    this.queue.push(pending);
-    this.queue.sort((a, b) => a.order - b.order);
-    this.schedule();
+  private retire(request: AppendRequest): void {
+    this.inFlight = this.inFlight.filter((other) => other !== request);
+    const open = request.appends.filter(({ isSettled }) => !isSettled);
+    if (open.length > 0) this.queue = [...open, ...this.queue].sort((a, b) => a.order - b.order);
+  }
+
+  /** Settles each append of the request or queues it again; never rejects. */
+  private async send(request: AppendRequest): Promise<void> {
+    const { turns } = this.nodes;
+    const after = this.predecessor;
+    const failures: RlogError[] = [];
+    const tell = (append: PendingAppend, outcome: Receipt | BulkReceipt | RlogError): void => {
+      if (!(outcome instanceof RlogError)) return this.succeed(append, outcome);
+      append.call.returned(outcome);
+      if (isPassing(outcome)) failures.push(outcome);
+      // The refusal is due to another call, so it costs no retry.
+      if (!isOutOfOrder(outcome) || (after === undefined && append === request.first))
+        this.retryOrFail(append, outcome);
+    };
+    this.inFlight.push(request);
+    const failure = await request.send(this.nodes, this.orderOf(request, after), tell);
+    if (!this.inFlight.includes(request)) return;
+    const unanswered = request.appends.slice(request.answered);
+    if (failure instanceof RefusedError && failure.status === 413 && unanswered.length > 1) {
+      this.size.recordRefused(request.length);
+      for (const { call } of unanswered) call.returned(failure);
+    } else if (failure !== null) for (const append of unanswered) tell(append, failure);
+    if (failures[0] === undefined) this.recordDelivered();
+    else this.recordFailure(failures[0], { request, after, turns });
+    this.retire(request);
+    this.wake();
+  }
+
+  private orderOf({ number }: AppendRequest, after: AppendRequest | undefined): string {
+    const parts = [`producer=${this.name}`, `request=${number}`];
+    if (after !== undefined) parts.push(`after=${after.number}`);
+    if (this.isFailStop) parts.push('failStop=true');
+    if (this.newest !== null) parts.push(`seq=${this.newest.seq}`, `epoch=${this.newest.epoch}`);
+    return parts.join(', ');
+  }
+
+  private succeed(append: PendingAppend, receipt: Receipt | BulkReceipt): void {
+    append.succeed(receipt);
+    if (this.isFailStop && 'seq' in receipt && receipt.epoch !== undefined && receipt.seq > (this.newest?.seq ?? 0))
+      this.newest = receipt;
+    if (this.lastResult !== 'failed') return;
+    // The outage is over for the calls that wait behind this one, too.
+    this.lastResult = 'none';
+    for (const { call } of [...this.queue, ...this.inFlight.flatMap(({ appends }) => appends)]) call.retries.reset();
+  }
+
+  private retryOrFail(append: PendingAppend, error: RlogError): void {
+    if (append.isSettled) return;
+    const pauseMs = append.call.pauseAfter(error);
+    const now = performance.now();
+    if (pauseMs === null) this.fail(append, error);
+    // A timeout that came too early for this call is no reason to delay the others.
+    else if (this.pausedUntil <= now && !(error instanceof TimeoutError)) this.pausedUntil = now + pauseMs;
+  }
+
+  private recordDelivered(): void {
+    this.lastResult = 'delivered';
+    this.counts.overdue = 0;
+    this.size.recordDelivered();
+  }
+
+  private recordFailure(error: RlogError, { request, after, turns }: Attempt): void {
+    this.lastResult = 'failed';
+    this.failedAt = performance.now();
+    if (isOutOfOrder(error)) return after && this.recallOverdue(after);
+    if (error instanceof UnreachableError && error.stored !== false) this.size.recordLost(request.length);
+    if (turns !== this.nodes.turns) return;
+    this.nodes.turn(turns);
+    // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.
+    const unsent = new UnreachableError(`not sent, as the appends before it fail: ${error.message}`, false, {
+      cause: error,
+    });
+    for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
+  }
+
+  /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
+  private recallOverdue(request: AppendRequest): void {
+    const patienceMs = (OVERDUE_MS + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
+    if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < patienceMs) return;
+    this.counts.overdue += 1;
+    this.recall(({ number }) => number <= request.number);
   }
 }
 
-/** What a single append would be answered, and its status. */
-type LineAnswer = Problem & Partial<Receipt>;
+interface Attempt {
+  readonly request: AppendRequest;
+  /** The request that it named as its predecessor. */
+  readonly after: AppendRequest | undefined;
+  /** `Nodes.turns` when it was sent. */
+  readonly turns: number;
+}
 
-function pathFor(batch: readonly PendingAppend[]): string {
-  const { w, timeoutMs } = batch[0]?.options ?? {};
-  const leftMs = Math.ceil(Math.min(...batch.map((pending) => pending.leftMs)));
-  const limit = timeoutMs === undefined ? '' : `&timeoutMs=${leftMs}`;
-  return `/messages?atomic=false${w === undefined ? '' : `&w=${w}`}${limit}`;
+function isOutOfOrder(error: RlogError): boolean {
+  return error instanceof RefusedError && error.kind === 'out-of-order';
+}
+
+/** 24 hex digits. `crypto.randomUUID` is missing on pages without TLS. */
+function randomName(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(12));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

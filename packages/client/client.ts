@@ -10,10 +10,10 @@
  * sent if it does not know an option.
  */
 import { basesOf } from './address';
-import type { BulkReceipt, Entry, Health, History, Member, Receipt, Replication, WriteConcern } from './answers';
-import { Appender } from './appender';
-import { RefusedError, TimeoutError } from './errors';
-import { linesOf } from './lines';
+import type { BulkReceipt, Entry, Health, History, Member, Receipt, Replication } from './answers';
+import { Appender, type NewEntry } from './appender';
+import type { CallOptions } from './call';
+import { RefusedError, UnreachableError } from './errors';
 import { type Ask, Nodes } from './nodes';
 import { checked, type Names } from './options';
 import type { AppendOptions } from './pending-append';
@@ -31,9 +31,9 @@ export interface ClientOptions {
   readonly fetch?: typeof fetch | undefined;
 }
 
-export interface CallOptions {
-  /** For the whole call, retries included. */
-  readonly signal?: AbortSignal | undefined;
+/** Appends with fail-stop order: see `RlogClient.writer`. */
+export interface Writer {
+  append(message: string, options?: AppendOptions): Promise<Receipt>;
 }
 
 export interface ReadOptions extends CallOptions {
@@ -52,8 +52,8 @@ export interface ReadOptions extends CallOptions {
 }
 
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
-const CALL: Names<CallOptions> = { signal: true };
-const WAIT: Names<WaitOptions> = { ...CALL, w: true, timeoutMs: true };
+const CALL: Names<CallOptions> = { signal: true, timeoutMs: true };
+const WAIT: Names<WaitOptions> = { ...CALL, w: true };
 const BULK: Names<BulkOptions> = { ...WAIT, expectedSeq: true };
 const APPEND: Names<AppendOptions> = { ...BULK, id: true };
 const READ: Names<ReadOptions> = {
@@ -63,7 +63,6 @@ const READ: Names<ReadOptions> = {
   committed: true,
   linearizable: true,
   minSeq: true,
-  timeoutMs: true,
 };
 
 const RETRY_MS = 30_000;
@@ -75,9 +74,6 @@ type BulkOptions = Omit<AppendOptions, 'id'>;
 export class RlogClient {
   private readonly nodes: Nodes;
   private readonly appender: Appender;
-  /** Makes the ids of this client's appends unique. */
-  private readonly name = `c_${randomName()}`;
-  private ids = 0;
 
   /** @throws TypeError for an address that is none, and for an option that it does not know */
   constructor(options: ClientOptions) {
@@ -87,34 +83,28 @@ export class RlogClient {
   }
 
   /**
-   * Appends a message; resolves once `w` nodes hold it. Concurrent appends share a request and keep
-   * the order of the calls. Repeated with its id until it is answered: it is one entry.
+   * Appends a message; resolves once `w` nodes hold it. The appends of a client are stored in call order,
+   * and concurrent ones share a request. Retries use the same id, so it is one entry.
    */
   async append(message: string, options: AppendOptions = {}): Promise<Receipt> {
-    const { timeoutMs = 0 } = checked('append', options, APPEND);
-    if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
-      throw new TypeError(`timeoutMs must be a number of milliseconds, not ${timeoutMs}`);
-    return this.appender.append(message, options.id ?? this.newId(), options);
+    return this.appender.append(message, checked('append', options, APPEND));
   }
 
-  /** Appends all messages or none, one behind the other. */
-  async appendMany(
-    messages: readonly (string | { readonly message: string; readonly id?: string | undefined })[],
-    options: BulkOptions = {},
-  ): Promise<BulkReceipt> {
-    const { w, timeoutMs, expectedSeq, signal } = checked('appendMany', options, BULK);
+  /** Appends the messages as consecutive entries. If one is refused, none is appended. */
+  async appendMany(messages: readonly (string | NewEntry)[], options: BulkOptions = {}): Promise<BulkReceipt> {
+    checked('appendMany', options, BULK);
     if (!Array.isArray(messages)) throw new TypeError('appendMany takes a list of messages; append takes one');
-    const lines = messages.map((each) => (typeof each === 'string' ? { message: each } : each));
-    const receipt = await this.json<BulkReceipt>({
-      method: 'POST',
-      path: `/messages${queryOf({ w, timeoutMs, expectedSeq })}`,
-      headers: { 'Content-Type': 'application/x-ndjson' },
-      body: lines.map((line) => JSON.stringify({ id: this.newId(), ...line })).join('\n'),
-      signal,
-      isForMaster: true,
-      isRepeatable: true,
-    });
-    return { ...receipt, acks: receipt.acks ?? [] };
+    const entries = messages.map((each) => (typeof each === 'string' ? { message: each } : { ...each }));
+    return this.appender.appendMany(entries, options);
+  }
+
+  /**
+   * A sequence of appends without holes, as for the lines of a file. After one is refused, given up or
+   * lost in a failover, no later one is appended.
+   */
+  writer(): Writer {
+    const appender = new Appender(this.nodes, true);
+    return { append: async (message, options = {}) => appender.append(message, checked('append', options, APPEND)) };
   }
 
   /**
@@ -122,14 +112,21 @@ export class RlogClient {
    * it with an error: a later read could show another history. `tail` goes on by itself.
    */
   async *read(options: ReadOptions = {}): AsyncGenerator<Entry, void> {
-    const { signal, ...query } = checked('read', options, READ);
-    const response = await this.nodes.request({
-      path: `/messages${queryOf(query)}`,
-      headers: { Accept: 'application/x-ndjson' },
+    const { signal, timeoutMs, ...query } = checked('read', options, READ);
+    const headers = { Accept: 'application/x-ndjson' };
+    let hasBegun = false;
+    const ask = (): Ask => {
+      if (hasBegun) throw new UnreachableError('the connection was lost during the read', false);
+      return { path: '/messages', query, headers, isForMaster: query.linearizable === true };
+    };
+    for await (const entry of this.nodes.stream(ask, (reply) => reply.values<Entry>(), {
       signal,
-      isForMaster: query.linearizable === true,
-    });
-    for await (const line of linesOf(response)) yield JSON.parse(line) as Entry;
+      timeoutMs,
+      wait: 'bounded',
+    })) {
+      hasBegun = true;
+      yield entry;
+    }
   }
 
   /** Yields the entries that are there, then each new one, until the signal aborts. */
@@ -139,40 +136,29 @@ export class RlogClient {
 
   /** The entry with this seq; null when the node shows none. */
   async get(seq: number, options: CallOptions = {}): Promise<Entry | null> {
-    const { signal } = checked('get', options, CALL);
-    return this.orNull({ path: `/messages/${seq}`, signal });
+    return this.orNull({ path: `/messages/${seq}` }, checked('get', options, CALL));
   }
 
   /** Resolves once `w` nodes hold the entry. Without `timeoutMs` it waits as long as it takes. */
   async waitFor(seq: number, options: WaitOptions = {}): Promise<Replication> {
-    const { w = 'majority', timeoutMs, signal } = checked('waitFor', options, WAIT);
-    for (;;) {
-      try {
-        const path = `/messages/${seq}/replication${queryOf({ w, timeoutMs })}`;
-        return await this.json({ path, signal, isForMaster: true });
-      } catch (error) {
-        // The longest wait of a node is over.
-        if (!(error instanceof TimeoutError) || error.problem === null || timeoutMs !== undefined) throw error;
-      }
-    }
+    const { w = 'majority', ...call } = checked('waitFor', options, WAIT);
+    const ask = { path: `/messages/${seq}/replication`, query: { w }, isForMaster: true };
+    return this.nodes.json(ask, { ...call, wait: 'unbounded' });
   }
 
   /** What happened to an entry, and when; null when there is no entry or its history is gone. */
   async history(seq: number, options: CallOptions = {}): Promise<History | null> {
-    const { signal } = checked('history', options, CALL);
-    return this.orNull({ path: `/messages/${seq}/history`, signal, isForMaster: true });
+    return this.orNull({ path: `/messages/${seq}/history`, isForMaster: true }, checked('history', options, CALL));
   }
 
   /** The state of one node: the first that answers. */
   async health(options: CallOptions = {}): Promise<Health> {
-    const { signal } = checked('health', options, CALL);
-    return this.json({ path: '/health', signal });
+    return this.nodes.json({ path: '/health' }, checked('health', options, CALL));
   }
 
   /** The members as the master sees them, which is none of them. */
   async members(options: CallOptions = {}): Promise<readonly Member[]> {
-    const { signal } = checked('members', options, CALL);
-    return this.json({ path: '/members', signal, isForMaster: true });
+    return this.nodes.json({ path: '/members', isForMaster: true }, checked('members', options, CALL));
   }
 
   /** Hands the leadership to a node; left out: to the most up-to-date one. */
@@ -189,12 +175,12 @@ export class RlogClient {
     method: 'GET' | 'POST' | 'PUT' | 'DELETE',
     path: string,
     body?: unknown,
-    options: { readonly signal?: AbortSignal | undefined } = {},
+    options: CallOptions = {},
   ): Promise<Answer> {
-    const { signal } = checked('call', options, CALL);
+    checked('call', options, CALL);
     if (!path.startsWith('/')) throw new TypeError(`a path begins with "/", and "${path}" does not`);
     const content = body === undefined ? {} : { headers: JSON_TYPE, body: JSON.stringify(body) };
-    return this.json({ method, path, ...content, signal, isForMaster: true });
+    return this.nodes.json({ method, path, ...content, isForMaster: true }, options);
   }
 
   /** Reads that show at least what was appended and read through the session, at any node. */
@@ -202,35 +188,13 @@ export class RlogClient {
     return new Session(this);
   }
 
-  private newId(): string {
-    this.ids += 1;
-    return `${this.name}_${this.ids}`;
-  }
-
-  private async json<Answer>(ask: Ask): Promise<Answer> {
-    const text = await (await this.nodes.request(ask)).text();
-    return (text === '' ? null : JSON.parse(text)) as Answer;
-  }
-
-  private async orNull<Answer>(ask: Ask): Promise<Answer | null> {
+  private async orNull<Answer>(ask: Ask, options: CallOptions): Promise<Answer | null> {
     try {
-      return await this.json<Answer>(ask);
+      return await this.nodes.json<Answer>(ask, options);
     } catch (error) {
-      if (error instanceof RefusedError && error.status === 404) return null;
+      // The 404 of a proxy says nothing about the log.
+      if (error instanceof RefusedError && error.status === 404 && error.kind !== '') return null;
       throw error;
     }
   }
-}
-
-type Query = Readonly<Record<string, WriteConcern | boolean | string | undefined>>;
-
-function queryOf(query: Query): string {
-  const given = Object.entries(query).filter(([, value]) => value !== undefined);
-  return given.length === 0 ? '' : `?${given.map(([name, value]) => `${name}=${value}`).join('&')}`;
-}
-
-/** 24 hex digits. `crypto.randomUUID` is missing on pages without TLS. */
-function randomName(): string {
-  const bytes = crypto.getRandomValues(new Uint8Array(12));
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -20,6 +20,11 @@ export interface Problem {
 
 /** What all errors of the client have in common. */
 export class RlogError extends Error {
+  /** Of an append: the ids of its entries, in order. A retry with them stores nothing twice. */
+  declare readonly ids?: readonly string[];
+  /** Of an append of one entry: its id. */
+  declare readonly id?: string;
+
   constructor(
     message: string,
     /** Counts all attempts of the call, not only the last one. */
@@ -31,8 +36,18 @@ export class RlogError extends Error {
   }
 
   /** The same failure, where more is known of the entry than the last attempt tells. */
-  withStored(stored: Stored): this {
-    return stored === this.stored ? this : Object.create(this, { stored: { value: stored, enumerable: true } });
+  withStored(stored: Stored, ids: readonly string[] | undefined = this.ids): this {
+    if (stored === this.stored && ids === this.ids) return this;
+    // One failure may end many calls, so it is copied.
+    const copy = new Error(this.message, 'cause' in this ? { cause: this.cause } : {});
+    Object.setPrototypeOf(copy, Object.getPrototypeOf(this) as object);
+    return Object.assign(
+      copy,
+      this,
+      { stack: this.stack, stored },
+      ids && { ids },
+      ids?.length === 1 && { id: ids[0] },
+    );
   }
 }
 
@@ -84,15 +99,7 @@ export class AbortedError extends RlogError {}
  * Failures to connect: no byte of the request has left. Browsers do not say. `fetch` refuses ports of
  * other protocols as bad.
  */
-const UNSENT = [
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'UND_ERR_CONNECT_TIMEOUT',
-  'bad port',
-];
+const UNSENT = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT', 'bad port'];
 
 /** The certificate of the node is of an authority that this process does not trust: nothing was sent. */
 const UNTRUSTED = [
@@ -110,28 +117,32 @@ export function cutOffError(url: string, cause: unknown): UnreachableError {
 
 /** The error for a `fetch` that rejected. */
 export function lostError(url: string, cause: unknown): UnreachableError {
-  const { code, message } = causeOf(cause);
+  const { code, message, syscall, errors = [] } = causeOf(cause);
   const reason = code ?? message;
   if (UNTRUSTED.includes(reason)) {
     const advice = 'name the file with its authority in NODE_EXTRA_CA_CERTS';
     return new UnreachableError(`the certificate of ${url} is not trusted (${reason}): ${advice}`, false, { cause });
   }
-  const isUnsent = UNSENT.includes(reason);
+  // The same codes can end an open connection, so the failed system call decides where it is known.
+  const failedCall = syscall ?? errors[0]?.syscall;
+  const isUnsent = failedCall === undefined ? UNSENT.includes(reason) : ['connect', 'getaddrinfo'].includes(failedCall);
   return new UnreachableError(`${url} does not answer: ${reason}`, isUnsent ? false : 'unknown', { cause });
 }
 
+interface Cause {
+  readonly code?: string;
+  readonly message?: string;
+  readonly syscall?: string;
+  /** One for each address of the host. */
+  readonly errors?: readonly Cause[];
+  readonly cause?: Cause;
+}
+
 /** By shape, not by class: the error of a `fetch` may be of another realm. */
-function causeOf(error: unknown): { readonly code?: string; readonly message: string } {
-  const {
-    cause,
-    code,
-    message = String(error),
-  } = Object(error) as {
-    readonly cause?: { readonly code?: string; readonly message: string };
-    readonly code?: string;
-    readonly message?: string;
-  };
-  return cause ?? { message, ...(code !== undefined && { code }) };
+function causeOf(error: unknown): Cause & { readonly message: string } {
+  const outer = Object(error) as Cause;
+  const cause = outer.cause ?? outer;
+  return { ...cause, message: cause.message ?? String(error), errors: cause.errors ?? [] };
 }
 
 /** The error for a signal that aborted. */
@@ -152,9 +163,13 @@ export function errorOf(problem: Problem, retryAfterMs: number | null = null): R
 
 /** The error for an answer that is not 2xx. */
 export async function refusalOf(response: Response): Promise<RlogError> {
+  return refusalIn(response, await response.text().catch(() => ''));
+}
+
+/** As `refusalOf`, for a body that has been read. */
+export function refusalIn(response: Response, body: string): RlogError {
   const seconds = Number(response.headers.get('Retry-After') ?? Number.NaN);
   const { status } = response;
-  const body = await response.text().catch(() => '');
   // A problem of a node has a title of its own.
   const title = `${response.url || 'the address'} is not answered by a node`;
   return errorOf({ title, ...problemIn(body), status }, Number.isFinite(seconds) ? seconds * 1_000 : null);
@@ -166,6 +181,6 @@ function problemIn(text: string): Partial<Problem> {
     return typeof value === 'object' && value !== null ? value : {};
   } catch {
     // The page of a proxy.
-    return text.trim() === '' ? {} : { detail: text.trim().slice(0, 200) };
+    return text.trim() === '' ? {} : { detail: text.trim().replace(/\s+/g, ' ').slice(0, 200) };
   }
 }

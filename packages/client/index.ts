@@ -9,7 +9,8 @@ export type {
   Replication,
   WriteConcern,
 } from './answers';
-export { type CallOptions, type ClientOptions, type ReadOptions, RlogClient } from './client';
+export type { CallOptions } from './call';
+export { type ClientOptions, type ReadOptions, RlogClient, type Writer } from './client';
 export {
   AbortedError,
   type Problem,

@@ -3,7 +3,7 @@
  * and a request would wait for as long as they do. A node that works answers `/livez` also while an
  * append waits for others, so silence there ends the request, which is sent again elsewhere.
  */
-import { lostError, type RlogError } from './errors';
+import { cutOffError, lostError, type RlogError } from './errors';
 
 /** Most requests are answered sooner, and cost no probe. */
 const PROBE_EVERY_MS = 1_000;
@@ -43,6 +43,7 @@ class WatchedNode {
   private readonly watchers = new Set<OnLost>();
   private timer: ReturnType<typeof setTimeout> | undefined;
   private probe: AbortController | null = null;
+  private wasUnreachable = false;
 
   constructor(
     private readonly base: string,
@@ -83,12 +84,18 @@ class WatchedNode {
     const late = new Error(`it has not answered a probe for ${PROBE_MS_MAX} ms`);
     this.timer = setTimeout(() => probe.abort(late), PROBE_MS_MAX);
     try {
-      const response = await this.fetch(`${this.base}/livez`, { signal: probe.signal });
+      // Browsers refuse `fetch` as a method of another object.
+      const { fetch } = this;
+      const response = await fetch(`${this.base}/livez`, { signal: probe.signal });
+      this.wasUnreachable = false;
       await response.body?.cancel();
       return null;
-    } catch {
-      // A connection that is refused or reset ends the request itself, which knows more.
-      return probe.signal.reason === late ? lostError(this.base, late) : null;
+    } catch (error) {
+      if (probe.signal.reason === late) return lostError(this.base, late);
+      // A node that shuts down refuses connections and still answers, so one refusal is tolerated.
+      if (this.wasUnreachable) return cutOffError(this.base, error);
+      this.wasUnreachable = true;
+      return null;
     } finally {
       clearTimeout(this.timer);
     }

@@ -1,10 +1,12 @@
 /**
  * Sends requests to the nodes of a log: to one that answers, and what only the master does to the
  * master. A node that is not the master redirects (307); the address is remembered until the master
- * fails.
+ * fails. `exchange` is one attempt, and `stream` repeats attempts by the rules of call.ts.
  */
-import { abortedError, lostError, RlogError, refusalOf } from './errors';
+import { Call, type CallKind, type CallOptions } from './call';
+import { lostError, RlogError, TimeoutError, UnreachableError } from './errors';
 import { Liveness } from './liveness';
+import { Reply } from './reply';
 import { isPassing, pause, Retries } from './retries';
 
 const REDIRECTS_MAX = 5;
@@ -17,18 +19,23 @@ interface NodesOptions {
   readonly fetch: typeof fetch;
 }
 
+/** One HTTP request. */
 export interface Ask {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** With the query. */
   readonly path: string;
+  /** Undefined values are left out. */
+  readonly query?: Readonly<Record<string, number | boolean | string | undefined>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  readonly signal?: AbortSignal | undefined;
   readonly isForMaster?: boolean;
-  /** Sent twice it does the same as sent once; left out: GET and PUT do. */
-  readonly isRepeatable?: boolean;
-  /** The body comes while the node works: it is watched until `signal` aborts, which must happen. */
-  readonly isSlowBody?: boolean;
+}
+
+export interface RequestOptions extends CallOptions {
+  /**
+   * The node waits for something, so each attempt gets the remaining time as `timeoutMs`. Without a
+   * deadline the call ends at the node's own limit (`bounded`), or asks again (`unbounded`).
+   */
+  readonly wait?: 'bounded' | 'unbounded' | undefined;
 }
 
 export class Nodes {
@@ -41,14 +48,13 @@ export class Nodes {
     this.liveness = new Liveness(options.fetch);
   }
 
-  /** The retries of a new call. */
-  retries(): Retries {
-    return new Retries(this.options.retryMs, this.options.urls.length);
+  newCall(kind: CallKind, options: CallOptions): Call {
+    return new Call(kind, options, new Retries(this.options.retryMs, this.options.urls.length));
   }
 
   /**
    * After a failure: forgets the master, and turns to the next node. Calls that fail together turn once.
-   * @param turns as they were when the call began
+   * @param turns as they were when the attempt began
    */
   turn(turns: number): void {
     if (turns !== this.turns) return;
@@ -56,57 +62,107 @@ export class Nodes {
     this.turns += 1;
   }
 
-  /** Resolves with a 2xx answer. Retries within the budget. @throws RlogError */
-  async request(ask: Ask): Promise<Response> {
-    const { signal, method = 'GET', isRepeatable = method === 'GET' || method === 'PUT' } = ask;
-    // It is sent once, so not to a node that hangs: this finds one that answers.
-    if (!isRepeatable && this.master === null) await this.request({ path: '/livez', signal });
-    const retries = this.retries();
-    let mayBeDone = false;
-    for (;;) {
-      const { turns } = this;
-      const answer = await this.attempt(ask);
-      if (!(answer instanceof RlogError)) return answer;
-      const error = method === 'GET' ? answer.withStored(false) : answer;
-      const mayRepeat = isPassing(error) && (isRepeatable || error.stored === false);
-      const pauseMs = mayRepeat ? retries.afterFailure(answer) : null;
-      if (isPassing(error)) this.turn(turns);
-      if (pauseMs === null) throw mayBeDone && error.stored === false ? error.withStored('unknown') : error;
-      mayBeDone ||= error.stored !== false;
-      await pause(pauseMs, signal);
+  /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
+  async json<Value>(ask: Ask, options: RequestOptions): Promise<Value> {
+    async function* body(reply: Reply): AsyncGenerator<Value, void> {
+      yield await reply.json<Value>();
     }
+    for await (const value of this.stream(() => ask, body, options)) return value;
+    throw new Error('a JSON body has one value');
   }
 
-  private async attempt(ask: Ask): Promise<Response | RlogError> {
+  /**
+   * Yields what `read` makes of a 2xx answer. When the request or `read` fails with a transient error,
+   * `nextAsk` is called for another attempt, and may resume after the last item. Each item renews the
+   * retry budget; the deadline applies until the first one.
+   * @throws RlogError
+   */
+  async *stream<Item>(
+    nextAsk: () => Ask,
+    read: (reply: Reply) => AsyncIterable<Item>,
+    options: RequestOptions,
+  ): AsyncGenerator<Item, void> {
+    let ask = nextAsk();
+    const effect = effectOf(ask);
+    const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
+    const interruption = new AbortController();
+    const { signal } = interruption;
+    let hangUp = new AbortController();
+    call.watch((error) => {
+      interruption.abort(error);
+      hangUp.abort(error);
+    });
     try {
-      const response = await this.ask(ask);
-      return response.ok ? response : await refusalOf(response);
-    } catch (error) {
-      if (error instanceof RlogError) return error;
-      throw error;
+      for (; ; ask = nextAsk()) {
+        const { turns } = this;
+        let isSent = false;
+        hangUp = new AbortController();
+        try {
+          signal.throwIfAborted();
+          // It can be sent only once, so not to a node that hangs.
+          if (effect === 'once' && this.master === null)
+            await (await this.exchange({ path: '/livez' }, hangUp)).discard();
+          call.sent();
+          isSent = true;
+          const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
+          for await (const item of read(await this.exchange(timed, hangUp))) {
+            signal.throwIfAborted();
+            call.liftDeadline();
+            call.retries.reset();
+            yield item;
+          }
+          return;
+        } catch (thrown) {
+          hangUp.abort();
+          if (signal.aborted) throw call.errorFor(signal.reason as RlogError);
+          if (!(thrown instanceof RlogError)) throw thrown;
+          const error = isSent ? thrown : thrown.withStored(false);
+          call.returned(error);
+          if (isPassing(error)) this.turn(turns);
+          const pauseMs = isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
+          if (pauseMs === null) throw call.errorFor(error);
+          await pause(pauseMs, signal);
+        }
+      }
+    } finally {
+      call.end();
     }
   }
 
-  /** One request, redirects followed; any status. @throws RlogError when there is no answer */
-  async ask(ask: Ask): Promise<Response> {
+  /**
+   * One attempt, redirects followed. Resolves with a 2xx answer.
+   * @param hangUp ends the attempt; it is also aborted here when the node stops answering probes
+   * @throws RlogError
+   */
+  async exchange(ask: Ask, hangUp: AbortController): Promise<Reply> {
+    const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
+    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost));
+    // A proxy's sign-in page comes with 200.
+    if (!response.ok || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
+    return reply;
+  }
+
+  private async follow(ask: Ask, hangUp: AbortController): Promise<{ base: string; response: Response }> {
     const { urls } = this.options;
     let base = (ask.isForMaster ? this.master : null) ?? urls[this.turns % urls.length] ?? '';
-    for (let hops = 0; ; hops += 1) {
-      let response = await this.fetchFrom(base, ask, 'manual');
+    for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
+      let response = await this.fetchFrom(base, ask, 'manual', hangUp);
       let next = baseOf(response.headers.get('Location'), ask.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
       const isHidden = response.type === 'opaqueredirect';
       if (isHidden) {
-        response = await this.fetchFrom(base, ask, 'follow');
+        response = await this.fetchFrom(base, ask, 'follow', hangUp);
         next = baseOf(response.url, ask.path);
       }
       const isRedirected = isHidden || response.status === 307;
-      if (!isRedirected || next === null || hops === REDIRECTS_MAX || this.wouldLeak(base, next)) return response;
+      if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.master = next;
-      if (isHidden && response.status !== 401) return response;
-      await response.body?.cancel();
       base = next;
+      if (isHidden && response.status !== 401) return { base, response };
+      await new Reply(base, response).discard();
     }
+    // Behind a load balancer, or during a failover, a later attempt does arrive.
+    throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
   /** No token goes from an encrypted connection to one that is not. */
@@ -114,29 +170,47 @@ export class Nodes {
     return this.options.token !== null && from.startsWith('https:') && !to.startsWith('https:');
   }
 
-  private async fetchFrom(base: string, ask: Ask, redirect: 'manual' | 'follow'): Promise<Response> {
-    const { method = 'GET', path, body, signal, isSlowBody = false } = ask;
+  private async fetchFrom(
+    base: string,
+    ask: Ask,
+    redirect: 'manual' | 'follow',
+    hangUp: AbortController,
+  ): Promise<Response> {
+    const { method = 'GET', path, body = null } = ask;
     const { token, fetch } = this.options;
+    const { signal } = hangUp;
     const headers = { ...ask.headers, ...(token !== null && { Authorization: `Bearer ${token}` }) };
-    if (signal?.aborted) throw abortedError(signal, false);
-    const hangUp = new AbortController();
     const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error));
-    if (isSlowBody) signal?.addEventListener('abort', unwatch, { once: true });
     try {
-      const more = {
-        ...(body !== undefined && { body }),
-        signal: signal ? AbortSignal.any([signal, hangUp.signal]) : hangUp.signal,
-      };
-      const response = await fetch(`${base}${path}`, { method, headers, redirect, ...more });
-      if (!isSlowBody || !response.ok) unwatch();
-      return response;
+      return await fetch(`${base}${path}`, { method, headers, redirect, body, signal });
     } catch (error) {
+      throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
+    } finally {
       unwatch();
-      if (signal?.aborted) throw abortedError(signal, 'unknown');
-      const reason: unknown = hangUp.signal.reason;
-      throw reason instanceof RlogError ? reason : lostError(base, error);
     }
   }
+}
+
+/** The request with the remaining time of its call, for a node that waits. */
+export function withTimeout(ask: Ask, leftMs: number): Ask {
+  return leftMs > Number.MAX_SAFE_INTEGER ? ask : { ...ask, query: { ...ask.query, timeoutMs: Math.ceil(leftMs) } };
+}
+
+function effectOf({ method = 'GET' }: Ask): CallKind['effect'] {
+  if (method === 'GET') return 'read';
+  return method === 'PUT' ? 'idempotent' : 'once';
+}
+
+/** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */
+function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions): boolean {
+  if (!(error instanceof TimeoutError) || wait === undefined) return false;
+  return Number.isFinite(call.leftMs) ? call.hasTimeAfter(0) : wait === 'unbounded';
+}
+
+function queryOf({ query = {} }: Ask): string {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined);
+  const text = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)])).toString();
+  return text === '' ? '' : `?${text}`;
 }
 
 /** The address of the node in a URL that ends with `path`; null when it does not. */

@@ -15,6 +15,9 @@ export type Names<Options> = Readonly<Record<keyof Options, true>>;
 export function checked<Options extends object>(call: string, options: Options, names: Names<Options>): Options {
   if (typeof options !== 'object' || options === null)
     throw new TypeError(`${call} takes its options as an object, not ${String(options)}`);
+  const { timeoutMs = 0 } = options as { readonly timeoutMs?: unknown };
+  if (typeof timeoutMs !== 'number' || !(timeoutMs >= 0))
+    throw new TypeError(`timeoutMs must be a number of milliseconds, not ${timeoutMs}`);
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(names, name));
   if (unknown === undefined) return options;
   const known = Object.keys(names);

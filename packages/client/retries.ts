@@ -12,7 +12,11 @@ const SOUND_MS = 6_000;
 export function isPassing(error: RlogError): boolean {
   if (error instanceof UnreachableError) return true;
   if (!(error instanceof RefusedError)) return false;
-  return error.status === 502 || error.status === 503 || (error.status === 504 && error.kind === '');
+  return [408, 429, 502, 503].includes(error.status) || isProxyTimeout(error);
+}
+
+function isProxyTimeout(error: RlogError): boolean {
+  return error instanceof RefusedError && error.status === 504 && error.kind === '';
 }
 
 /** The retries of one call. */
@@ -34,7 +38,7 @@ export class Retries {
    */
   afterFailure(error: RlogError): number | null {
     const now = performance.now();
-    const wasConnected = error instanceof UnreachableError && error.stored !== false;
+    const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     if (now - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
       this.failures = 0;
       this.beganAt = now;
@@ -46,6 +50,16 @@ export class Retries {
     const growing = Math.min(PAUSE_MS_MIN * 2 ** (this.failures - 1), PAUSE_MS_MAX);
     const pauseMs = asked ?? growing * (0.5 + Math.random() / 2);
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
+  }
+
+  /** As `afterFailure`, for a call that waits behind the failed one; true: the budget is spent. */
+  isSpentAfter(error: RlogError): boolean {
+    return this.afterFailure(error) === null && this.failures > 1;
+  }
+
+  /** The call made progress, so its next failure begins a new series. */
+  reset(): void {
+    this.lastAt = Number.NEGATIVE_INFINITY;
   }
 }
 

@@ -3,12 +3,13 @@
  * connection the tail goes on behind the last event that was handed over, at any node, so that no
  * entry is skipped or repeated.
  */
+
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from './answers';
-import { abortedError, cutOffError, errorOf, type Problem, RlogError, refusalOf } from './errors';
-import { linesOf } from './lines';
-import type { Nodes } from './nodes';
+import { cutOffError, errorOf, type Problem } from './errors';
+import type { Ask, Nodes } from './nodes';
 import { checked, type Names } from './options';
-import { isPassing, pause } from './retries';
+import type { Reply } from './reply';
 
 /** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
 export type TailEvent =
@@ -43,68 +44,35 @@ const SILENT_MS_MAX = 45_000;
  * @throws RlogError when a node refuses it, or none answers within the budget
  */
 export async function* tailOf(nodes: Nodes, options: TailOptions): AsyncGenerator<TailEvent, void> {
-  const { signal } = checked('tail', options, TAIL);
-  let token = options.after === undefined ? null : String(options.after);
-  let retries = nodes.retries();
-  while (!signal?.aborted) {
-    let failure: RlogError;
-    const { turns } = nodes;
-    try {
-      for await (const event of eventsOf(nodes, options, token)) {
-        if (signal?.aborted) return;
-        retries = nodes.retries();
-        token = event.token;
-        yield event;
-      }
-      failure = cutOffError('the node', new Error('the stream ended'));
-    } catch (error) {
-      if (signal?.aborted) return;
-      if (!(error instanceof RlogError)) throw error;
-      failure = error;
+  const { from, after, committed = false, signal } = checked('tail', options, TAIL);
+  let token = after === undefined ? null : String(after);
+  const ask = (): Ask => ({
+    path: '/messages',
+    query: { from: token === null ? from : undefined, committed },
+    headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
+  });
+  try {
+    for await (const event of nodes.stream(ask, eventsOf, { signal })) {
+      token = event.token;
+      yield event;
     }
-    const pauseMs = isPassing(failure) ? retries.afterFailure(failure) : null;
-    if (pauseMs === null) throw failure.withStored(false);
-    nodes.turn(turns);
-    await pause(pauseMs, signal);
+  } catch (error) {
+    if (!signal?.aborted) throw error;
   }
 }
 
 /** The events of one connection. */
-async function* eventsOf(nodes: Nodes, options: TailOptions, token: string | null): AsyncGenerator<TailEvent> {
-  const { from, committed = false, signal } = options;
-  const response = await nodes.ask({
-    path: `/messages?${token === null && from !== undefined ? `from=${from}&` : ''}committed=${committed}`,
-    headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
-    signal,
-  });
-  if (!response.ok) throw await refusalOf(response);
-  const event = { type: '', id: '', data: '' };
-  for await (const line of linesOf(response, SILENT_MS_MAX)) {
-    if (line !== '') take(line, event);
-    else if (event.data !== '') {
-      yield tailEventOf(event);
-      event.type = '';
-      event.data = '';
-    }
+async function* eventsOf(reply: Reply): AsyncGenerator<TailEvent, void> {
+  const events: EventSourceMessage[] = [];
+  const parser = createParser({ onEvent: (event) => events.push(event) });
+  for await (const text of reply.texts(SILENT_MS_MAX)) {
+    parser.feed(text);
+    for (const event of events.splice(0)) yield tailEventOf(event);
   }
-  if (signal?.aborted) throw abortedError(signal, false);
+  throw cutOffError(reply.base, new Error('the stream ended'));
 }
 
-interface SentEvent {
-  type: string;
-  id: string;
-  data: string;
-}
-
-/** Nodes write each field in one line, with a space behind the colon. */
-function take(line: string, event: SentEvent): void {
-  const value = line.slice(line.indexOf(':') + 2);
-  if (line.startsWith('data:')) event.data = value;
-  else if (line.startsWith('id:')) event.id = value;
-  else if (line.startsWith('event:')) event.type = value;
-}
-
-function tailEventOf({ type, id: token, data }: SentEvent): TailEvent {
+function tailEventOf({ event: type, id: token = '', data }: EventSourceMessage): TailEvent {
   const value: unknown = JSON.parse(data);
   if (type === 'error') throw errorOf(value as Problem);
   if (type === 'reset') return { ...(value as Omit<TailEvent & { type: 'reset' }, 'type' | 'token'>), type, token };

@@ -1,0 +1,83 @@
+/** One `POST /messages` in flight: gathered appends with `atomic=false`, or one bulk append. */
+import type { BulkReceipt, Receipt } from './answers';
+import { cutOffError, errorOf, type Problem, RlogError } from './errors';
+import { type Ask, type Nodes, withTimeout } from './nodes';
+import type { PendingAppend } from './pending-append';
+
+/** A refused line has no `Retry-After`. */
+const REFUSED_PAUSE_MS = 1_000;
+
+type Outcome = Receipt | BulkReceipt | RlogError;
+
+export class AppendRequest {
+  readonly sentAt: number = performance.now();
+  /** Of the body, in UTF-16 units. */
+  readonly length: number;
+  readonly hangUp: AbortController = new AbortController();
+  /** Number of appends that have their answer. */
+  answered = 0;
+
+  constructor(
+    /** Position among the requests of its client, from 1. */
+    readonly number: number,
+    readonly appends: readonly [PendingAppend, ...PendingAppend[]],
+  ) {
+    this.length = appends.reduce((sum, { content }) => sum + content.body.length + 1, 0);
+  }
+
+  get first(): PendingAppend {
+    return this.appends[0];
+  }
+
+  /**
+   * Calls `tell` with the answer to each append, in order.
+   * @param order value of the header `Rlog-Order`
+   * @returns the failure of the request, which applies to the unanswered appends; null: there are none
+   */
+  async send(
+    nodes: Nodes,
+    order: string,
+    tell: (append: PendingAppend, outcome: Outcome) => void,
+  ): Promise<RlogError | null> {
+    for (const { call } of this.appends) call.sent();
+    try {
+      const reply = await nodes.exchange(this.ask(order), this.hangUp);
+      const answers = this.first.content.isBulk
+        ? [{ ...(await reply.json<BulkReceipt>()), status: reply.status }]
+        : reply.values<Problem>(null);
+      for await (const answer of answers) {
+        const append = this.appends[this.answered];
+        if (append === undefined || this.hangUp.signal.aborted) break;
+        const outcome = outcomeOf(Object(answer) as Problem, reply.base);
+        this.answered += 1;
+        tell(append, outcome);
+      }
+      return this.answered < this.appends.length ? cutOffError(reply.base, new Error('the answer lacks lines')) : null;
+    } catch (error) {
+      this.hangUp.abort();
+      return error instanceof RlogError ? error : cutOffError('the node', error);
+    }
+  }
+
+  private ask(order: string): Ask {
+    const { isBulk, options } = this.first.content;
+    const { w, expectedSeq } = options;
+    const ask: Ask = {
+      method: 'POST',
+      path: '/messages',
+      query: isBulk ? { w, expectedSeq } : { atomic: false, w },
+      headers: { 'Content-Type': 'application/x-ndjson', 'Rlog-Order': order },
+      body: this.appends.map(({ content }) => content.body).join('\n'),
+      isForMaster: true,
+    };
+    // The appends have equal timeouts, so the first one has the earliest deadline.
+    return withTimeout(ask, this.first.call.leftMs);
+  }
+}
+
+function outcomeOf({ status, ...answer }: Problem, base: string): Outcome {
+  if (status >= 300) return errorOf({ ...answer, status }, status === 503 ? REFUSED_PAUSE_MS : null);
+  if (typeof (answer.seq ?? answer.last) !== 'number')
+    return new RlogError(`${base} is not a node: its answer is not a receipt`, 'unknown');
+  return { acks: [], ...answer, repeated: status === 200 } as unknown as Receipt | BulkReceipt;
+}

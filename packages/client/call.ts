@@ -1,0 +1,125 @@
+/**
+ * One call of the client over all its attempts: its deadline, its signal, its retry budget, and what
+ * is known about whether it stored anything. Appends, reads and all other requests share these rules.
+ */
+import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError } from './errors';
+import { isPassing, type Retries } from './retries';
+import { whenAborted } from './shared-aborts';
+
+export interface CallOptions {
+  /** One deadline over all attempts, in ms. Left out: as long as it takes. */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the call. An entry that was sent may be appended all the same. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface CallKind {
+  /** `read` stores nothing, `idempotent` may be sent twice, `once` must not take effect twice. */
+  readonly effect: 'read' | 'idempotent' | 'once';
+  /** The node is given the remaining time, and answers with what it knows when that has passed. */
+  readonly isTimedByNode: boolean;
+  /** Of the entries that it appends. */
+  readonly ids?: readonly string[];
+  /** The caller chose an id, so an earlier call may have stored the entry. */
+  readonly hasGivenId?: boolean;
+}
+
+/** Time for a node's own timeout answer to arrive; it says more than a local timeout can. */
+const GRACE_MS = 1_000;
+/** Less time than this is not worth another attempt. */
+const ATTEMPT_MS_MIN = 20;
+/** A longer timer would fire at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class Call {
+  private isInFlight = false;
+  /** An attempt of this call may have stored the entry. */
+  private mayBeStored = false;
+  private deadline: number;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private unwatch: (() => void) | undefined;
+
+  constructor(
+    private readonly kind: CallKind,
+    private readonly options: CallOptions,
+    readonly retries: Retries,
+  ) {
+    this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Remaining time in ms, 0 or more; infinite without a deadline. */
+  get leftMs(): number {
+    return Math.max(0, this.deadline - performance.now());
+  }
+
+  /** Calls `interrupt` when the deadline passes or the signal aborts, unless `end` came first. */
+  watch(interrupt: (error: RlogError) => void): void {
+    const { signal, timeoutMs } = this.options;
+    const fate = (): Stored => (this.isInFlight ? 'unknown' : false);
+    const expire = (): void => interrupt(new TimeoutError('no answer came in time', fate(), null));
+    const onDeadline = (): void => {
+      if (this.isInFlight && this.kind.isTimedByNode) this.timer = setTimeout(expire, GRACE_MS);
+      else expire();
+    };
+    if (signal?.aborted) return interrupt(abortedError(signal, false));
+    this.unwatch = signal && whenAborted(signal, () => interrupt(abortedError(signal, fate())));
+    // A very short timeout asks the node not to wait; the request still needs time to leave.
+    if (timeoutMs !== undefined && timeoutMs < TIMER_MS_MAX)
+      this.timer = setTimeout(onDeadline, this.kind.isTimedByNode ? Math.max(timeoutMs, GRACE_MS / 4) : timeoutMs);
+  }
+
+  sent(): void {
+    this.isInFlight = true;
+  }
+
+  /** The attempt in flight ended with this error; null: it was abandoned without an answer. */
+  returned(error: RlogError | null): void {
+    this.isInFlight = false;
+    this.mayBeStored ||= error === null || mayHaveStored(error);
+  }
+
+  /** The pause before the next attempt, in ms; null: the call ends with this error. */
+  pauseAfter(error: RlogError): number | null {
+    if (this.kind.effect === 'once' && this.mayBeStored) return null;
+    // A node may have a shorter time limit than the caller.
+    const isEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
+    const pauseMs = isPassing(error) || isEarly ? this.retries.afterFailure(error) : null;
+    if (pauseMs === null || (pauseMs === 0 && !isEarly)) return pauseMs;
+    return this.hasTimeAfter(pauseMs) ? pauseMs : null;
+  }
+
+  hasTimeAfter(pauseMs: number): boolean {
+    return pauseMs + ATTEMPT_MS_MIN < this.leftMs;
+  }
+
+  /** The caller has begun to receive a stream, and from now on sets the pace. */
+  liftDeadline(): void {
+    this.deadline = Number.POSITIVE_INFINITY;
+    clearTimeout(this.timer);
+  }
+
+  /** The error for the caller: with `stored` over all attempts, and the ids to retry with. */
+  errorFor(error: RlogError): RlogError {
+    return error.withStored(this.storedAfter(error), this.kind.ids);
+  }
+
+  end(): void {
+    clearTimeout(this.timer);
+    this.unwatch?.();
+  }
+
+  private storedAfter(error: RlogError): Stored {
+    if (this.kind.effect === 'read') return false;
+    if (mayHaveStored(error)) return error.stored;
+    if (this.mayBeStored) return 'unknown';
+    if (this.kind.hasGivenId !== true) return false;
+    // Only a node can say that an id is not in the log. With `ids-known`, a part of a bulk append is.
+    const isVerdict = error instanceof RefusedError && error.kind !== '' && error.kind !== 'ids-known';
+    return isVerdict ? error.stored : 'unknown';
+  }
+}
+
+/** Whether the attempt itself may have stored something, whatever earlier ones did. */
+function mayHaveStored(error: RlogError): boolean {
+  return error.stored !== false && !(error instanceof RefusedError && error.problem.appended === false);
+}

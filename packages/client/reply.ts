@@ -1,0 +1,113 @@
+/**
+ * Reads the body of an answer. Every way in which a body can fail ends in an `RlogError`: a lost
+ * connection, a node that hangs in the middle, or a cut that a proxy passes on as the end.
+ */
+import { cutOffError, RlogError, refusalIn } from './errors';
+
+/** Watches the node while bytes are awaited. @returns a function that ends the watch */
+type Watch = (onLost: (error: RlogError) => void) => () => void;
+
+/** A node that has begun an answer continues it without waiting for anything but its disk. */
+const SILENT_MS_MAX = 10_000;
+
+export class Reply {
+  constructor(
+    /** Address of the node. */
+    readonly base: string,
+    private readonly response: Response,
+    private readonly watch: Watch = () => () => undefined,
+  ) {}
+
+  get status(): number {
+    return this.response.status;
+  }
+
+  get headers(): Headers {
+    return this.response.headers;
+  }
+
+  /**
+   * Yields the text as it arrives. Ending the iteration closes the connection.
+   * @param silentMs longest wait for a byte; null: as long as the node answers probes
+   */
+  async *texts(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string, void> {
+    const reader = this.response.body?.getReader();
+    if (reader === undefined) return;
+    const decoder = new TextDecoder();
+    try {
+      for (;;) {
+        const { done, value } = await this.whileAlive(reader.read(), silentMs);
+        if (done) return;
+        yield decoder.decode(value, { stream: true });
+      }
+    } catch (error) {
+      throw error instanceof RlogError ? error : cutOffError(this.base, error);
+    } finally {
+      // The connection may be gone already.
+      void reader.cancel().catch(() => undefined);
+    }
+  }
+
+  /** Yields the values of an NDJSON body. The caller checks that none is missing at the end. */
+  async *values<Value>(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Value, void> {
+    let rest = '';
+    for await (const text of this.texts(silentMs)) {
+      const lines = text.split('\n');
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? '';
+      for (const line of lines) yield this.parse<Value>(line);
+    }
+    if (rest !== '') yield this.parse<Value>(rest);
+  }
+
+  /** The value of a JSON body; null for 204. */
+  async json<Value>(): Promise<Value> {
+    return this.parse<Value>(this.status === 204 ? 'null' : await this.text());
+  }
+
+  /** The error for an answer that is not 2xx. Rejects when the body is cut off. */
+  async refusal(): Promise<RlogError> {
+    const text = await this.text();
+    if (this.headers.get('Content-Type')?.includes('problem+json')) this.parse(text);
+    return refusalIn(this.response, text);
+  }
+
+  async discard(): Promise<void> {
+    // The connection may be gone already.
+    await this.response.body?.cancel().catch(() => undefined);
+  }
+
+  private async text(): Promise<string> {
+    let all = '';
+    for await (const text of this.texts()) all += text;
+    return all;
+  }
+
+  private parse<Value>(text: string): Value {
+    try {
+      return JSON.parse(text) as Value;
+    } catch {
+      throw cutOffError(this.base, new Error('the answer is not complete JSON'));
+    }
+  }
+
+  private whileAlive<Result>(read: Promise<Result>, silentMs: number | null): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        unwatch();
+        clearTimeout(timer);
+      };
+      const fail = (error: Error): void => {
+        end();
+        reject(error);
+      };
+      const unwatch = this.watch(fail);
+      const timer =
+        silentMs === null ? undefined : setTimeout(() => fail(new Error(`no byte for ${silentMs} ms`)), silentMs);
+      read.then((result) => {
+        end();
+        resolve(result);
+      }, fail);
+    });
+  }
+}
