@@ -25,7 +25,8 @@
  * *Gone*: another entry has the seq, or L already holds a later epoch and ends below the seq.
  * Epochs only rise along a log, so the next record is of that epoch or a later one, and L cannot
  * get the entry unless it is truncated first. So a reader need not wait until the new history is as
- * long as the old one.
+ * long as the old one. In a later branch every entry that L lacks is gone: what a force keeps
+ * precedes its record. Epochs are not compared there, because a restored log uses them again.
  *
  * The reset is to N, where L and P are equal below N:
  * - If L holds records of the token's reign, up to seq q: P has them too, because a reign writes
@@ -180,7 +181,7 @@ function judgeWhole(token: ResumeToken, place: ResumePlace, outline: LogShape): 
   if (isHeld(token, head, outline)) return { verdict: 'goOn', from: token.seq + 1 };
   const isSameBranch = log === token.log;
   if (!isSameBranch && isPrefixOf(log, token.log)) return WAIT;
-  if (!isGone(token, head, outline)) return WAIT;
+  if (isSameBranch && !isGone(token, head, outline)) return WAIT;
   const shared = lastOfReign(token, outline);
   // Records of the reign that are not visible yet will be in a moment.
   if (shared !== null && shared > head) return WAIT;

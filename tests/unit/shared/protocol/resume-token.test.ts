@@ -69,6 +69,8 @@ describe('how a reader goes on', () => {
     ['a branch of it has the entry', 'a:3', 1, 'a:4 f!:2', 0, goOn(4)],
     ['a branch of it parts before', 'a:6', 6, 'a:4 f!:3', 0, cut(5)],
     ['a branch of it parts before, and is shorter', 'a:6', 6, 'a:4 f!:1', 0, cut(5)],
+    ['a shorter branch in a lower epoch, as after a restore', 'a:1 b@16:5', 6, 'a:1 f!@2:0', 1, cut(1)],
+    ['a shorter branch in the same epoch', 'a:1 b@2:5', 6, 'a:1 f!@2:2', 3, cut(1)],
     ['a branch that gave up a whole reign', 'a:2 b:4', 6, 'a:5 f!@3:3', 8, cut(1)],
     ['a node that has not heard of the force has the entry', 'a:3 f!:0', 2, 'a:4', 0, goOn(4)],
     ['a node that has not heard of the force', 'a:3 f!:1', 2, 'a:5', 5, wait],
