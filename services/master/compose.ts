@@ -4,6 +4,7 @@
  */
 
 import type { LogReader } from '#http/reading/log-reader';
+import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import type { MeasuredNode, NodeContext } from '#node/opening';
@@ -251,7 +252,11 @@ function createReader(view: MasterView, { store, restart }: NodeContext<MasterSe
     const { identity: log, head: lastSeq } = view;
     return log === null || view.anotherLog(performance.now()) === null ? null : { log, lastSeq };
   };
-  return new StoreReader(store, view.outline, position, restart, foreign);
+  const staleness = (): Staleness | null => {
+    if (view.phaseName !== 'reigning') return 'no-master';
+    return view.quorum.ok && !view.isCutOff ? null : 'no-quorum';
+  };
+  return new StoreReader(store, view.outline, position, restart, foreign, staleness);
 }
 
 /** Null: no management API is known. */

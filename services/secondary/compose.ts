@@ -3,6 +3,7 @@
  * its own, beside main.ts, so that tests put together what the process does.
  */
 
+import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import type { MeasuredNode, NodeContext } from '#node/opening';
@@ -126,5 +127,11 @@ function createReader(view: SecondaryView, { store, restart }: NodeContext<Secon
     const { foreignMaster, identity: log, applied: lastSeq } = view;
     return foreignMaster === null || log === null ? null : { log, lastSeq };
   };
-  return new StoreReader(store, view.outline, position, restart, foreign);
+  const staleness = (): Staleness | null => {
+    const { status } = view;
+    if (status === 'removed' || status === 'differs') return status;
+    if (view.leaderAt(performance.now()) === null) return 'no-master';
+    return status === 'ok' ? null : 'catching-up';
+  };
+  return new StoreReader(store, view.outline, position, restart, foreign, staleness);
 }

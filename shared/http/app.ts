@@ -9,7 +9,6 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import type { ServerResponse } from 'node:http';
 import type Router from '@koa/router';
 import type { Layer } from '@koa/router';
 import Koa, { type Context, type Middleware, type Next } from 'koa';
@@ -68,6 +67,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   const app = new Koa();
   const { logger, router, http } = options;
   app.on('error', (error: unknown, ctx?: Context) => logStreamError(logger, error, ctx));
+  app.on(READER_STALLED, (ctx: Context) => logStalledReader(logger, ctx));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
   const headers = new AnswerHeaders(http?.corsOrigins ?? []);
   const edge: Edge = { ...options, headers, guard: guardOf(options), exact: exactRoutes(router), stalledMs };
@@ -162,7 +162,7 @@ function send({ stopping, stalledMs }: Edge, ctx: Context): void {
   const text = textAnswerOf(ctx);
   if (text === undefined) setCommonHeaders(ctx);
   else writeText(ctx, text, requestIdOf(ctx), ctx.state.common as readonly string[]);
-  if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx.res, stalledMs);
+  if (text === undefined || ctx.res.writableLength > 0) cutOffStalled(ctx, stalledMs);
 }
 
 /**
@@ -170,12 +170,27 @@ function send({ stopping, stalledMs }: Edge, ctx: Context): void {
  * waits is this node's own, which reads the log. The limit is the answer's and not the connection's:
  * the next request on it may wait for long.
  */
-function cutOffStalled(response: ServerResponse, stalledMs: number): void {
+function cutOffStalled(ctx: Context, stalledMs: number): void {
+  const response = ctx.res;
   response.setTimeout(stalledMs, () => {
-    if (response.writableLength > 0) response.destroy();
-    else response.setTimeout(stalledMs);
+    if (response.writableLength > 0) {
+      reportStalledReader(ctx);
+      response.destroy();
+    } else response.setTimeout(stalledMs);
   });
   response.prependOnceListener('finish', () => response.socket?.setTimeout(0));
+}
+
+const READER_STALLED = 'reader-stalled';
+
+/** Logs that the client of this request is about to be cut off for taking nothing of its answer. */
+export function reportStalledReader(ctx: Context): void {
+  ctx.app.emit(READER_STALLED, ctx);
+}
+
+function logStalledReader(logger: Logger, ctx: Context): void {
+  const { remoteAddress: address, remotePort: port } = ctx.req.socket;
+  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, path: ctx.path, requestId: requestIdOf(ctx) });
 }
 
 function requestIdFor(ctx: Context): string {

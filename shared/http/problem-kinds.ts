@@ -210,8 +210,10 @@ export const PROBLEM_KINDS = {
     name: 'other-history',
     status: 409,
     title: 'The log has another history',
-    meaning: 'A backup of what is new was asked for, and the earlier backup is of another log or branch.',
-    remedy: 'Make a backup of the whole log: leave "since" out.',
+    meaning:
+      'The request names an entry ("holds") or an earlier backup ("since") that is not part of this log. A failover or a restore dropped it, or it belongs to another log.',
+    remedy:
+      'Append a lost entry again with the same id. Start a read again from a committed entry. For a backup, leave "since" out.',
   },
   tooLarge: {
     name: 'too-large',
@@ -321,6 +323,13 @@ export const PROBLEM_KINDS = {
     title: 'This node holds another log',
     meaning: 'The node holds another log than its master, so what it would show is not what the master shows.',
     remedy: 'Read from another node, or name the log: ?log=<id>.',
+  },
+  staleNode: {
+    name: 'stale-node',
+    status: 503,
+    title: 'New entries do not reach this node',
+    meaning: 'The read has to wait for entries, and this node is removed or cut off. "stale" gives the reason.',
+    remedy: 'Read from another node, or retry once a master leads. This node still serves the entries that it holds.',
   },
   notReady: {
     name: 'not-ready',

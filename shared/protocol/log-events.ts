@@ -49,6 +49,7 @@ export const LOG_EVENTS = {
   'http.connections-refused':
     'connections are refused: the process has no more file descriptors for clients (ulimit -n)',
   'http.listening': 'listening',
+  'http.reader-cut-off': 'slow reader cut off: its connection took nothing for STALLED_AFTER_MS',
   'http.request-done': 'request done',
   'http.request-failed': 'request failed',
   'leader.deposed': 'deposed',

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { RequestFault } from '#http/problem';
 import { once, parseQuery, type Query, wholeNumber } from '#http/query';
+import { HOLDS_QUERY } from '#http/reading/query';
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import { parseWriteConcern, type WriteConcern } from '#protocol/write-concern';
 
@@ -22,7 +23,7 @@ const writeConcern = once
   .meta({ type: ['integer', 'string'], anyOf: [{ type: 'integer', minimum: 1 }, { enum: ['majority', 'all'] }] });
 
 /** The parameters that say how long to wait, and for what. */
-export const waitSchema = z.strictObject({
+const waitSchema = z.strictObject({
   w: writeConcern.optional().describe('How many nodes must hold it before the answer.'),
   timeoutMs: wholeNumber(0, TIMEOUT_RULE).optional().describe('Longest wait for them, in milliseconds.'),
 });
@@ -67,13 +68,8 @@ export function parseBulkQuery(query: Query): BulkQuery | { readonly faults: rea
   return { ...waitOf(read.data), expectedSeq, atomic, query: { w, timeoutMs } };
 }
 
-/** Reads the query of a request that takes `w` and `timeoutMs`, and nothing else. */
-export function parseWaitQuery(
-  query: Query,
-): Pick<BulkQuery, 'writeConcern' | 'timeoutMs'> | { readonly faults: readonly RequestFault[] } {
-  const read = parseQuery(waitSchema, query);
-  return 'faults' in read ? read : waitOf(read.data);
-}
+/** The query of `GET /messages/:seq/replication`. */
+export const REPLICATION_QUERY = waitSchema.extend(HOLDS_QUERY.shape);
 
 function waitOf({ w, timeoutMs }: z.output<typeof waitSchema>) {
   return { writeConcern: w ?? null, timeoutMs: timeoutMs === undefined ? null : Math.min(timeoutMs, WAIT_MS_MAX) };

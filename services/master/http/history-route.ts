@@ -1,25 +1,35 @@
 /** Serves `GET /messages/:seq/history`: what happened to an entry, and when. */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
-import { PROBLEM_KINDS, sendProblem } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, sendProblem } from '#http/problem';
+import { parseQuery, readsQuery } from '#http/query';
+import { HOLDS_QUERY } from '#http/reading/query';
 import { noSuchEntry, seqParameter } from '#http/reading/routes';
 import { entryOf } from '#protocol/record';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
+import { requireHeld } from './held-positions';
 
 /** Adds the route to `router`. */
-export function addHistoryRoute(router: Router, master: Pick<MasterPort, 'reader' | 'history' | 'leaderUrl'>): void {
+export function addHistoryRoute(
+  router: Router,
+  master: Pick<MasterPort, 'reader' | 'history' | 'leaderUrl' | 'confirmRead'>,
+): void {
   const { reader, history } = master;
-  const send = async (ctx: Context) => {
+  const send = async (ctx: Context): Promise<void> => {
     const seq = seqParameter(ctx.params.seq);
+    const query = parseQuery(HOLDS_QUERY, ctx.query);
+    if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
+    const isStillHeld = await requireHeld(ctx, master, query.data.holds);
     const position = reader.position();
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
+    if (!isStillHeld()) return send(ctx);
     if (entry === undefined) throw noSuchEntry(seq, position);
     const biography = history(seq);
     if (biography === null) sendProblem(ctx, { kind: PROBLEM_KINDS.historyGone, detail: GONE, members: { seq } });
     else ctx.body = { seq, receivedAt: entryOf(entry).ts, ...biography };
   };
-  router.get('/messages/:seq/history', atLeader(master, send));
+  router.get('/messages/:seq/history', readsQuery(atLeader(master, send)));
 }
 
 const GONE =

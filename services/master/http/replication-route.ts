@@ -1,19 +1,21 @@
 /**
  * Serves `GET /messages/:seq/replication`: the nodes that hold the entry. With `w` or `timeoutMs`
- * the request waits, as an append does, and fails as an append does.
+ * the request waits, as an append does, and fails as an append does. With `holds` the answer is
+ * about that entry and never about another one with its seq.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { Places } from '#http/places';
 import { invalidRequest, sendProblem } from '#http/problem';
-import { readsQuery } from '#http/query';
+import { parseQuery, readsQuery } from '#http/query';
 import { noSuchEntry, seqParameter } from '#http/reading/routes';
-import { HttpClient } from '#http/wait-signal';
+import { HttpClient, WAIT_MS_MAX } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';
 import { committedAt, problemOfOutcome } from '../appends/answer';
-import { parseWaitQuery } from '../appends/wait-query';
+import { REPLICATION_QUERY } from '../appends/wait-query';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
+import { requireHeld } from './held-positions';
 
 /** The parts of the route. `defaultWriteConcern` applies to a request with only `timeoutMs`. */
 interface ReplicationOptions {
@@ -36,13 +38,16 @@ export function addReplicationRoute(router: Router, options: ReplicationOptions)
 async function sendReplication(ctx: Context, options: ReplicationOptions): Promise<void> {
   const { master, defaultWriteConcern, waits, waitMsMax } = options;
   const seq = seqParameter(ctx.params.seq);
-  const query = parseWaitQuery(ctx.query);
+  const query = parseQuery(REPLICATION_QUERY, ctx.query);
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
-  if (query.writeConcern === null && query.timeoutMs === null) return sendState(ctx, master, seq, null);
-  const { writeConcern } = query;
-  const timeoutMs = Math.min(query.timeoutMs ?? waitMsMax, waitMsMax);
-  const request = { seq, writeConcern: writeConcern ?? defaultWriteConcern, timeoutMs };
+  const { w, timeoutMs, holds } = query.data;
+  const isStillHeld = await requireHeld(ctx, master, holds);
+  if (!isStillHeld()) return sendReplication(ctx, options);
+  if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
+  const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);
+  const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: boundMs };
   const outcome = await waits.within(() => master.awaitConcern(request, new HttpClient(ctx.res)));
+  if (!isStillHeld()) return sendReplication(ctx, options);
   if (outcome === null) throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);
   // Nothing was to be stored, so nothing is said about it, but for an entry whose fate is open.

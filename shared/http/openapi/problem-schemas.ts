@@ -57,6 +57,8 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
   shuttingDown: { ...REFUSED, ...UNRESOLVED, ...POSITION },
   writeConcernTimeout: UNRESOLVED,
   foreignLog: { log: z.string(), lastSeq: WHOLE },
+  otherHistory: { seq: WHOLE.optional().describe('Seq of the position that the log does not hold.') },
+  staleNode: { stale: z.string().describe('The reason, as in Rlog-Stale.') },
   notYetVisible: POSITION,
   notMaster: { master: z.string().describe('URL of the master.') },
 };

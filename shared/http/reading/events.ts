@@ -6,6 +6,7 @@ import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenT
 import { type Problem, problemBody } from '../problem';
 import type { LogReader, ReaderPosition } from './log-reader';
 import { CHUNK_BYTES } from './reads';
+import type { Staleness } from './staleness';
 
 /** A comment line: keeps a silent connection open (HTML standard, server-sent events). */
 export const COMMENT = ':\n\n';
@@ -75,6 +76,11 @@ export function resetEvent({ reason, from }: Reset, reader: LogReader): string {
   const id = kept === null ? `${from - 1}` : tokenText(kept);
   const head = Math.max(position.head, position.logHead ?? 0);
   return `event: reset\nid: ${id}\ndata: ${JSON.stringify({ reason, from, head })}\n\n`;
+}
+
+/** Tells a reader that new entries do not reach this node. A comment, which other clients ignore. */
+export function staleComment(stale: Staleness): string {
+  return `: stale ${stale}\n\n`;
 }
 
 /** The last event of a tail that is cut off, with a problem as its data. */

@@ -6,6 +6,7 @@
 import type { Identity } from '#protocol/identity';
 import type { LogShape } from '#protocol/resume-token';
 import type { EntryBytes } from '#storage/log-store';
+import type { Staleness } from './staleness';
 
 /** The positions of a log at one moment. */
 export interface ReaderPosition {
@@ -45,6 +46,9 @@ export interface LogReader {
    * without naming it; null otherwise. Watchers are called when it changes.
    */
   foreign(): ForeignLog | null;
+
+  /** Why this node may lack committed entries; null when it knows no reason. Watchers are not called. */
+  staleness(): Staleness | null;
 
   /**
    * The JSON bytes of visible entries `from`…`to`, inclusive, in order: at least the first, and at

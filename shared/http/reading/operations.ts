@@ -5,6 +5,11 @@ import { ENTRY, READ_HEADERS, SEQ_PATH } from '../openapi/schemas';
 import { PROBLEM_KINDS } from '../problem-kinds';
 import { LOG_QUERY, READING_QUERY } from './query';
 
+const HEADERS = {
+  ...READ_HEADERS,
+  'Rlog-Stale': 'Why this node may lack committed entries: removed, differs, no-master, no-quorum or catching-up.',
+};
+
 export const READING_OPERATIONS: Operations = {
   'GET /messages': {
     summary: 'The entries of the log, in order',
@@ -16,7 +21,11 @@ export const READING_OPERATIONS: Operations = {
       200: {
         description: 'The entries.',
         content: { 'application/json': z.array(ENTRY), 'application/x-ndjson': ENTRY, 'text/event-stream': z.string() },
-        headers: { ...READ_HEADERS, Link: 'Where the rest is, when `limit` has cut the answer.' },
+        headers: {
+          ...HEADERS,
+          'Rlog-Position': 'Resume token of the last entry. A body that ends before its seq is incomplete.',
+          Link: 'Where the rest of the same history is, when `limit` has cut the answer.',
+        },
       },
     },
     problems: [
@@ -31,6 +40,8 @@ export const READING_OPERATIONS: Operations = {
       PROBLEM_KINDS.trimmed,
       PROBLEM_KINDS.notAcceptable,
       PROBLEM_KINDS.notYetVisible,
+      PROBLEM_KINDS.otherHistory,
+      PROBLEM_KINDS.staleNode,
       PROBLEM_KINDS.foreignLog,
       PROBLEM_KINDS.overloaded,
       PROBLEM_KINDS.shuttingDown,
@@ -46,7 +57,7 @@ export const READING_OPERATIONS: Operations = {
       200: {
         description: 'The entry.',
         content: { 'application/json': ENTRY },
-        headers: { ...READ_HEADERS, ETag: 'The same at every node.' },
+        headers: { ...HEADERS, ETag: 'The same at every node.' },
       },
       304: { description: 'The client has it.' },
     },

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
+import { type Position, parsePosition } from '#protocol/position';
 import type { RequestFault } from '../problem';
 import { idField, once, parseQuery, wholeNumber } from '../query';
 
@@ -14,6 +15,17 @@ const isTrue = once
 
 const logField = once.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
   error: 'must be the id or the identity of a log',
+});
+
+/** Each position can cost a read of the store. */
+const POSITIONS_MAX = 32;
+const POSITION_RULE = `must be SEQ:EPOCH:ID of an entry, a resume token or a seq, at most ${POSITIONS_MAX} times`;
+
+const positionsField = z.union([z.string(), z.array(z.string())]).transform((given, context): readonly Position[] => {
+  const positions = [given].flat().map(parsePosition);
+  if (positions.length <= POSITIONS_MAX && positions.every((position) => position !== null)) return positions;
+  context.addIssue({ code: 'custom', message: POSITION_RULE });
+  return z.NEVER;
 });
 
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
@@ -27,6 +39,9 @@ export const READING_QUERY = z.strictObject({
   committed: isTrue.default(false).describe('Only entries that are known to be committed.'),
   /** 0 to not wait. */
   minSeq: wholeNumber(0).default(0).describe('Wait until this seq is visible: read your own writes at any node.'),
+  holds: positionsField
+    .default([])
+    .describe('Answer only from a log that holds this entry: `SEQ:EPOCH:ID` of a receipt, or a resume token.'),
   /** Null: the limit of the node. */
   timeoutMs: wholeNumber(0).nullable().default(null).describe('Limit of that wait in milliseconds.'),
   linearizable: isTrue
@@ -38,6 +53,9 @@ export const READING_QUERY = z.strictObject({
 
 /** The query of `GET /messages/:seq`. */
 export const LOG_QUERY = READING_QUERY.pick({ log: true });
+
+/** The query of a route that reports on one entry. */
+export const HOLDS_QUERY = READING_QUERY.pick({ holds: true });
 
 /** A parsed query. */
 export type ReadingQuery = Readonly<z.output<typeof READING_QUERY>>;
@@ -52,6 +70,7 @@ const REFUSED_BY_TAILS = {
   id: 'names one entry; text/event-stream follows the log',
   committed: null,
   minSeq: null,
+  holds: null,
   timeoutMs: null,
   linearizable: 'is for a read that ends; text/event-stream follows the log',
   log: null,

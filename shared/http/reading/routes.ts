@@ -9,17 +9,19 @@ import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
-import { parseResumePoint, type ResumePoint } from '#protocol/resume-token';
-import { setCommonHeaders } from '../app';
+import { parseResumePoint, type ResumePoint, type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
+import { reportStalledReader, setCommonHeaders } from '../app';
 import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { readsQuery } from '../query';
-import { waitSignal } from '../wait-signal';
+import { highestSeq, type Pin, pinHistory } from './history-check';
 import type { LogReader, ReaderPosition } from './log-reader';
 import { EVERYTHING, parseLogQuery, parseReadingQuery, type ReadingQuery, refusedByTails } from './query';
 import { Reads } from './reads';
+import { staleNode } from './staleness';
 import { type EntryFormat, entriesBody, JSON_ARRAY, JSON_LINES, type SeqRange } from './stream';
 import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
+import { waitUntilShown } from './wait';
 
 /** Limits that are left out are the defaults. */
 interface ReadingOptions extends Partial<ClientLimits> {
@@ -85,15 +87,15 @@ function trimmed(seq: number, first: number): ProblemError {
 }
 
 async function sendEntries(ctx: Context, reading: Reading): Promise<void> {
-  const { reader, tails, reads } = reading;
+  const { reader, reads } = reading;
   const format = formatFor(ctx);
   const asked = queryOf(ctx);
   checkLog(asked.log, reader);
   const query = asked.linearizable && format !== 'events' ? await linearized(ctx, asked, reading) : asked;
-  if (query.minSeq > 0) {
-    if (!(await reading.waits.within(() => waitForSeq(ctx, query, reading)))) return;
-    checkLog(query.log, reader);
-  }
+  const isStillHeld = await required(ctx, query, reading);
+  if (!isStillHeld()) return sendEntries(ctx, reading);
+  checkLog(query.log, reader);
+  setStaleness(ctx, reader);
   const position = reader.position();
   const { first } = position;
   // Whoever waits for an entry, and does not say where to begin, wants that one, too.
@@ -101,20 +103,32 @@ async function sendEntries(ctx: Context, reading: Reading): Promise<void> {
   if (lowest < first && (format !== 'events' || resumePoint(ctx) === null)) throw trimmed(lowest, first);
   if (format === 'events') {
     setPosition(ctx, position);
-    return sendTail(ctx, query, tails);
+    return sendTail(ctx, query, reading);
   }
   const end = query.committed ? position.commit : position.head;
+  const isIntact = pinHistory(reader, end);
   const range = await rangeOf(query, { first, end }, reader);
   const body = await entriesBody(reader, range, format, reads.begin(ctx.res));
   const isGone = body === format.empty && range.from <= range.to && range.from < reader.position().first;
-  // Trimmed during the read: it begins later, or is refused.
-  if (isGone) return sendEntries(ctx, reading);
+  // Trimmed or truncated during the read, before anything was sent.
+  if (isGone || !isIntact()) return sendEntries(ctx, reading);
   setPosition(ctx, position);
-  if (query.id === null && range.to < end) ctx.set('Link', nextLink(ctx, range.to + 1));
+  const last = range.from <= range.to ? tokenAt(range.to, position, reader.outline) : null;
+  if (last !== null) ctx.set('Rlog-Position', tokenText(last));
+  if (query.id === null && range.to < end) {
+    const anchor = tokenAt(Math.max(range.to, highestSeq(query.holds)), position, reader.outline);
+    ctx.set('Link', nextLink(ctx, range.to + 1, anchor));
+  }
   ctx.set('Vary', 'Accept');
   ctx.set('Content-Type', format.mediaType);
   ctx.status = 200;
   ctx.body = body;
+}
+
+/** Waits for `minSeq` and `holds`, if the query has them. Throws a `ProblemError`. */
+async function required(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
+  if (query.minSeq === 0 && query.holds.length === 0) return () => true;
+  return reading.waits.within(() => waitUntilShown(ctx.res, query, reading));
 }
 
 async function notHere(): Promise<Problem> {
@@ -129,9 +143,10 @@ async function linearized(ctx: Context, query: ReadingQuery, { linearize, waits 
 }
 
 /** Hands the response over to the tail: Koa would wait for the end of the stream. */
-function sendTail(ctx: Context, query: ReadingQuery, tails: EntryTails): void {
+function sendTail(ctx: Context, query: ReadingQuery, { reader, tails }: Reading): void {
   const faults = refusedByTails(query);
   if (faults.length > 0) throw new ProblemError(invalidRequest(faults));
+  if (query.log === null && reader.staleness() === 'removed') return sendProblem(ctx, staleNode('removed'));
   const { refusal } = tails;
   if (refusal !== null) return sendProblem(ctx, refusal);
   const resume = resumePoint(ctx);
@@ -141,7 +156,7 @@ function sendTail(ctx: Context, query: ReadingQuery, tails: EntryTails): void {
   ctx.respond = false;
   ctx.res.flushHeaders();
   if (ctx.method === 'HEAD') ctx.res.end();
-  else tails.follow(ctx.res, { ...query, from: query.from ?? 1, resume });
+  else tails.follow(ctx.res, { ...query, from: query.from ?? 1, resume, onStalled: () => reportStalledReader(ctx) });
 }
 
 /** The position in Last-Event-ID; null when the client does not resume. */
@@ -169,11 +184,14 @@ export function checkLog(asked: string | null, reader: LogReader): void {
 
 async function sendEntry(ctx: Context, reader: LogReader, seq: number): Promise<void> {
   checkLog(logOf(ctx), reader);
+  setStaleness(ctx, reader);
+  const isIntact = pinHistory(reader, seq);
   const position = reader.position();
   const isThere = seq >= position.first && seq <= position.head;
   const [entry] = isThere ? await reader.read({ from: seq, to: seq, maxBytes: 1 }) : [];
-  if (entry === undefined) throw noSuchEntry(seq, reader.position());
+  if (!isIntact()) return sendEntry(ctx, reader, seq);
   setPosition(ctx, position);
+  if (entry === undefined) throw noSuchEntry(seq, reader.position());
   ctx.status = 200;
   ctx.set({ ETag: etagOf(entry), 'Cache-Control': 'no-cache', 'Content-Type': 'application/json' });
   if (ctx.fresh) ctx.status = 304;
@@ -208,32 +226,6 @@ function logOf(ctx: Context): string | null {
   return read.log;
 }
 
-/**
- * Waits until the query's seq is visible. Resolves with false when it did not become visible; a
- * problem has been sent then.
- */
-async function waitForSeq(
-  ctx: Context,
-  { minSeq, timeoutMs, committed }: ReadingQuery,
-  { reader, stopping, waitMsMax }: Reading,
-) {
-  const signal = waitSignal(ctx.res, stopping);
-  const bound = Math.min(timeoutMs ?? waitMsMax, waitMsMax);
-  if (await reader.whenVisible(minSeq, { timeoutMs: bound, signal, committed })) return true;
-  const { head, commit } = reader.position();
-  if (stopping.aborted) {
-    const detail = `entry ${minSeq} is not visible here yet, and this node stops; ask another one`;
-    sendProblem(ctx, { kind: PROBLEM_KINDS.shuttingDown, detail, members: { minSeq, head } });
-  } else {
-    const seen = committed
-      ? `is not known to be committed here yet: the commit index is ${commit}`
-      : `is not visible here yet: the head is ${head}`;
-    const detail = `entry ${minSeq} ${seen}`;
-    sendProblem(ctx, { kind: PROBLEM_KINDS.notYetVisible, detail, members: { minSeq, head } });
-  }
-  return false;
-}
-
 async function rangeOf(
   { from: asked, limit, id }: ReadingQuery,
   { first, end }: { readonly first: number; readonly end: number },
@@ -257,9 +249,15 @@ export function setPosition(ctx: Context, { first, head, commit, epoch, log }: R
   ctx.set('Rlog-Epoch', String(epoch));
 }
 
-/** The Link header (RFC 8288) to the rest: the same query from the next seq. */
-function nextLink(ctx: Context, from: number): string {
+function setStaleness(ctx: Context, reader: LogReader): void {
+  const stale = reader.staleness();
+  if (stale !== null) ctx.set('Rlog-Stale', stale);
+}
+
+/** The Link header (RFC 8288) to the rest: the same query from the next seq, in the history of `anchor`. */
+function nextLink(ctx: Context, from: number, anchor: ResumeToken | null): string {
   const query = new URLSearchParams(ctx.querystring);
+  if (anchor !== null) query.set('holds', tokenText(anchor));
   query.set('from', String(from));
   return `</messages?${query.toString()}>; rel="next"`;
 }

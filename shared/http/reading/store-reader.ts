@@ -5,6 +5,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import { entryOf } from '#protocol/record';
 import { type EntryBytes, type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import type { ForeignLog, LogReader, ReaderPosition } from './log-reader';
+import type { Staleness } from './staleness';
 
 /** Records in one read; with small entries this limit is reached before that of the bytes. */
 const RECORDS_MAX = 16_384;
@@ -32,6 +33,7 @@ export class StoreReader implements LogReader {
     private readonly onDamage: (error: StorageError) => void = () => undefined,
     /** See `LogReader.foreign`; the owner calls `moved` when the answer changes. */
     readonly foreign: () => ForeignLog | null = () => null,
+    readonly staleness: () => Staleness | null = () => null,
   ) {}
 
   position(): ReaderPosition {

@@ -4,6 +4,7 @@
  * memory, which reads.ts bounds, and a client that left costs nothing.
  */
 import { Readable } from 'node:stream';
+import { type Pin, pinHistory } from './history-check';
 import type { LogReader } from './log-reader';
 import { CHUNK_BYTES, type Read } from './reads';
 
@@ -46,7 +47,8 @@ export interface SeqRange {
 /**
  * The entries of a range: a buffer when they fit into one chunk, otherwise a stream. The stream
  * fails, which cuts the answer short, when entries of the range are truncated meanwhile: an array
- * that ended early would look complete. Rejects with a `StorageError`.
+ * that ended early would look complete, and one that continued would mix two histories. The caller
+ * checks the first chunk, for which it can still start again. Rejects with a `StorageError`.
  */
 export async function entriesBody(
   reader: LogReader,
@@ -55,28 +57,33 @@ export async function entriesBody(
   read: Read,
 ): Promise<Buffer | Readable> {
   if (from > to) return format.empty;
+  const isIntact = pinHistory(reader, to);
   const { bytes, next } = await chunkOf(reader, { from, to }, format, read);
   if (next === from) return format.empty;
   const first = Buffer.concat([format.open, bytes]);
   read.hold(first.length);
   if (next > to) return first;
-  const chunks = chunksAfter(first, { reader, range: { from: next, to }, format, read });
+  const chunks = chunksAfter(first, { reader, range: { from: next, to }, format, read, isIntact });
   return Readable.from(chunks, { objectMode: false, highWaterMark: CHUNK_BYTES });
+}
+
+interface Remainder {
+  readonly reader: LogReader;
+  readonly range: SeqRange;
+  readonly format: EntryFormat;
+  readonly read: Read;
+  readonly isIntact: Pin;
 }
 
 async function* chunksAfter(
   first: Buffer,
-  {
-    reader,
-    range: { from, to },
-    format,
-    read,
-  }: { readonly reader: LogReader; readonly range: SeqRange; readonly format: EntryFormat; readonly read: Read },
+  { reader, range: { from, to }, format, read, isIntact }: Remainder,
 ): AsyncGenerator<Uint8Array> {
   yield first;
   let before = first.length;
   for (let next = from; next <= to; ) {
     const chunk = await chunkOf(reader, { from: next, to }, format, read);
+    if (!isIntact()) throw new Error(`entry ${to} was truncated while the entries up to it were sent`);
     if (chunk.next === next) throw new Error(`entry ${next} of ${from}…${to} is not visible any more`);
     next = chunk.next;
     read.hold(before + chunk.bytes.length);

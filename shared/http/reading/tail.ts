@@ -12,13 +12,13 @@
  *                    has to drop entries
  *     reading        at the end of the log → idle
  *     idle           the end has moved → reading; silent for KEEP_ALIVE_MS: a comment, so that
- *                    proxies keep the connection
+ *                    proxies keep the connection; new entries do not reach the node: `: stale`
  *     reading, idle  the entries that it needs next were trimmed → `event: reset`, then reading from
  *                    the first one that is kept
  *     reading, idle  entries that it was sent are truncated → `event: reset`, then reading from
  *                    where the log was truncated
- *     any            nothing taken for `stalledMs`, or the node stops or is foreign → cut off:
- *                    `event: error` with a problem, then the end of the stream
+ *     any            nothing taken for `stalledMs`, or the node stops, is foreign or was removed →
+ *                    cut off: `event: error` with a problem, then the end of the stream
  *
  * A truncation is noticed in the turn in which it happens. From then on nothing that was read
  * before it is written: the result of a read in progress is discarded, and a reader that is busy or
@@ -29,8 +29,9 @@ import { CLIENT_LIMITS } from '#process/node-settings';
 import { judge, judgeSeq, type ResetReason, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
 import { overloaded } from '../places';
 import { PROBLEM_KINDS, type Problem } from '../problem';
-import { COMMENT, type EventChunk, errorEvent, type Reset, readEvents, resetEvent } from './events';
+import { COMMENT, type EventChunk, errorEvent, type Reset, readEvents, resetEvent, staleComment } from './events';
 import type { ForeignLog, LogReader } from './log-reader';
+import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
 
 /** Below the minute after which proxies commonly close a silent connection. */
 const KEEP_ALIVE_MS = 15_000;
@@ -55,6 +56,8 @@ interface TailQuery {
   readonly committed: boolean;
   /** The log that was asked for; null for the log of this node's master. */
   readonly log: string | null;
+  /** Called before the reader is cut off for taking nothing. */
+  readonly onStalled?: () => void;
 }
 
 /**
@@ -75,6 +78,7 @@ export class EntryTails {
   private readonly tails = new Set<Tail>();
   private readonly chunks = new Map<string, Promise<EventChunk>>();
   private keepAlive: NodeJS.Timeout | null = null;
+  private staleCheck: NodeJS.Timeout | null = null;
   private head = 0;
   /** Number of truncations so far: what was read before the last one is void. */
   private cuts = 0;
@@ -105,6 +109,7 @@ export class EntryTails {
     this.tails.add(tail);
     this.keepAlive ??= setInterval(() => this.keepAllAlive(), this.options.keepAliveMs ?? KEEP_ALIVE_MS);
     this.keepAlive.unref();
+    this.staleCheck ??= setInterval(() => this.reportStaleness(), STALE_CHECK_MS).unref();
     response.once('close', () => this.forget(tail));
     tail.run();
   }
@@ -173,11 +178,22 @@ export class EntryTails {
     if (this.tails.size > 0) return;
     this.chunks.clear();
     if (this.keepAlive !== null) clearInterval(this.keepAlive);
+    if (this.staleCheck !== null) clearInterval(this.staleCheck);
     this.keepAlive = null;
+    this.staleCheck = null;
+  }
+
+  private reportStaleness(): void {
+    const stale = this.options.reader.staleness();
+    if (!isDetached(stale)) return;
+    for (const tail of this.tails) {
+      if (stale === 'removed' && tail.query.log === null) tail.cutOff(staleNode(stale));
+      else tail.comment(staleComment(stale));
+    }
   }
 
   private keepAllAlive(): void {
-    for (const tail of this.tails) tail.comment();
+    for (const tail of this.tails) tail.comment(COMMENT);
   }
 
   private cutOffAll(problem: Problem): void {
@@ -240,8 +256,8 @@ class Tail {
     this.owed ??= 'cut';
   }
 
-  comment(): void {
-    if (!this.isBusy && !this.isOver) this.response.write(COMMENT);
+  comment(text: string): void {
+    if (!this.isBusy && !this.isOver) this.response.write(text);
   }
 
   /**
@@ -280,11 +296,16 @@ class Tail {
       this.response.write(chunk.bytes);
     }
     this.isBusy = this.response.writableNeedDrain && !this.isOver;
-    if (this.isBusy) this.stalled = setTimeout(() => this.cutOff(tooSlow(this.parts.stalledMs)), this.parts.stalledMs);
+    if (this.isBusy) this.stalled = setTimeout(() => this.cutOffStalled(), this.parts.stalledMs);
     else if (this.left === 0 && !this.isOver) {
       this.close();
       this.response.end();
     }
+  }
+
+  private cutOffStalled(): void {
+    this.query.onStalled?.();
+    this.cutOff(tooSlow(this.parts.stalledMs));
   }
 
   /** Whether it is decided where to continue. */

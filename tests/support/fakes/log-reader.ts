@@ -1,6 +1,7 @@
 /** A log of made entries whose head and history a test moves, and which counts how it is read. */
 import { EventEmitter, once } from 'node:events';
 import type { ForeignLog, LogReader, ReaderPosition } from '#http/reading/log-reader';
+import type { Staleness } from '#http/reading/staleness';
 import type { Entry } from '#protocol/entry';
 import type { Identity } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
@@ -17,6 +18,7 @@ export class FakeLogReader implements LogReader {
   /** Undefined: this node's own. */
   logHead: number | null | undefined;
   foreignLog: ForeignLog | null = null;
+  stale: Staleness | null = null;
   readonly outline = new LogOutline();
   /** Text of every entry. */
   messageOf = (seq: number): string => `Msg${seq}`;
@@ -90,6 +92,10 @@ export class FakeLogReader implements LogReader {
 
   foreign(): ForeignLog | null {
     return this.foreignLog;
+  }
+
+  staleness(): Staleness | null {
+    return this.stale;
   }
 
   async read({ from, to, maxBytes }: { from: number; to: number; maxBytes: number }): Promise<readonly Uint8Array[]> {

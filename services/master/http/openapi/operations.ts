@@ -8,8 +8,9 @@ import { answersJson, type Operations } from '#http/openapi/operation';
 import { SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
+import { HOLDS_QUERY } from '#http/reading/query';
 import { APPEND_BODY, APPEND_QUERY } from '#master/appends/request';
-import { BULK_QUERY, waitSchema } from '#master/appends/wait-query';
+import { BULK_QUERY, REPLICATION_QUERY } from '#master/appends/wait-query';
 import { BACKUP_OPERATIONS } from '#node/backup/operations';
 import { PEER_OPERATIONS } from '#node/peers/operations';
 import { STATE_OPERATIONS } from '#node/state/operations';
@@ -95,9 +96,10 @@ const APPENDING: Operations = {
     summary: 'The nodes that hold an entry',
     description: 'With `w` or `timeoutMs` it waits, as an append does.',
     path: SEQ_PATH,
-    query: waitSchema,
+    query: REPLICATION_QUERY,
     answers: { 200: answersJson('The nodes.', REPLICATION) },
     problems: [
+      PROBLEM_KINDS.otherHistory,
       PROBLEM_KINDS.notFound,
       PROBLEM_KINDS.trimmed,
       PROBLEM_KINDS.unsatisfiable,
@@ -110,13 +112,15 @@ const APPENDING: Operations = {
     summary: 'What happened to an entry, and when',
     description: 'Kept for the newest HISTORY_ENTRIES that this master received since it was elected.',
     path: SEQ_PATH,
+    query: HOLDS_QUERY,
     answers: { 200: answersJson('The history.', HISTORY) },
     problems: [
       PROBLEM_KINDS.notFound,
       PROBLEM_KINDS.trimmed,
       PROBLEM_KINDS.historyGone,
+      PROBLEM_KINDS.otherHistory,
       PROBLEM_KINDS.notMaster,
-      PROBLEM_KINDS.storage,
+      ...REFUSALS,
     ],
   },
   'POST /log/trim': {

@@ -12,6 +12,7 @@ const BODY_BYTES_MAX = 2 ** 20;
 
 let master: FakeMaster;
 let service: HttpService;
+let log: LogLines;
 
 beforeEach(() => {
   master = new FakeMaster();
@@ -27,7 +28,8 @@ async function serve(limits: Partial<ClientLimits>): Promise<void> {
     logName: 'rlog',
     http,
   } as const;
-  const { logger } = new LogLines();
+  log = new LogLines();
+  const { logger } = log;
   service = await HttpService.start(({ stopping }) => createMasterApp({ master, logger, stopping, settings }));
 }
 
@@ -38,11 +40,11 @@ function fillLog(): void {
 }
 
 /** Asks, and takes nothing of the answer. */
-async function askAndStall(path = '/messages'): Promise<Socket> {
+async function askAndStall(path = '/messages', accept = '*/*'): Promise<Socket> {
   const socket = await service.connect();
   socket.pause();
   socket.on('error', () => undefined);
-  socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+  socket.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\nAccept: ${accept}\r\n\r\n`);
   return socket;
 }
 
@@ -62,6 +64,14 @@ describe('a reader that takes nothing', () => {
     await eventually('there is room again', async () =>
       expect((await service.ask({ path: '/messages?limit=1' })).status).toBe(200),
     );
+  });
+
+  it.each(['application/json', 'text/event-stream'])('of %s is logged with its address', async (accept) => {
+    await serve({ stalledMs: 50 });
+    fillLog();
+    const { localPort: port } = await askAndStall('/messages', accept);
+    const line = { event: 'http.reader-cut-off', level: 40, address: '127.0.0.1', port, path: '/messages' };
+    await eventually('it is logged', () => expect(log.lines).toContainEqual(expect.objectContaining(line)));
   });
 
   it('keeps its place when it only pauses', async () => {

@@ -76,7 +76,33 @@ describe('the replication of one entry', () => {
     },
   );
 
-  it.each(['w=0', 'w=x', 'timeoutMs=-1', 'w=1&w=2'])('?%s is refused', async (query) => {
+  it.each([
+    ['3/replication?w=2&holds=3:1:id-3', 200],
+    ['3/replication?w=2&holds=3:1:other', 409],
+    ['3/replication?holds=3:2', 409],
+    ['4/replication?holds=4::other', 409],
+    ['3/history?holds=3:2', 409],
+  ])('%s is %i', async (path, status) => {
+    expect((await get(`/messages/${path}`)).status).toBe(status);
+  });
+
+  it('does not report an entry as lost while another master may lead', async () => {
+    const situation = { quorum: { required: 2, alive: 1 }, missing: [], retryAfterS: 1 };
+    master.onRead = () => ({ outcome: 'refused', problem: 'no-quorum', detail: 'alone', ...situation });
+    expect((await get('/messages/3/replication?holds=3:2')).status).toBe(503);
+  });
+
+  it('is 409 when another entry takes the seq during the wait', async () => {
+    master.onAwaitHeld = () => {
+      master.reader.moveHead(2);
+      master.reader.beginReign('2b');
+      master.reader.moveHead(3);
+      return held;
+    };
+    expect((await get('/messages/3/replication?w=2&holds=3:1')).status).toBe(409);
+  });
+
+  it.each(['holds=x', 'w=0', 'w=x', 'timeoutMs=-1', 'w=1&w=2'])('?%s is refused', async (query) => {
     expect((await get(`/messages/3/replication?${query}`)).status).toBe(400);
   });
 });

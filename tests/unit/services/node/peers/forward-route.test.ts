@@ -48,7 +48,7 @@ test('entries come with their position, and the link to the rest leads the same 
   expect(JSON.parse(answer.text)).toHaveLength(2);
   expect(answer.headers).toMatchObject({
     'rlog-head': '3',
-    link: '</nodes/secondary-1/messages?limit=2&from=3>; rel="next"',
+    link: '</nodes/secondary-1/messages?limit=2&holds=2-1.3.1a.1a&from=3>; rel="next"',
   });
 });
 

@@ -65,7 +65,9 @@ describe('reading the log', () => {
   it('links to the next part when the limit cut it, with the same query otherwise', async () => {
     reader.moveHead(5, 4);
     const first = await get('/messages?limit=2&committed=true&timeoutMs=%37');
-    expect(first.headers.link).toBe('</messages?limit=2&committed=true&timeoutMs=7&from=3>; rel="next"');
+    expect(first.headers.link).toBe(
+      '</messages?limit=2&committed=true&timeoutMs=7&holds=2-1.4.1a.1a&from=3>; rel="next"',
+    );
     const last = await get('/messages?limit=2&committed=true&from=3');
     expect(seqs(last)).toEqual([3, 4]);
     expect(last.headers.link).toBeUndefined();

@@ -27,7 +27,9 @@ test('a read without a beginning begins at the first entry that is kept', async 
   const answer = await get('/messages');
   expect(answer.json()).toEqual(reader.entries(4, 9));
   expect(answer.headers).toMatchObject({ 'rlog-first': '4', 'rlog-head': '9' });
-  expect((await get('/messages?limit=2')).headers.link).toBe('</messages?limit=2&from=6>; rel="next"');
+  expect((await get('/messages?limit=2')).headers.link).toBe(
+    '</messages?limit=2&holds=5-1.9.1a.1a&from=6>; rel="next"',
+  );
 });
 
 test.each(['/messages?from=3', '/messages?id=id-2', '/messages?minSeq=1', '/messages/3'])(

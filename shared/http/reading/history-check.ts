@@ -1,0 +1,52 @@
+/**
+ * Keeps an answer within one history of the log. The log can be truncated and refilled during any
+ * `await`, so a handler pins the history first and checks the pin before it sends what it has read.
+ */
+import { type Position, type Presence, presenceOf } from '#protocol/position';
+import { entryOf } from '#protocol/record';
+import { tokenAt } from '#protocol/resume-token';
+import { PROBLEM_KINDS, type Problem } from '../problem';
+import type { LogReader } from './log-reader';
+
+/** Whether the log still has the entries that it had when the pin was made. */
+export type Pin = () => boolean;
+
+/** Pins the visible entries up to `seq`. */
+export function pinHistory(reader: LogReader, seq: number): Pin {
+  const place = reader.position();
+  const token = tokenAt(Math.min(seq, place.head), place, reader.outline);
+  return () => token === null || presenceOf(token, reader.position(), reader.outline, null) === 'held';
+}
+
+/** The result of `checkPositions`. `seq` is that of a position which is not held. */
+type PositionCheck =
+  | { readonly presence: 'held'; readonly isStillHeld: Pin }
+  | { readonly presence: Exclude<Presence, 'held'>; readonly seq: number };
+
+/** Checks that the log holds all positions. Rejects with a `StorageError`. */
+export async function checkPositions(reader: LogReader, positions: readonly Position[]): Promise<PositionCheck> {
+  const place = reader.position();
+  const isStillHeld = pinHistory(reader, highestSeq(positions));
+  let check: PositionCheck = { presence: 'held', isStillHeld };
+  for (const position of positions) {
+    const { seq, id } = position;
+    const hasIdToCompare = id !== undefined && seq >= place.first && seq <= place.head;
+    const [entry] = hasIdToCompare ? await reader.read({ from: seq, to: seq, maxBytes: 1 }) : [];
+    if (!isStillHeld()) return checkPositions(reader, positions);
+    const presence = presenceOf(position, place, reader.outline, entry === undefined ? null : entryOf(entry).id);
+    if (presence === 'lost') return { presence, seq };
+    if (presence === 'pending') check = { presence, seq };
+  }
+  return check;
+}
+
+/** 0 for no position. */
+export function highestSeq(positions: readonly Position[]): number {
+  return Math.max(0, ...positions.map(({ seq }) => seq));
+}
+
+/** The problem (409) for a position that is lost. */
+export function otherHistory(seq: number): Problem {
+  const detail = `the entry that had seq ${seq} is not in this log: a failover or a restore dropped it, or it belongs to another log`;
+  return { kind: PROBLEM_KINDS.otherHistory, detail, members: { seq } };
+}

@@ -1,0 +1,29 @@
+/**
+ * Tells readers that a node may lack committed entries. Such a node still serves what it holds,
+ * because it may be the only one left; a client that knows other nodes can prefer them.
+ */
+import { PROBLEM_KINDS, type Problem } from '../problem';
+
+const REASONS = {
+  removed: 'an operator has removed this node from the log',
+  differs: "this node's log differs from the master's",
+  'no-master': 'this node follows no master',
+  'no-quorum': 'this master does not reach a majority and may have been replaced',
+  'catching-up': 'this node is catching up with the master',
+} as const;
+
+/** Why a node may lack committed entries: the value of `Rlog-Stale`. */
+export type Staleness = keyof typeof REASONS;
+
+/** Interval at which waits and tails check for staleness: a master's silence raises no event. */
+export const STALE_CHECK_MS = 1_000;
+
+/** Whether new entries do not reach the node, so that waiting for them there may never end. */
+export function isDetached(stale: Staleness | null): stale is Exclude<Staleness, 'catching-up'> {
+  return stale !== null && stale !== 'catching-up';
+}
+
+/** The problem (503) for a reader that needs entries which do not reach this node. */
+export function staleNode(stale: Staleness): Problem {
+  return { kind: PROBLEM_KINDS.staleNode, detail: `${REASONS[stale]}; read from another node`, members: { stale } };
+}

@@ -1,0 +1,60 @@
+/** Delays a read until the node shows what its query requires with `minSeq` and `holds`. */
+import type { ServerResponse } from 'node:http';
+import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
+import { waitSignal } from '../wait-signal';
+import { checkPositions, highestSeq, otherHistory, type Pin } from './history-check';
+import type { LogReader } from './log-reader';
+import type { ReadingQuery } from './query';
+import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
+
+interface WaitParts {
+  readonly reader: LogReader;
+  readonly stopping: AbortSignal;
+  readonly waitMsMax: number;
+}
+
+/**
+ * Resolves with a pin of the required positions. Throws a `ProblemError`: 409 for a lost position,
+ * 503 when another node should be asked, 504 when the time has passed.
+ */
+export async function waitUntilShown(response: ServerResponse, query: ReadingQuery, parts: WaitParts): Promise<Pin> {
+  const { reader, stopping, waitMsMax } = parts;
+  const { holds, committed } = query;
+  const minSeq = Math.max(query.minSeq, highestSeq(holds));
+  const signal = waitSignal(response, stopping);
+  const deadline = performance.now() + Math.min(query.timeoutMs ?? waitMsMax, waitMsMax);
+  for (;;) {
+    const { head, commit } = reader.position();
+    const check = await checkPositions(reader, holds);
+    if (check.presence === 'held' && minSeq <= (committed ? commit : head)) return check.isStillHeld;
+    refuseIfDetached(reader, query);
+    if (check.presence === 'lost') throw new ProblemError(otherHistory(check.seq));
+    // When another entry has the seq, the next commit decides between the two.
+    const isContested = check.presence === 'pending' && check.seq <= head;
+    const leftMs = Math.ceil(deadline - performance.now());
+    if (leftMs <= 0 || signal.aborted) throw new ProblemError(notShown(minSeq, committed || isContested, parts));
+    const timeoutMs = Math.min(leftMs, STALE_CHECK_MS);
+    const awaited = isContested ? commit + 1 : minSeq;
+    await reader.whenVisible(awaited, { timeoutMs, signal, committed: committed || isContested });
+  }
+}
+
+/** A bare `minSeq` waits through a failover: its client may know no other node. */
+function refuseIfDetached(reader: LogReader, { holds, log }: ReadingQuery): void {
+  const stale = reader.staleness();
+  if (!isDetached(stale)) return;
+  if (holds.length > 0 || (stale === 'removed' && log === null)) throw new ProblemError(staleNode(stale));
+}
+
+function notShown(minSeq: number, committed: boolean, { reader, stopping }: WaitParts): Problem {
+  const { head, commit } = reader.position();
+  const members = { minSeq, head };
+  if (stopping.aborted) {
+    const detail = `entry ${minSeq} is not visible here yet, and this node stops; ask another one`;
+    return { kind: PROBLEM_KINDS.shuttingDown, detail, members };
+  }
+  const seen = committed
+    ? `is not known to be committed here yet: the commit index is ${commit}`
+    : `is not visible here yet: the head is ${head}`;
+  return { kind: PROBLEM_KINDS.notYetVisible, detail: `entry ${minSeq} ${seen}`, members };
+}

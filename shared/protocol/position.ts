@@ -1,0 +1,61 @@
+/**
+ * Parses positions and decides whether a log holds one. A seq does not identify an entry: after a
+ * failover another entry can have it. A position adds what the client knows of the entry, and by
+ * log matching names the whole log up to it.
+ *
+ *     7:2:order-17      seq, epoch and id of a receipt; `7:2` and `7::order-17` omit one
+ *     7-2.5.60c2….1f0e… a resume token
+ *     7                 any entry with this seq
+ *
+ * Within one branch the epoch identifies the entry. A restored or new log uses epochs again; the
+ * id, or the reign and log of a token, tell those apart.
+ */
+import { idFault } from './entry';
+import { extendsLog, type Identity, isForeign } from './identity';
+import { type LogShape, parseResumePoint, type ResumePlace, reignRunAt } from './resume-token';
+
+/** An entry as a client names it. Fields that are left out are not compared. */
+export interface Position {
+  readonly seq: number;
+  readonly epoch?: number;
+  readonly id?: string;
+  readonly reign?: string;
+  readonly log?: Identity;
+}
+
+/**
+ * `held`: the entry is visible here, or was trimmed. `lost`: this log has continued without it.
+ * `pending`: it may still arrive, because this node lags or has yet to truncate its own tail.
+ */
+export type Presence = 'held' | 'lost' | 'pending';
+
+const OF_RECEIPT = /^([1-9][0-9]{0,14}):([0-9]{1,15})?(?::(.+))?$/;
+
+/** Null when the text has none of the three forms. */
+export function parsePosition(text: string): Position | null {
+  const point = parseResumePoint(text);
+  if (point !== null) return point.kind === 'token' ? point.token : { seq: point.seq };
+  const [, seq, epoch, id] = OF_RECEIPT.exec(text) ?? [];
+  if (id === undefined ? epoch === undefined : idFault(id) !== null) return null;
+  return { seq: Number(seq), ...(epoch !== undefined && { epoch: Number(epoch) }), ...(id !== undefined && { id }) };
+}
+
+/**
+ * Whether a node's log holds the position. Branches are compared before epochs, because a later
+ * branch can have lower ones.
+ * @param idHere id of the node's entry with that seq; null when it has none or was not read
+ */
+export function presenceOf(position: Position, place: ResumePlace, outline: LogShape, idHere: string | null): Presence {
+  const { seq, epoch, id, log = place.log } = position;
+  if (isForeign(log, place.log)) return 'lost';
+  const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
+  if (!hasOtherId && isInOutline(position, outline)) return seq <= place.head ? 'held' : 'pending';
+  if (log !== place.log) return extendsLog(place.log, log) ? 'lost' : 'pending';
+  return seq <= place.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
+}
+
+function isInOutline({ seq, epoch, reign }: Position, outline: LogShape): boolean {
+  if (seq === 0) return true;
+  const run = reignRunAt(outline, seq);
+  return run !== null && (epoch ?? run.epoch) === run.epoch && (reign ?? run.reign) === run.reign;
+}
