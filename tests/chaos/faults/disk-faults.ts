@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation } from '#simulator/checks/violation';
+import { inspectUsed } from '#storage/inspect-used';
 import type { FolderCopy } from '../chaos-cluster';
 import type { ChaosParts, ChaosView } from '../view';
 import type { Struck } from './fault';
@@ -11,20 +12,12 @@ import { segmentsIn } from './foreign-log';
 
 const BACK_MS = 20_000;
 const ACKED_MS = 20_000;
-/**
- * Entries acknowledged since the copy. Above the tail that the copy itself may have held: clients
- * have few appends open.
- */
+/** Entries acknowledged beyond the last one in the copy. */
 const ACKED_SINCE = 20;
 const ANSWER_MS = 3_000;
 
-interface Kept extends FolderCopy {
-  /** Head of the log when it was made. */
-  readonly head: number;
-}
-
 export class DiskFaults {
-  private readonly copies = new Map<string, Kept>();
+  private readonly copies = new Map<string, FolderCopy>();
 
   constructor(
     private readonly parts: ChaosParts,
@@ -34,7 +27,7 @@ export class DiskFaults {
   /** Of a secondary that is down, to be put back some time later. */
   keepCopy(node: string): void {
     const { cluster } = this.parts;
-    this.copies.set(node, { ...cluster.copyFolder(node), head: this.head() });
+    this.copies.set(node, cluster.copyFolder(node));
   }
 
   async wipe(node: string): Promise<Struck> {
@@ -67,8 +60,9 @@ export class DiskFaults {
       await cluster.start(node);
     }
     const copy = this.copies.get(node);
-    if (copy === undefined || !(await this.view.seen(() => this.hasAcked(node, copy), ACKED_MS)))
-      return { node, isSeen: false };
+    const held = copy === undefined ? null : await inspectUsed(copy.folder);
+    if (copy === undefined || held === null) return { node, isSeen: false };
+    if (!(await this.view.seen(() => this.hasAcked(node, held.lastSeq), ACKED_MS))) return { node, isSeen: false };
     // It may have lost its vote with the kill.
     if (!(await this.view.untilAllVote())) return { node, isSeen: false };
     const joins = this.view.newStores();
@@ -155,7 +149,7 @@ export class DiskFaults {
       throw new Violation('S8', `${node} holds another log, and answers: ${plain.status} ${plain.text.slice(0, 200)}`);
   }
 
-  private async hasAcked(node: string, { head }: Kept): Promise<boolean> {
+  private async hasAcked(node: string, head: number): Promise<boolean> {
     const members = await this.view.members();
     return (members?.find(({ id }) => id === node)?.acked ?? 0) >= head + ACKED_SINCE;
   }
