@@ -1,0 +1,95 @@
+/** Defines the record of one call of the client or the CLI: the request, and what the caller was told. */
+import type { Stored } from '#client/errors';
+import type { Entry } from '#protocol/entry';
+
+/** Each of them must succeed at least once in a run. */
+export const OPERATIONS = [
+  'append',
+  'appendMany',
+  'waitFor',
+  'session.get',
+  'read',
+  'tail',
+  'rlog append',
+  'rlog import',
+  'rlog export',
+  'rlog backup',
+] as const;
+export type Operation = (typeof OPERATIONS)[number];
+
+export interface Request {
+  /** An actor that appends through the library has one client. */
+  readonly actor: string;
+  readonly operation: Operation;
+  /** The messages to append, each unique in the run. */
+  readonly messages?: readonly string[];
+  /** It repeats, with the same ids, a call that failed or one that was acknowledged as committed. */
+  readonly repeats?: 'failed' | 'committed';
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The caller was told that its message has this seq. */
+export interface Placement {
+  readonly message: string;
+  readonly seq: number;
+  readonly id?: string | undefined;
+  readonly epoch?: number | undefined;
+  /** False: a failover may lose it. */
+  readonly isCommitted: boolean;
+}
+
+/** The entries of a read, an export or a backup. */
+export interface Copy {
+  readonly entries: readonly Entry[];
+  readonly isCommitted: boolean;
+  /** Bounds of its first seq. They differ where a trim decides it. */
+  readonly first: { readonly min: number; readonly max: number };
+  /** Bounds of its last seq; the lower one applies if the call succeeded. */
+  readonly last: { readonly min: number; readonly max?: number };
+}
+
+/** A rejection by the client. */
+export interface Failure {
+  readonly name: string;
+  readonly message: string;
+  /** Null: it is not an `RlogError`. */
+  readonly stored: Stored | null;
+  readonly ids: readonly string[];
+  readonly problem?: {
+    readonly status: number;
+    readonly seq?: number;
+    /** In place of `seq` for a bulk append. */
+    readonly last?: number;
+    readonly committed?: boolean;
+    /** Of `ids-known`: the lines that are in the log, from 1. */
+    readonly lines?: readonly number[];
+  };
+}
+
+/** Filled in as the answer arrives, so a failed call keeps what it was told before. */
+export interface Told {
+  placements?: readonly Placement[];
+  /** The number of entries that it reported as appended or copied. */
+  count?: number;
+  repeated?: boolean | undefined;
+  /** A session's own message, and what `get` returned for its seq. */
+  readBack?: { readonly written: string; readonly read: string | null };
+  copy?: Copy;
+  exit?: { readonly code: number | null; readonly stderr: string };
+  /** Whether the output file exists after the command. */
+  hasFile?: boolean;
+  failure?: Failure;
+}
+
+export interface Call extends Request, Told {
+  /** Milliseconds since the start of the run. */
+  readonly from: number;
+  /** Null: it is still open. */
+  until: number | null;
+  /** It was still open well after its `timeoutMs`. */
+  isOverdue?: boolean;
+}
+
+export function hasSucceeded({ until, failure, exit }: Call): boolean {
+  return until !== null && failure === undefined && (exit === undefined || exit.code === 0);
+}
