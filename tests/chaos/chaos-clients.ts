@@ -1,7 +1,7 @@
 /**
- * Clients of a chaos run: each asks one node that may lead after the other, again and again with the same id,
- * until it is answered or has had enough. Each attempt is written down with its beginning, its end
- * and what came of it, and judged by the simulator's `History`.
+ * Plain HTTP clients, for what the shipped client never does: a single JSON append, one without an
+ * id, one at a chosen node. They bypass the links, so their attempts also measure how soon the
+ * cluster recovers. The simulator's `History` judges each attempt.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { majority, requiredAcks, type WriteConcern } from '#protocol/write-concern';
@@ -25,7 +25,7 @@ export interface Attempted {
   readonly isSafe: boolean;
 }
 
-const CLIENTS = 6;
+const CLIENTS = 2;
 const TRIES_MAX = 12;
 const ANSWER_MS = 8_000;
 const CONCERNS: readonly WriteConcern[] = [1, 2, 3, 'majority', 'majority', 'majority', 4, 'all'];

@@ -1,16 +1,20 @@
 /**
  * What a chaos run hurts: nodes (cast.ts) and brokers of its own, each node behind a network of its
- * own (tcp-proxy.ts). All of it is started by this run, and ended by it, by process id.
+ * own (tcp-proxy.ts towards the brokers, link.ts towards the callers). All of it is started by this
+ * run, and ended by it, by process id.
  */
 import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OwnBroker } from '#launcher/broker/own-broker';
 import { type QueueType, topologyOf } from '#protocol/topology';
+import { SeededRandom } from '#simulator/seeded-random';
 import { type Answer, type Asked, ask } from '../support/http/ask';
 import { RealProcess } from '../support/real/process';
 import { TcpProxy } from '../support/real/tcp-proxy';
 import type { Cast } from './cast';
 import { type ForeignFolder, makeForeignFolder } from './faults/foreign-log';
+import { drawFate, Link } from './link';
+import type { Product } from './product';
 
 const LISTENS_MS = 60_000;
 /** A supervisor's pause before it starts again what has ended by itself. */
@@ -23,6 +27,7 @@ const EXIT_RESTART = '74';
 interface Slot {
   /** One for each broker, in their order. */
   readonly proxies: readonly TcpProxy[];
+  readonly link: Link;
   process: RealProcess | null;
   url: string | null;
   /** Nobody starts it but the one who stopped it. */
@@ -42,6 +47,7 @@ interface ChaosOptions {
   readonly seed: number;
   readonly queueType: QueueType;
   readonly cast: Cast;
+  readonly product: Product;
 }
 
 export class ChaosCluster {
@@ -67,16 +73,31 @@ export class ChaosCluster {
     const { nodes, late } = options.cast;
     for (const node of nodes) {
       const proxies = await Promise.all(brokers.map(({ amqpUrl }) => TcpProxy.open(amqpUrl)));
-      cluster.slots.set(node, { proxies, process: null, url: null, isHeldDown: true, mayRestart: false });
+      const random = new SeededRandom(options.seed).split(`link to ${node}`);
+      const link = await Link.open({ target: () => cluster.urlOf(node), nextFate: () => drawFate(random) });
+      cluster.slots.set(node, { proxies, link, process: null, url: null, isHeldDown: true, mayRestart: false });
     }
     const { broker, log: logName } = cluster;
-    cluster.elsewhere = await makeForeignFolder({ broker, logName, dir: join(options.dir, 'elsewhere') });
+    const { dist } = options.product;
+    cluster.elsewhere = await makeForeignFolder({ broker, logName, dist, dir: join(options.dir, 'elsewhere') });
     await Promise.all(nodes.filter((node) => node !== late).map((node) => cluster.start(node)));
     return cluster;
   }
 
   get cast(): Cast {
     return this.options.cast;
+  }
+
+  get product(): Product {
+    return this.options.product;
+  }
+
+  get links(): readonly Link[] {
+    return this.cast.nodes.map((node) => this.linkOf(node));
+  }
+
+  linkOf(node: string): Link {
+    return this.slot(node).link;
   }
 
   /** A folder of another log with this one's name. */
@@ -113,14 +134,14 @@ export class ChaosCluster {
     return process?.isRunning === true ? process : null;
   }
 
-  /** Address of the node's HTTP edge; null until it was up once. */
+  /** Address of the node's HTTP edge; null while it does not listen, since its port may be reused. */
   urlOf(node: string): string | null {
-    return this.slot(node).url;
+    return this.processOf(node) === null ? null : this.slot(node).url;
   }
 
   async ask(node: string, asked: Asked): Promise<Answer> {
     const url = this.urlOf(node);
-    if (url === null || this.processOf(node) === null) throw new NotRunning(node);
+    if (url === null) throw new NotRunning(node);
     return ask(url, asked);
   }
 
@@ -132,8 +153,9 @@ export class ChaosCluster {
     const { masters, isEqual } = this.cast;
     const isMaster = isEqual ? node === masters[0] : masters.includes(node);
     const script = isMaster ? 'services/master/main.js' : 'services/secondary/main.js';
-    const process = RealProcess.start({ name: node, script, env: this.environmentOf(node) });
+    const process = RealProcess.start({ name: node, script, dist: this.product.dist, env: this.environmentOf(node) });
     slot.process = process;
+    slot.url = null;
     this.lives.push(process);
     void process.exited.then(({ code, signal }) => this.noticeEnd(node, process, `${code ?? signal}`));
     const { url } = await process.line('that it listens', ({ msg }) => msg === 'listening', LISTENS_MS);
@@ -202,6 +224,7 @@ export class ChaosCluster {
     this.isOver = true;
     await Promise.all([...this.slots.values()].map(async ({ process }) => process?.end('SIGKILL')));
     await Promise.all([...this.slots.values()].flatMap(({ proxies }) => proxies.map((proxy) => proxy.close())));
+    await Promise.all(this.links.map((link) => link.close()));
     rmSync(this.options.dir, { recursive: true, force: true });
   }
 
@@ -224,6 +247,7 @@ export class ChaosCluster {
     return {
       NODE_ID: node,
       HTTP_PORT: '0',
+      PUBLIC_URL: this.linkOf(node).url,
       LOG_NAME: this.log,
       LOG_LEVEL: 'info',
       AMQP_URL: this.urlsFor(node).join(','),

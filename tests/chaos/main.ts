@@ -1,10 +1,11 @@
 /**
  * `npm run chaos`: a master, a standby, four secondaries (`--equal`: three or five nodes of which any
  * may lead) and a RabbitMQ of their own (`--brokers 3`: a cluster of them) on this machine, hurt for
- * M minutes while clients append and readers follow; then healed, and judged by the same checkers as
- * the simulation; at last a majority of the voters is lost, and an operator forces a new list.
+ * M minutes while the shipped client and CLI use them over unreliable links; then healed, and judged
+ * by the same checkers as the simulation; at last a majority of the voters is lost, and an operator
+ * forces a new list. Every answer that a caller got is compared with the final log (answers/).
  */
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -17,6 +18,10 @@ import { History } from '#simulator/checks/history';
 import { Violation } from '#simulator/checks/violation';
 import { SeededRandom } from '#simulator/seeded-random';
 import { build } from '#tools/build';
+import { Actors } from './actors/actors';
+import { checkAnswers, type Finding } from './answers/check';
+import { Journal } from './answers/journal';
+import { failuresOf } from './answers/summary';
 import { startBrokers } from './brokers';
 import { equalNodes, FIXED_ROLES } from './cast';
 import { ChaosClients } from './chaos-clients';
@@ -26,6 +31,7 @@ import { LastAct } from './faults/last-act';
 import { ChaosNemesis } from './faults/nemesis';
 import { Observer } from './observer';
 import { pageOf } from './page';
+import { Product } from './product';
 import { type ChaosRun, describe, summarize } from './report';
 import { TailReaders } from './tail-readers';
 import { Trimmer } from './trimmer';
@@ -39,7 +45,7 @@ const EXIT_INTERRUPTED = 130;
 const BROKERS = ['1', '3'] as const;
 
 const PROGRAM = defineProgram({
-  does: 'Starts a cluster and a RabbitMQ of its own, hurts them for minutes while clients append, heals them, and judges the logs.',
+  does: 'Starts a cluster and a RabbitMQ of its own, hurts them for minutes while clients append, heals them, and judges the logs and every answer.',
   synopsis: ['npm run chaos -- [options]'],
   options: {
     '--minutes': option('M', 'how long it is hurt (2)', positiveField(2)),
@@ -56,6 +62,7 @@ const PROGRAM = defineProgram({
     '--equal': flag('three or five nodes, drawn by the seed, of which any may lead'),
     '--brokers': option('N', '3: a RabbitMQ cluster, hurt one broker at a time (1)', wordField(BROKERS, '1')),
     '--out': option('DIR', 'where chaos-N.json and chaos-N.html go (chaos-reports)', textField('chaos-reports')),
+    '--dist': option('DIR', 'take nodes, client and CLI from the dist/ of another build', textField(null)),
     '--no-build': flag('run what is in dist/ as it is'),
   },
   notes: 'Exit codes: 0 nothing was broken; 1 something was, or it could not be run; 2 wrong use.',
@@ -68,7 +75,13 @@ async function main(values: ValuesOf<typeof PROGRAM>): Promise<number> {
   // A classic queue is at one broker of a cluster, and is down with it.
   const queueType = values['--queues'] ?? (brokerCount > 1 ? 'quorum' : drawnType);
   const out = resolve(values['--out'] ?? '');
-  if (!values['--no-build'] && !(await build())) return 1;
+  if (values['--dist'] === null && !values['--no-build'] && !(await build())) return 1;
+  const dist = resolve(values['--dist'] ?? join(__dirname, '../../dist'));
+  if (!existsSync(join(dist, 'services/master/main.js'))) {
+    process.stderr.write(`${dist} is not a build: it has no services/master/main.js\n`);
+    return 1;
+  }
+  const product = new Product(dist);
   const cast = values['--equal'] ? equalNodes(seed % 2 === 0 ? 3 : 5) : FIXED_ROLES;
   say(
     `chaos for ${minutes} minutes, seed ${seed}, ${queueType} queues, ${cast.nodes.length} nodes, brokers: ${brokerCount}`,
@@ -77,7 +90,7 @@ async function main(values: ValuesOf<typeof PROGRAM>): Promise<number> {
   const stopBrokers = () => Promise.all(brokers.map((broker) => broker.stop()));
   try {
     const dir = mkdtempSync(join(tmpdir(), 'rlog-chaos-'));
-    const cluster = await ChaosCluster.open(brokers, { dir, seed, queueType, cast });
+    const cluster = await ChaosCluster.open(brokers, { dir, seed, queueType, cast, product });
     endOnSignal(async () => {
       await cluster.close();
       await stopBrokers();
@@ -115,6 +128,9 @@ class Chaos {
   private readonly lastAct: LastAct;
   private readonly readers: TailReaders;
   private readonly trimmer: Trimmer;
+  private readonly journal: Journal;
+  private readonly actors: Actors;
+  private findings: readonly Finding[] = [];
   private log: readonly Entry[] = [];
   private isBroken = false;
 
@@ -131,8 +147,11 @@ class Chaos {
     const parts = { cluster, observer: this.observer, random: random.split('nemesis'), clock, say };
     this.nemesis = new ChaosNemesis(parts, view);
     this.lastAct = new LastAct({ ...parts, random: random.split('last act') }, view, this.clients);
-    this.readers = new TailReaders(cluster, random.split('readers'));
+    const journal = new Journal({ history, clock, errorClass: cluster.product.library.RlogError });
+    this.journal = journal;
+    this.readers = new TailReaders(cluster, journal, random.split('readers'));
     this.trimmer = new Trimmer({ ...parts, random: random.split('trims') }, view);
+    this.actors = new Actors({ ...parts, journal, trimmer: this.trimmer, random: random.split('actors') });
   }
 
   private get elapsedMs(): number {
@@ -140,7 +159,8 @@ class Chaos {
   }
 
   async run(ms: number): Promise<ChaosRun> {
-    const violation = await this.judged(ms);
+    const violation =
+      (await this.judged(ms)) ?? (this.findings.length > 0 ? `wrong answers: ${this.findings.length}` : null);
     return {
       seed: this.seed,
       nodes: this.cluster.cast.nodes,
@@ -149,6 +169,9 @@ class Chaos {
       elapsedMs: this.elapsedMs,
       faults: this.nemesis.faults,
       attempts: this.clients.attempts,
+      calls: this.journal.calls,
+      findings: this.findings,
+      links: this.cluster.links.map(({ counts }) => counts),
       looks: this.observer.looks,
       entries: this.log.length,
       tails: this.readers.counts,
@@ -163,16 +186,22 @@ class Chaos {
       this.observer.start();
       this.clients.start();
       this.trimmer.start();
-      for (const { running } of [this.observer, this.clients, this.readers, this.trimmer])
+      this.actors.start();
+      for (const { running } of [this.actors, this.observer, this.clients, this.readers, this.trimmer])
         running.catch(() => {
           this.isBroken = true;
         });
       await this.nemesis.untilBegun();
       await this.nemesis.run(this.elapsedMs + ms, () => this.isBroken);
       await this.nemesis.heal();
-      await Promise.all([this.clients.stop(), this.trimmer.stop()]);
+      await Promise.all([this.actors.stop(), this.clients.stop(), this.trimmer.stop()]);
       if (this.isBroken) await Promise.all([this.observer.stop(), this.readers.stop()]);
       await this.converge();
+      // The tails stay open for the last act; `untilLevel` checks their progress.
+      const calls = this.journal.calls.map((call) =>
+        call.operation === 'tail' ? { ...call, until: call.until ?? this.elapsedMs } : call,
+      );
+      this.findings = checkAnswers(calls, this.log);
       this.history.judge(this.log);
       await this.readers.untilLevel(this.log);
       if (this.cluster.cast.count >= FORCED_MIN) await this.force();
@@ -240,10 +269,9 @@ function write(run: ChaosRun, out: string): void {
   const summary = summarize(run);
   mkdirSync(out, { recursive: true });
   const file = join(out, `chaos-${run.seed}`);
-  writeFileSync(
-    `${file}.json`,
-    `${JSON.stringify({ summary, faults: run.faults, attempts: run.attempts }, null, 1)}\n`,
-  );
+  const { findings, faults, attempts } = run;
+  const failures = failuresOf(run.calls);
+  writeFileSync(`${file}.json`, `${JSON.stringify({ summary, findings, faults, failures, attempts }, null, 1)}\n`);
   writeFileSync(`${file}.html`, pageOf(run));
   say(describe(summary));
   for (const { node, said } of run.deaths) say(`--- ${node} ended by itself:\n${said}`);

@@ -2,12 +2,13 @@
  * What a chaos run came to: counts of faults and outcomes, times to recover, the worst time without
  * a safe append, and what was broken.
  */
+import { type AnswerSummary, type Answers, describeAnswers, summarizeAnswers } from './answers/summary';
 import type { Attempted } from './chaos-clients';
 import { BROKER_HANG, type Fault, KINDS, LAST_ACT, TRANSFER } from './faults/fault';
 import type { Look } from './observer';
 import type { TailCounts } from './tail-readers';
 
-export interface ChaosRun {
+export interface ChaosRun extends Answers {
   readonly seed: number;
   readonly nodes: readonly string[];
   /** Any node may lead. */
@@ -45,6 +46,7 @@ export interface Summary {
     >
   >;
   readonly outcomes: Readonly<Record<string, number>>;
+  readonly answers: AnswerSummary;
   /** Appends that a majority has acknowledged. */
   readonly safe: number;
   readonly entries: number;
@@ -92,6 +94,7 @@ export function summarize(run: ChaosRun): Summary {
     elapsedS: Math.round(run.elapsedMs / 1000),
     faults,
     outcomes,
+    answers: summarizeAnswers(run),
     safe: safe.length,
     entries: run.entries,
     tails: run.tails,
@@ -121,10 +124,11 @@ export function describe(summary: Summary): string {
   return [
     `seed ${summary.seed}, ${summary.elapsedS} s, ${summary.entries} entries in the log`,
     ...rows,
-    `  attempts: ${outcomes.map(([name, count]) => `${count} ${name}`).join(', ')}`,
+    `  plain HTTP attempts: ${outcomes.map(([name, count]) => `${count} ${name}`).join(', ')}`,
     `  readers: ${summary.tails.connections} connections, ${summary.tails.events} events${resets.join('')}`,
     `  trims: ${summary.trims}; changes of master: ${summary.masterChanges}`,
     `  longest time without a safe acknowledgement: ${summary.worstBlockedMs} ms`,
+    ...describeAnswers(summary.answers),
     ...summary.deaths.map((death) => `  ended by itself: ${death}`),
     summary.violation === null ? '  no violation' : `  VIOLATION: ${summary.violation}`,
   ].join('\n');

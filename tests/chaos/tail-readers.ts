@@ -1,19 +1,21 @@
 /**
- * Readers that follow the log as server-sent events, now at one node, now at another. They go on
- * with the id of the last event, whatever happened to the node that sent it. What they are sent is
- * judged by tail-copy.ts; at the end each holds exactly the log (S9).
+ * Readers that follow the log with the shipped client's `tail`, through the links. Now and then each
+ * one starts a new client and resumes with the token of its last event. tail-copy.ts judges the
+ * events; at the end each reader holds exactly the log (S9).
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import type { TailEvent } from '#client/tail';
 import type { Entry } from '#protocol/entry';
 import { Violation } from '#simulator/checks/violation';
 import type { SeededRandom } from '#simulator/seeded-random';
-import { followEvents } from '../support/http/event-stream';
+import type { Journal } from './answers/journal';
+import { RETRY_MS } from './answers/rules';
 import type { ChaosCluster } from './chaos-cluster';
 import { TailCopy, type TailKind } from './tail-copy';
 
 const LEVEL_MS = 60_000;
 const BETWEEN_LOOKS_MS = 200;
-const STAY_MS_MAX = 6_000;
+const STAY_MS_MAX = 12_000;
 const PAUSE_MS_MAX = 200;
 
 export interface TailCounts {
@@ -23,9 +25,9 @@ export interface TailCounts {
 }
 
 const READERS: readonly TailKind[] = [
-  { name: 'reader-1', committed: true, namesLog: false },
-  { name: 'reader-2', committed: true, namesLog: true },
-  { name: 'reader-3', committed: false, namesLog: false },
+  { name: 'tail-1', committed: true, namesLog: false },
+  { name: 'tail-2', committed: true, namesLog: true },
+  { name: 'tail-3', committed: false, namesLog: false },
 ];
 
 export class TailReaders {
@@ -33,8 +35,8 @@ export class TailReaders {
   private readonly readers: readonly TailReader[];
   private readonly stopping = new AbortController();
 
-  constructor(cluster: ChaosCluster, random: SeededRandom) {
-    this.readers = READERS.map((kind) => new TailReader(kind, { cluster, random: random.split(kind.name) }));
+  constructor(cluster: ChaosCluster, journal: Journal, random: SeededRandom) {
+    this.readers = READERS.map((kind) => new TailReader(kind, { cluster, journal, random: random.split(kind.name) }));
     this.running = Promise.all(this.readers.map((reader) => reader.run(this.stopping.signal)));
     this.running.catch(() => undefined);
   }
@@ -68,46 +70,63 @@ export class TailReaders {
 class TailReader {
   readonly copy: TailCopy;
   connections = 0;
+  /** The node that was last asked for events. */
+  private node = '';
 
   constructor(
     private readonly kind: TailKind,
-    private readonly parts: { readonly cluster: ChaosCluster; readonly random: SeededRandom },
+    private readonly parts: {
+      readonly cluster: ChaosCluster;
+      readonly journal: Journal;
+      readonly random: SeededRandom;
+    },
   ) {
     this.copy = new TailCopy(kind);
   }
 
   async run(stopping: AbortSignal): Promise<void> {
-    const { random, cluster } = this.parts;
+    const { random } = this.parts;
     while (!stopping.aborted) {
-      await this.follow(random.pick(cluster.cast.nodes), 200 + random.below(STAY_MS_MAX), stopping);
+      await this.follow(200 + random.below(STAY_MS_MAX), stopping);
       await pause(random.below(PAUSE_MS_MAX));
     }
   }
 
-  private async follow(node: string, forMs: number, stopping: AbortSignal): Promise<void> {
-    const { cluster } = this.parts;
-    const { committed, namesLog } = this.kind;
-    const { log, lastEventId } = this.copy;
-    const base = cluster.urlOf(node);
-    if (stopping.aborted || base === null || cluster.processOf(node) === null) return;
-    const query = new URLSearchParams({
-      ...(committed ? { committed: 'true' } : {}),
-      ...(namesLog && log !== null ? { log } : {}),
-    });
-    const url = `${base}/messages?${query.toString()}`;
+  private async follow(forMs: number, stopping: AbortSignal): Promise<void> {
+    const { cluster, journal, random } = this.parts;
+    const { name: actor, committed } = this.kind;
+    const urls = random.shuffle(cluster.links).map(({ url }) => url);
+    const client = new cluster.product.library.RlogClient({ urls, retryMs: RETRY_MS, fetch: this.fetch });
     // No AbortSignal.any over AbortSignal.timeout: Node 20 may collect the two as garbage, and then
     // the reader never leaves.
     const leaving = new AbortController();
     const leave = () => leaving.abort();
     const timer = setTimeout(leave, forMs);
     stopping.addEventListener('abort', leave);
-    this.connections += 1;
-    try {
-      const { signal } = leaving;
-      await followEvents({ url, lastEventId, signal, take: (event) => this.copy.take(node, event) });
-    } finally {
-      clearTimeout(timer);
-      stopping.removeEventListener('abort', leave);
-    }
+    const { failure } = await journal.record({ actor, operation: 'tail' }, async () => {
+      const after = this.copy.lastEventId ?? undefined;
+      for await (const event of client.tail({ after, committed, signal: leaving.signal })) this.take(event);
+    });
+    clearTimeout(timer);
+    stopping.removeEventListener('abort', leave);
+    // Not an error of the client: the copy has rejected an event, or the tail has crashed.
+    if (failure?.stored === null) throw new Violation(actor, failure.message);
   }
+
+  private take(event: TailEvent): void {
+    const data = JSON.stringify(event.type === 'entry' ? event.entry : event);
+    this.copy.take(this.node, { type: event.type, id: event.token, data });
+  }
+
+  /** Counts the connections, and adds `?log=`, for which the client has no option. */
+  private readonly fetch: typeof fetch = (input, init) => {
+    const { cluster } = this.parts;
+    const url = new URL(input instanceof Request ? input.url : input);
+    if (url.pathname === '/messages') {
+      this.connections += 1;
+      this.node = cluster.cast.nodes.find((node) => cluster.linkOf(node).url === url.origin) ?? url.origin;
+      if (this.kind.namesLog && this.copy.log !== null) url.searchParams.set('log', this.copy.log);
+    }
+    return fetch(url, init);
+  };
 }

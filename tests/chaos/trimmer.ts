@@ -15,6 +15,8 @@ const ANSWER_MS = 5_000;
 export class Trimmer {
   /** Trims that took effect. */
   done = 0;
+  /** No node has trimmed this seq or a later one. Counts unanswered requests too. */
+  firstMax = 1;
   private readonly stopping = new AbortController();
   running: Promise<unknown> = Promise.resolve();
 
@@ -51,6 +53,7 @@ export class Trimmer {
     const { cluster, observer, random } = this.parts;
     const node = this.view.holder();
     const before = 1 + random.below(observer.seenAt(node) + 1);
+    this.firstMax = Math.max(this.firstMax, before);
     const headers = { 'Content-Type': 'application/json' };
     const body = JSON.stringify({ before });
     const asked = { method: 'POST', path: '/log/trim', headers, body, withinMs: ANSWER_MS };

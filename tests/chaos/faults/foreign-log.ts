@@ -26,9 +26,10 @@ interface ForeignLogOptions {
   readonly broker: OwnBroker;
   readonly logName: string;
   readonly dir: string;
+  readonly dist: string;
 }
 
-export async function makeForeignFolder({ broker, logName, dir }: ForeignLogOptions): Promise<ForeignFolder> {
+export async function makeForeignFolder({ broker, logName, dir, dist }: ForeignLogOptions): Promise<ForeignFolder> {
   const folder = join(dir, 'secondary');
   mkdirSync(dir, { recursive: true });
   await askManagement(broker, 'PUT', `vhosts/${VHOST}`);
@@ -39,11 +40,13 @@ export async function makeForeignFolder({ broker, logName, dir }: ForeignLogOpti
   const master = RealProcess.start({
     name: 'master elsewhere',
     script: 'services/master/main.js',
+    dist,
     env: { ...shared, NODE_ID: 'master', SECONDARIES: 'secondary-1', DATA_DIR: join(dir, 'master') },
   });
   const secondary = RealProcess.start({
     name: 'secondary elsewhere',
     script: 'services/secondary/main.js',
+    dist,
     env: { ...shared, NODE_ID: 'secondary-1', DATA_DIR: folder },
   });
   try {

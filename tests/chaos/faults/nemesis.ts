@@ -94,6 +94,7 @@ export class ChaosNemesis {
     for (const node of nodes) {
       cluster.signal(node, 'SIGCONT');
       this.healNetwork(node);
+      cluster.linkOf(node).heal();
     }
     await Promise.all(nodes.map((node) => cluster.start(node)));
   }

@@ -1,0 +1,27 @@
+/** Defines an actor: a user of the shipped client or CLI who reaches the nodes through their links. */
+import type { RlogClient } from '#client/client';
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Operation } from '../answers/call';
+import type { Journal } from '../answers/journal';
+import type { ChaosCluster } from '../chaos-cluster';
+import type { Trimmer } from '../trimmer';
+
+export interface ActorParts {
+  readonly actor: string;
+  readonly cluster: ChaosCluster;
+  readonly journal: Journal;
+  readonly trimmer: Trimmer;
+  readonly random: SeededRandom;
+  /** The actor's own client, for the whole run. */
+  readonly client: RlogClient;
+  /** The addresses of all links, in a new order at each call. */
+  readonly urls: () => readonly string[];
+}
+
+export interface Actor {
+  /** Every operation that its rounds record. */
+  readonly operations: readonly Operation[];
+  /** Longest pause before a round. */
+  readonly restMsMax: number;
+  readonly round: (parts: ActorParts) => Promise<void>;
+}
