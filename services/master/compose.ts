@@ -184,7 +184,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     removeMember: (node) => operators.changeMember('remove', node),
     admitMember: (node) => operators.changeMember('admit', node),
     forcePlan: (begin) => view.forcePlan(performance.now(), begin),
-    force: (begin) => operators.force(begin),
+    force: (begin, approved) => operators.force(begin, approved),
     trim,
     transfer: async () => ({ outcome: 'impossible', detail: FIXED_ROLE }),
     handOver: (to) => operators.transfer(to),

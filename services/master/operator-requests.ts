@@ -39,12 +39,12 @@ export class OperatorRequests {
   }
 
   /** Resolves with what the machine does. Nothing is forced unless the broker confirms the lock. */
-  async force(begin: 'best' | 'new'): Promise<ForcePlan> {
+  async force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan> {
     if (!(await this.options.confirmLock())) return UNCONFIRMED;
     const request = this.options.next();
     return new Promise((resolve) => {
       this.forces.set(request, resolve);
-      this.options.dispatch({ type: 'force', request, begin, at: new Date().toISOString() });
+      this.options.dispatch({ type: 'force', request, begin, approved, at: new Date().toISOString() });
     });
   }
 

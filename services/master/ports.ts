@@ -180,7 +180,7 @@ export interface MasterPort {
    * Forces a configuration (`best`), or a new log where there is none (`new`). A plan that is not
    * `ready` is only prepared.
    */
-  force(begin: 'best' | 'new'): Promise<ForcePlan>;
+  force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan>;
   /**
    * Hands the leadership over to a node, or to the most up-to-date one (null). Resolves when the
    * successor leads.

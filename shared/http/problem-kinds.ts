@@ -206,6 +206,13 @@ export const PROBLEM_KINDS = {
     meaning: 'This master or a node that was heard holds a log, so no new one is begun beside it.',
     remedy: 'Force that log by its name. If it is to be given up, save or wipe it on the nodes that hold it first.',
   },
+  planChanged: {
+    name: 'plan-changed',
+    status: 409,
+    title: 'The plan of the force has changed',
+    meaning: 'The force would now keep another log, or abandon other voters, than the plan in the request.',
+    remedy: 'Review the current plan at GET /members/force, and send the request again with its "plan".',
+  },
   otherHistory: {
     name: 'other-history',
     status: 409,

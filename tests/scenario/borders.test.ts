@@ -283,6 +283,25 @@ describe('force', () => {
     expect([...states]).toContain('ready');
   });
 
+  test('carries out only the approved plan, which survives the fetch', () => {
+    const cluster = settled({ secondaries: ['s1', 's2'] });
+    cluster.kill('master', 's2');
+    cluster.wipe('master');
+    cluster.wipe('s2');
+    cluster.start('master', 's2');
+    const other = () => cluster.force('best', 'master', 'another plan');
+    cluster.runUntil('it has listened', () => other().state === 'refused');
+    expect(cluster.masterMachine.view.identity).toBeNull();
+    const shown = cluster.force();
+    expect(shown.detail).toContain("master's former store, s2's former store may hold are lost");
+    expect(shown.state).toBe('fetching');
+    cluster.runUntil('it has fetched', () => other().detail.includes('It would begin'), 60_000);
+    expect(other()).toMatchObject({ state: 'refused', problem: 'plan-changed' });
+    expect(runSupervised(cluster, 10_000)).toEqual([]);
+    expect(cluster.masterMachine.view.forcedEpoch).toBeNull();
+    expect(cluster.force('best', 'master', 'plan' in shown ? shown.plan : '').state).toBe('ready');
+  });
+
   test('in the middle of a fetch cuts nothing that a living secondary has', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     const texts = Array.from({ length: 12_000 }, (_, at) => `m${at}`);

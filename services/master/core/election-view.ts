@@ -7,7 +7,7 @@ import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
 import { includesVoter, sameVoter } from '#protocol/voters';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { BirthSituation } from './election/candidacy';
-import { contradiction, type ForcePlan, planForce, planNew } from './election/force';
+import { contradiction, type ForcePlan, isAhead, planForce, planNew } from './election/force';
 import type { ForeignNode } from './election/foreign-nodes';
 import type { MasterState } from './state';
 
@@ -87,7 +87,9 @@ export class ElectionView {
     const { self, listening } = this.state;
     const { heard, foreigners } = listening;
     const all = heard.all(now);
-    const voters = outline.newestConfiguration().members?.voters ?? [];
+    const best = heard.best(now, identity);
+    const isFetching = this.state.reigning === null && best !== null && isAhead(best.end, outline.last);
+    const voters = isFetching ? best.voters : (outline.newestConfiguration().members?.voters ?? []);
     const facts = {
       self: self.node,
       isStuck: this.canForce,
@@ -103,7 +105,7 @@ export class ElectionView {
       ownSeq: outline.lastSeq,
       hasList: outline.newestConfiguration().members !== null,
       heard: all,
-      best: heard.best(now, identity),
+      best,
       isAmbiguous: heard.isAmbiguous(now, identity),
       foreign: foreigners.all(now),
       missing: voters

@@ -8,6 +8,7 @@ import type { Promised } from '#protocol/promised';
 import { trace } from '#protocol/trace';
 import { isSameEpoch, type MemberMessage, type MessageOf, type Sender } from '#protocol/wire/messages';
 import { Candidacy } from './election/candidacy';
+import { ifApproved } from './election/force';
 import { LockYieldTimer } from './election/lock-yield';
 import type { MasterEvent, Step } from './events';
 import type { Leading } from './leading';
@@ -200,11 +201,12 @@ export class Elections {
    * Takes an operator's force: a majority of the voters is lost for good, or there is no log to
    * wait for.
    */
-  force({ request, begin, at }: Extract<MasterEvent, { type: 'force' }>, step: Step): void {
+  force({ request, begin, approved, at }: Extract<MasterEvent, { type: 'force' }>, step: Step): void {
     this.endOutdatedReign(step);
-    const plan = this.view.forcePlan(step.now, begin);
+    const plan = ifApproved(this.view.forcePlan(step.now, begin), approved);
     step.out.push({ do: 'force', request, plan });
     if (plan.state === 'refused') return;
+    if (plan.state === 'listening' && approved !== undefined) return this.state.force.hold(step.now);
     this.state.force.prepare(step.now);
     this.lookForLogs(step);
     if (plan.state !== 'ready') return;

@@ -134,7 +134,14 @@ export type MasterEvent =
    * An operator forces a configuration (`best`), or a log where there is none (`new`). `at`: the time, in
    * ISO 8601.
    */
-  | { readonly type: 'force'; readonly request: number; readonly begin: 'best' | 'new'; readonly at: string }
+  | {
+      readonly type: 'force';
+      readonly request: number;
+      readonly begin: 'best' | 'new';
+      /** Id of the only plan that may be carried out; left out: any. */
+      readonly approved?: string | undefined;
+      readonly at: string;
+    }
   /** Hand the leadership over to this node; null: to the most up-to-date one. */
   | { readonly type: 'transfer'; readonly request: number; readonly to: string | null }
   /** The process stops, or (`deposed`) this node is no master any more and goes on as a secondary. */

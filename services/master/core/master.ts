@@ -390,11 +390,7 @@ export class MasterMachine {
       if (this.view.listensBeforeBirth(step.now)) this.elections.restartWait();
       // A force that is prepared or given keeps the lock, because its operator waits for it.
       const { force } = this.state;
-      this.elections.yieldLock(
-        force.isGiven || force.isPrepared(step.now) ? null : (claiming?.progress ?? 0),
-        random,
-        step,
-      );
+      this.elections.yieldLock(force.keepsLock(step.now) ? null : (claiming?.progress ?? 0), random, step);
     } else {
       this.leading.tickReign(reigning, step);
       const isCommitted = reigning.open && reigning.commitIndex >= this.state.log.durableIndex;

@@ -259,7 +259,7 @@ export class MasterView extends ElectionView implements GateFacts {
   worksAlone(now: number): boolean {
     const { force } = this.state;
     const canCommit = this.phaseName === 'reigning' && this.quorum.ok && this.hasVoters;
-    return canCommit || force.isGiven || force.isPrepared(now);
+    return canCommit || force.keepsLock(now);
   }
 
   situation(now: number): Situation {

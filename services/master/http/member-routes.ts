@@ -26,6 +26,7 @@ const FORCE_REFUSALS: Readonly<Record<ForceRefusal, ProblemKind>> = {
   'nothing-to-force': PROBLEM_KINDS.nothingToForce,
   ambiguous: PROBLEM_KINDS.ambiguous,
   'log-exists': PROBLEM_KINDS.logExists,
+  'plan-changed': PROBLEM_KINDS.planChanged,
 };
 
 /** Seconds after which a force that is being prepared may be ready. */
@@ -131,7 +132,11 @@ function noMember(id: string): Problem {
 /** The body of `POST /members/force`, of the log with this name. */
 export function forceBody(logName: string) {
   const error = `must be the name of this log, ${logName}, or "new" where there is no log`;
-  return z.strictObject({ log: z.literal([logName, 'new'], { error }) }, { error: 'must be a JSON object' });
+  const plan = z
+    .string({ error: 'must be a string' })
+    .exactOptional()
+    .describe('The `plan` of `GET /members/force`. Nothing is forced if the plan has changed since.');
+  return z.strictObject({ log: z.literal([logName, 'new'], { error }), plan }, { error: 'must be a JSON object' });
 }
 
 function addForceRoutes(router: Router, { master, logName, waits }: MemberRoutesOptions, readBody: BodyReader): void {
@@ -145,8 +150,8 @@ function addForceRoutes(router: Router, { master, logName, waits }: MemberRoutes
     if ('problem' in body) return sendProblem(ctx, body.problem);
     const request = schema.safeParse(body.value);
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, schema)));
-    const { log } = request.data;
-    sendForced(ctx, await waits.within(() => master.force(log === logName ? 'best' : 'new')), log);
+    const { log, plan } = request.data;
+    sendForced(ctx, await waits.within(() => master.force(log === logName ? 'best' : 'new', plan)), log);
     return undefined;
   });
 }

@@ -11,7 +11,7 @@ import type {
   LineListener,
   Section,
 } from '#master/core/append';
-import type { ForcePlan } from '#master/core/election/force';
+import { type ForcePlan, ifApproved } from '#master/core/election/force';
 import type { MemberChange, ReadIndex, Trim } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
@@ -217,9 +217,10 @@ export class FakeMaster implements MasterPort {
     return this.plans[begin];
   }
 
-  async force(begin: 'best' | 'new'): Promise<ForcePlan> {
-    this.forced.push(begin);
-    return this.plans[begin];
+  async force(begin: 'best' | 'new', approved?: string): Promise<ForcePlan> {
+    const plan = ifApproved(this.plans[begin], approved);
+    if (plan.state === 'ready') this.forced.push(begin);
+    return plan;
   }
 
   readiness() {

@@ -276,9 +276,9 @@ export class SimCluster {
   }
 
   /** An operator's force; what it comes to. */
-  force(begin: 'best' | 'new' = 'best', to = MASTER): ForcePlan {
+  force(begin: 'best' | 'new' = 'best', to = MASTER, approved?: string): ForcePlan {
     const request = this.world.nextRequest();
-    this.tellMaster(to, { type: 'force', request, begin, at: this.world.timestamp });
+    this.tellMaster(to, { type: 'force', request, begin, approved, at: this.world.timestamp });
     const plan = this.world.forces.get(request);
     if (plan === undefined) throw new Error(`${to} does not say what becomes of the force`);
     return plan;

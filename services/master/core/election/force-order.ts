@@ -9,6 +9,8 @@
 
 /** Time for which the lock is kept after a request, to listen and to fetch the best log. */
 const PREPARED_MS = 60_000;
+/** Time for which the lock is kept after an operator has polled for the plan. */
+const HELD_MS = 3_000;
 
 /** One operator's order at most. Times are milliseconds. */
 export class ForceOrder {
@@ -20,6 +22,7 @@ export class ForceOrder {
   isNewLogForced = false;
   /** 0: no order is prepared. */
   private preparedUntil = 0;
+  private heldUntil = 0;
 
   get isGiven(): boolean {
     return this.isBranchForced || this.isNewLogForced;
@@ -27,6 +30,16 @@ export class ForceOrder {
 
   isPrepared(now: number): boolean {
     return now < this.preparedUntil;
+  }
+
+  /** Whether an operator is waiting for this node, which must then not release the lock. */
+  keepsLock(now: number): boolean {
+    return this.isGiven || this.isPrepared(now) || now < this.heldUntil;
+  }
+
+  /** Keeps the lock so that listening can finish. Unlike `prepare`, it lets no log be adopted. */
+  hold(now: number): void {
+    this.heldUntil = now + HELD_MS;
   }
 
   prepare(now: number): void {

@@ -10,6 +10,10 @@
  * A force is never automatic. The master first listens for the longest time that a node that is up
  * may be silent. Then it fetches the best log that it heard, and only then begins.
  *
+ * A plan has an id that names its outcome: the log that is kept and the voters that are abandoned.
+ * The id is the same before and after the fetch, and on every node that hears the same nodes. An
+ * order that carries an id is refused once the outcome differs.
+ *
  * `new` begins a log where there is none and a birth is stuck. It is refused while a node that was
  * heard holds a log.
  */
@@ -21,7 +25,13 @@ import type { ForeignNode } from './foreign-nodes';
 import type { HeardLog } from './heard-logs';
 
 /** Why a force is refused; clients see it as the problem's name. */
-export type ForceRefusal = 'not-recovering' | 'standby' | 'nothing-to-force' | 'ambiguous' | 'log-exists';
+export type ForceRefusal =
+  | 'not-recovering'
+  | 'standby'
+  | 'nothing-to-force'
+  | 'ambiguous'
+  | 'log-exists'
+  | 'plan-changed';
 
 /** The facts that a force is decided by. */
 export interface ForceFacts {
@@ -67,17 +77,25 @@ export interface ForceFacts {
 
 /**
  * What a force would do now. `detail` is a sentence for the operator, `from` the node whose log is
- * taken (null: not known yet), `lastSeq` the seq of its last entry (0: none).
+ * taken (null: not known yet), `lastSeq` the seq of its last entry (0: none), `plan` the plan's id.
  */
 export type ForcePlan =
   | { readonly state: 'refused'; readonly problem: ForceRefusal; readonly detail: string }
-  | { readonly state: 'listening' | 'fetching'; readonly detail: string; readonly from: string | null }
-  | { readonly state: 'ready'; readonly detail: string; readonly from: string; readonly lastSeq: number };
+  | { readonly state: 'listening'; readonly detail: string; readonly from: null }
+  | { readonly state: 'fetching'; readonly plan: string; readonly detail: string; readonly from: string }
+  | {
+      readonly state: 'ready';
+      readonly plan: string;
+      readonly detail: string;
+      readonly from: string;
+      readonly lastSeq: number;
+    };
 
 /** Decides what a forced configuration would begin with. */
 export function planForce(facts: ForceFacts): ForcePlan {
   const { isStuck, isLockedOut, isReigning, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
   if (isLockedOut) return refuse('standby', LOCKED_OUT);
+  if (!isStuck && !isReigning) return NOT_A_CANDIDATE;
   if (!isStuck)
     return refuse(
       'not-recovering',
@@ -97,11 +115,12 @@ export function planForce(facts: ForceFacts): ForcePlan {
       'Neither this master nor a node that was heard holds this log. To begin a new one, send {"log": "new"}.',
     );
   if (!hasListened) return listening('the log', facts);
-  if (best !== null && !isAtLeastAsUpToDate(own, best.end) && isAtLeastAsUpToDate(best.end, own))
+  if (best !== null && isAhead(best.end, own))
     return {
       state: 'fetching',
+      plan: planId(best.end, facts),
       from: best.node,
-      detail: `Still fetching from ${best.node}, which has the best log that was heard: entries up to ${best.lastSeq}; this master has entries up to ${ownSeq}.`,
+      detail: `Still fetching from ${best.node}, which has the best log that was heard: entries up to ${best.lastSeq}; this master has entries up to ${ownSeq}. ${losses(best.end, facts)}`,
     };
   return ready(facts);
 }
@@ -118,10 +137,35 @@ export function planNew(facts: ForceFacts): ForcePlan {
       `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. Save it, wipe it, or force from it before you begin a new one.`,
     );
   if (isLockedOut) return refuse('standby', LOCKED_OUT);
+  if (!isStuck && !facts.isReigning) return NOT_A_CANDIDATE;
   if (!isStuck) return refuse('not-recovering', 'This master is not waiting for a log.');
   if (!hasListened) return listening('a log', facts);
-  return { state: 'ready', from: self, lastSeq: 0, detail: 'A new log would begin: no node that was heard holds one.' };
+  return {
+    state: 'ready',
+    plan: 'new',
+    from: self,
+    lastSeq: 0,
+    detail: 'A new log would begin: no node that was heard holds one.',
+  };
 }
+
+/** Refuses a plan other than the one that the operator approved; undefined approves any plan. */
+export function ifApproved(plan: ForcePlan, approved: string | undefined): ForcePlan {
+  if (approved === undefined || !('plan' in plan) || plan.plan === approved) return plan;
+  return refuse('plan-changed', `Nothing was forced. The plan is now: ${plan.detail}`);
+}
+
+/** Whether a force has to fetch the log that ends at `end`. */
+export function isAhead(end: LogEnd, own: LogEnd): boolean {
+  return isAtLeastAsUpToDate(end, own) && !isAtLeastAsUpToDate(own, end);
+}
+
+/** Before its election starts, a node cannot tell whether a majority is missing. */
+const NOT_A_CANDIDATE: ForcePlan = {
+  state: 'listening',
+  from: null,
+  detail: 'This node has not started an election yet. It needs a broker connection and the lock of the log.',
+};
 
 const LOCKED_OUT = 'Another process has the lock of this log: send the request to that process.';
 
@@ -142,18 +186,27 @@ function listening(sought: string, { heard, isBlocked }: ForceFacts): ForcePlan 
   return { state: 'listening', from: null, detail };
 }
 
-function ready({ self, continued, own, ownFirst, ownSeq, missing }: ForceFacts): ForcePlan {
+function ready(facts: ForceFacts): ForcePlan {
+  const { self, own, ownFirst, ownSeq } = facts;
+  const entries = keptEntries({ first: ownFirst, last: ownSeq });
+  const detail = `It would begin with the log of ${self}, ${entries}. ${losses(own, facts)}`;
+  return { state: 'ready', plan: planId(own, facts), from: self, lastSeq: ownSeq, detail };
+}
+
+function planId(kept: LogEnd, { continued, missing }: ForceFacts): string {
+  return [continued, kept.index, kept.epoch, kept.reign, ...missing].join(':');
+}
+
+function losses(kept: LogEnd, { continued, missing }: ForceFacts): string {
   const lost =
     missing.length === 0
       ? 'Every voter was heard, so no other entries are lost.'
       : `Entries that only ${missing.join(', ')} may hold are lost.`;
-  const kept = keptEntries({ first: ownFirst, last: ownSeq });
   const branch =
-    own.log === continued
+    kept.log === continued
       ? ''
       : ` No node that was heard has a record of ${continued}, the newest branch of this log: what was appended in it is lost.`;
-  const detail = `It would begin with the log of ${self}, ${kept}. ${lost}${branch}`;
-  return { state: 'ready', from: self, lastSeq: ownSeq, detail };
+  return `${lost}${branch}`;
 }
 
 /**

@@ -198,6 +198,7 @@ function forcing(logName: string): Operations {
         PROBLEM_KINDS.nothingToForce,
         PROBLEM_KINDS.ambiguous,
         PROBLEM_KINDS.logExists,
+        PROBLEM_KINDS.planChanged,
         PROBLEM_KINDS.standby,
         PROBLEM_KINDS.overloaded,
         ...BAD_BODY,

@@ -159,6 +159,7 @@ const PLAN = z.strictObject({
   state: z.enum(['refused', 'listening', 'fetching', 'ready']),
   detail: z.string(),
   problem: z.string().optional(),
+  plan: z.string().optional().describe('Opaque id of this plan, for `POST /members/force`.'),
   from: z.string().nullable().optional().describe('The node whose log would be taken.'),
   lastSeq: WHOLE.optional().describe('The last entry of that log.'),
 });

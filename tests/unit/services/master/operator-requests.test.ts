@@ -16,7 +16,7 @@ it('a force goes to the machine once the broker has confirmed the lock', async (
   const asked = requests.force('best');
   await Promise.resolve();
   expect(events).toEqual([expect.objectContaining({ type: 'force', request: 7, begin: 'best' })]);
-  const plan = { state: 'ready', from: 'master', lastSeq: 3, detail: 'It begins.' } as const;
+  const plan = { state: 'ready', plan: 'a', from: 'master', lastSeq: 3, detail: 'It begins.' } as const;
   requests.answerForce(7, plan);
   expect(await asked).toBe(plan);
 });

@@ -168,7 +168,7 @@ describe('what if nodes were lost', () => {
 });
 
 describe('an operator who forces', () => {
-  const READY: ForcePlan = { state: 'ready', from: 'master', lastSeq: 7, detail: 'It would begin.' };
+  const READY: ForcePlan = { state: 'ready', plan: 'a', from: 'master', lastSeq: 7, detail: 'It would begin.' };
   const LISTENING: ForcePlan = { state: 'listening', from: null, detail: 'Still listening.' };
 
   test('is told beforehand what it would come to, and nothing is forced by that', async () => {
@@ -214,7 +214,10 @@ describe('an operator who forces', () => {
 
   test.each<[string, ForcePlan]>([
     ['listened to others', LISTENING],
-    ['fetched the best log', { state: 'fetching', from: 'secondary-1', detail: 'Still fetching from secondary-1.' }],
+    [
+      'fetched the best log',
+      { state: 'fetching', plan: 'a', from: 'secondary-1', detail: 'Still fetching from secondary-1.' },
+    ],
   ])('has to ask again while the master has not %s', async (_, plan) => {
     master.plans.best = plan;
     const answer = await force('{"log":"rlog"}');
@@ -232,6 +235,7 @@ describe('an operator who forces', () => {
     ['nothing-to-force', 409],
     ['ambiguous', 409],
     ['log-exists', 409],
+    ['plan-changed', 409],
   ])('is refused when it is %s, with the reason', async (problem, status) => {
     master.plans.best = { state: 'refused', problem, detail: 'Because.' };
     const answer = await force('{"log":"rlog"}');

@@ -55,3 +55,9 @@ test('the loss of the lock leaves the preparation, so that the operator can ask 
   expect(force.revoke()).toBe(false);
   expect(force.isPrepared(KEPT_MS - 1)).toBe(true);
 });
+
+test('polling for the plan keeps the lock briefly and prepares nothing', () => {
+  const order = new ForceOrder();
+  order.hold(1_000);
+  expect([order.keepsLock(3_999), order.keepsLock(4_000), order.isPrepared(1_000)]).toEqual([true, false, false]);
+});

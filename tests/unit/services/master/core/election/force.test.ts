@@ -1,4 +1,4 @@
-import { type ForceFacts, type ForceRefusal, planForce, planNew } from '#master/core/election/force';
+import { type ForceFacts, type ForceRefusal, ifApproved, planForce, planNew } from '#master/core/election/force';
 import type { HeardLog } from '#master/core/election/heard-logs';
 import type { LogEnd } from '#protocol/log/outline';
 
@@ -81,7 +81,7 @@ describe('an operator who gives a lost majority up', () => {
   const blanks = [heard('s1', EMPTY), heard('s2', EMPTY)];
   const two = [heard('s1', endAt(3)), heard('s2', endAt(3, 2, OTHER))];
   test.each<[what: string, problem: ForceRefusal, facts: ForceFacts]>([
-    ['while nothing is missing', 'not-recovering', { ...STUCK, isStuck: false }],
+    ['while nothing is missing', 'not-recovering', { ...STUCK, isStuck: false, isReigning: true }],
     ['while a log that is ahead lacks committed entries', 'ambiguous', { ...STUCK, contradictedBy: 's1' }],
     ['while another process has the lock', 'standby', { ...STUCK, isStuck: false, isLockedOut: true }],
     ['when several logs were heard, and none is its own', 'ambiguous', { ...WAITING, heard: two, isAmbiguous: true }],
@@ -198,7 +198,7 @@ describe('an operator who wants a new log', () => {
       'log-exists',
       { ...WAITING, heard: [heard('s9', endAt(4))], hasListened: false },
     ],
-    ['while the master waits for none', 'not-recovering', { ...WAITING, isStuck: false }],
+    ['while the master waits for none', 'not-recovering', { ...WAITING, isStuck: false, isReigning: true }],
     ['while another process has the lock', 'standby', { ...WAITING, isStuck: false, isLockedOut: true }],
   ])('is refused %s', (_, problem, facts) => {
     expect(planNew(facts)).toMatchObject({ state: 'refused', problem });
@@ -209,4 +209,27 @@ describe('an operator who wants a new log', () => {
     expect(detail).toContain(`s9 (log ${LOG}, up to 4)`);
     expect(detail).not.toContain('s8');
   });
+});
+
+test('a node whose election has not started does not claim that there is nothing to force', () => {
+  expect(planForce({ ...STUCK, isStuck: false }).state).toBe('listening');
+  expect(planNew({ ...WAITING, isStuck: false }).state).toBe('listening');
+});
+
+describe('an approved plan', () => {
+  const fetching = planForce({ ...STUCK, own: endAt(3), best: heard('s3', STUCK.own) });
+  const approved = fetching.state === 'fetching' ? fetching.plan : '';
+
+  test('names its losses before the fetch, and stays valid after it and on another node', () => {
+    expect(fetching.detail).toContain('only s1, s2 may hold are lost');
+    expect(ifApproved(planForce(STUCK), approved).state).toBe('ready');
+    expect(ifApproved(planForce({ ...STUCK, self: 's3' }), approved).state).toBe('ready');
+  });
+
+  test.each([{ own: endAt(3) }, { own: endAt(9, 1) }, { continued: `${LOG}/later` }, { missing: ['s1', 's3'] }])(
+    'does not cover %j',
+    (change) => {
+      expect(ifApproved(planForce({ ...STUCK, ...change }), approved)).toMatchObject({ problem: 'plan-changed' });
+    },
+  );
 });
