@@ -5,7 +5,6 @@
 
 import type { WriteConcern } from '#client/answers';
 import { RlogClient } from '#client/client';
-import { RlogError } from '#client/errors';
 import { type Arguments, flag, option, type Program, readArguments, UsageError, usageOf } from '#process/cli/program';
 import { wholeNumberField, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
@@ -42,6 +41,8 @@ export interface Context extends Local {
   readonly names: ReadonlyMap<string, string>;
   /** A client of all given nodes. */
   readonly log: RlogClient;
+  /** How long `log` retries failures. */
+  readonly retryMs: number;
   /** Another client with the same token. */
   connect(urls: readonly string[], retryMs: number): RlogClient;
 }
@@ -114,7 +115,7 @@ async function contextOf(values: NodeValues & { readonly '--retry': number }, lo
   const { urls, token, names } = await targetOf(values, local.host.environment);
   const connect = (nodes: readonly string[], retryMs: number) =>
     new RlogClient({ urls: nodes, retryMs, ...(token !== null && { token }) });
-  return { ...local, urls, token, names, connect, log: connect(urls, values['--retry']) };
+  return { ...local, urls, token, names, connect, retryMs: values['--retry'], log: connect(urls, values['--retry']) };
 }
 
 /** A whole number that may be left out. */
@@ -139,9 +140,6 @@ export const CONCERN = {
   '--timeout': option('MS', 'milliseconds to wait for them; left out: as long as it takes', numberField(0)),
 };
 
-/** For what cannot be undone: asks nothing. */
-export const YES = flag('do not ask');
-
 /** The options that were given; null stands for one that was not. */
 export function given<Options extends object>(
   options: Options,
@@ -155,14 +153,4 @@ export function seqIn(text: string | undefined): number {
   if (text === undefined || !/^[1-9][0-9]{0,14}$/.test(text))
     throw new WrongUse(`"${text}" is no seq: a number from 1 on`);
   return Number(text);
-}
-
-/**
- * Returns once a person has typed `expected`. @throws RlogError for another answer; WrongUse where
- * nobody can be asked
- */
-export async function confirm(question: string, expected: string, { host }: Local): Promise<void> {
-  const typed = await host.ask(`${question} Type ${expected} to go on: `);
-  if (typed === null) throw new WrongUse('this asks before it begins, and there is no terminal: add --yes');
-  if (typed.trim() !== expected) throw new RlogError('not confirmed: nothing was done', false);
 }

@@ -16,6 +16,7 @@ import { DOCTOR } from './commands/doctor';
 import { GET, LIST, TAIL } from './commands/entries';
 import { AWAIT, HISTORY } from './commands/entry';
 import { FAULTS } from './commands/faults';
+import { FORCE } from './commands/force';
 import { MEMBERS } from './commands/members';
 import { STATUS } from './commands/status';
 import { TRIM } from './commands/trim';
@@ -33,6 +34,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['history', HISTORY],
   ['status', STATUS],
   ['members', MEMBERS],
+  ['force', FORCE],
   ['trim', TRIM],
   ['faults', FAULTS],
   ['verify', VERIFY],

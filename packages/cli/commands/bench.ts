@@ -2,7 +2,8 @@
 import { defineProgram, option } from '#process/cli/program';
 import { positiveField, wholeNumberField } from '#process/setting-fields';
 import { Load, type LoadOptions } from '../bench/load';
-import { CONCERN, type Context, confirm, defineCommand, given, numberField, YES } from '../command';
+import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
+import { confirmChange, YES } from '../consent';
 import { EXIT, WrongUse } from '../outcome';
 
 const PROGRESS_MS = 1_000;
@@ -32,8 +33,8 @@ Examples:
 export const BENCH = defineCommand(PROGRAM, async ({ values }, context) => {
   const { '--clients': clients, '--rate': rate, '--seconds': seconds, '--size': size } = values;
   if (clients !== null && rate !== null) throw new WrongUse('--clients and --rate are two kinds of load: give one');
-  const question = `This appends messages to the log at ${context.urls.join()}, and they stay there.`;
-  if (!values['--yes']) await confirm(question, 'yes', context);
+  const question = 'This appends test messages, which stay in the log.';
+  if (!values['--yes']) await confirmChange(question, 'yes', context);
   const message = 'x'.repeat(size);
   const concern = given({ w: values['--w'], timeoutMs: values['--timeout'] });
   const load = await context.host.interruptible(async (signal) => {

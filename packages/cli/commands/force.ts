@@ -1,83 +1,63 @@
-/**
- * `rlog members force LOG`: the last resort when a majority of the voters is lost for good. The master
- * first listens and fetches, so both its plan and the force itself are asked for until they are ready.
- */
-import { RefusedError } from '#client/errors';
-import { pause } from '#client/retries';
-import { type Context, confirm } from '../command';
+/** `rlog force`, also reachable as `rlog members force`. */
+import { defineProgram, flag, option } from '#process/cli/program';
+import { type Context, defineCommand, given, numberField } from '../command';
+import { confirm, YES } from '../consent';
+import { force, type Plans } from '../force';
+import { EXIT, WrongUse } from '../outcome';
 
-const ASK_EVERY_MS = 1_000;
-/**
- * Where any node may lead and none can be elected, the nodes take turns with pauses between them. One of
- * them tries to lead, and can be asked, within this time.
- */
-const TURN_MS = 30_000;
+const TIMEOUT_S = 60;
 
-export interface Plan {
-  readonly log: string;
-  /** `refused`: there is nothing to force. `listening`: not known yet. */
-  readonly state?: 'refused' | 'listening' | 'fetching' | 'ready';
-  /** A sentence: what would be given up, or why there is nothing to force. */
-  readonly detail: string;
+export const FORCE = defineCommand(
+  defineProgram({
+    does: 'Recovers from the permanent loss of a quorum (unclean leader election).',
+    synopsis: ['rlog force [LOG_NAME] [options]'],
+    options: {
+      '--dry-run': flag('print the current plan and change nothing'),
+      '--new': flag('bootstrap an empty log; refused if a reachable node holds one'),
+      '--yes': YES,
+      '--timeout': option('S', `seconds to wait for the master without progress (${TIMEOUT_S})`, numberField(1)),
+    },
+    operands: { min: 0, max: 1, rule: 'one log name at most' },
+    notes: `Continues from the most up-to-date surviving node. Entries that only the lost voters held are lost,
+even committed ones. The command shows its plan, asks for the name of the log, and asks again if the
+plan changes. --yes needs LOG_NAME. Exit code 3: the force may still take effect.
+
+Examples:
+  rlog force --dry-run
+  rlog force rlog --yes`,
+  }),
+  async ({ values, operands: [name] }, context) => {
+    const { '--new': isNew, '--yes': isSure, '--timeout': timeoutS } = values;
+    if (isSure && name === undefined) throw new WrongUse('--yes needs the name of the log: rlog force LOG_NAME --yes');
+    if (values['--dry-run']) await showPlan(isNew || name === 'new', context);
+    else await forceLog({ name, isNew, isSure, ...given({ timeoutS }) }, context);
+    return EXIT.done;
+  },
+);
+
+interface Wanted {
+  /** LOG_NAME, or `new`, which stands for `isNew`. */
+  readonly name: string | undefined;
+  readonly isNew?: boolean;
+  readonly isSure: boolean;
+  readonly timeoutS?: number;
 }
 
-interface Plans extends Plan {
-  /** Of a new log, where the beginning of one is stuck. */
-  readonly new: Plan;
+export async function showPlan(isNew: boolean, { log, output }: Context): Promise<void> {
+  const plans = await log.call<Plans>('GET', '/members/force');
+  await output.row(plans, [plans.log, (isNew ? plans.new : plans).detail]);
 }
 
-/** @param name of the log, or `new`. Resolves once it begins. @throws RlogError */
-export async function force(name: string, context: Context, isSure: boolean): Promise<Plan> {
-  if (!isSure) {
-    const { state, detail } = await planFor(name, context);
-    // A refusal needs no question: the master gives the reason.
-    if (state !== 'refused') await confirm(`${detail}\nThis cannot be undone.`, name, context);
-  }
-  const tell = teller(context);
-  for (;;) {
-    try {
-      return await atMaster(context, tell, () => context.log.call<Plan>('POST', '/members/force', { log: name }));
-    } catch (error) {
-      const { signal } = context.host;
-      if (!(error instanceof RefusedError) || error.kind !== 'not-yet' || signal.aborted) throw error;
-      tell(error.problem.detail ?? '');
-      await pause(error.retryAfterMs ?? ASK_EVERY_MS, signal);
-    }
-  }
-}
-
-/** Asks again while no node tries to lead. */
-async function atMaster<T>({ host }: Context, tell: (detail: string) => void, ask: () => Promise<T>): Promise<T> {
-  const since = performance.now();
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      const isBetweenTurns = error instanceof RefusedError && error.kind === 'no-master' && !host.signal.aborted;
-      if (!isBetweenTurns || performance.now() - since > TURN_MS) throw error;
-      tell(error.problem.detail ?? '');
-      await pause(error.retryAfterMs ?? ASK_EVERY_MS, host.signal);
-    }
-  }
-}
-
-/** What it would do, once the master knows. */
-async function planFor(name: string, context: Context): Promise<Plan> {
-  const tell = teller(context);
-  for (;;) {
-    const plans = await atMaster(context, tell, () => context.log.call<Plans>('GET', '/members/force'));
-    const plan = name === 'new' ? plans.new : plans;
-    if (plan.state !== 'listening' || context.host.signal.aborted) return plan;
-    tell(plan.detail);
-    await pause(ASK_EVERY_MS, context.host.signal);
-  }
-}
-
-/** Says each sentence when it changes. */
-function teller({ host }: Context): (detail: string) => void {
-  let said = '';
-  return (detail) => {
-    if (detail !== said) host.complain(detail);
-    said = detail;
-  };
+export async function forceLog(
+  { name, isNew = false, isSure, timeoutS = TIMEOUT_S }: Wanted,
+  context: Context,
+): Promise<void> {
+  const { urls, connect, retryMs, host, output } = context;
+  const target = name === 'new' ? { log: null, isNew: true } : { log: name ?? null, isNew };
+  const clients = urls.map((_, at) => connect([...urls.slice(at), ...urls.slice(0, at)], retryMs));
+  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS }, clients, {
+    tell: (text) => host.complain(text),
+    confirm: isSure ? null : (logName) => confirm('This cannot be undone.', name ?? logName, context),
+  });
+  await output.row(forced, [forced.log, forced.detail], forced.result);
 }

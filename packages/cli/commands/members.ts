@@ -2,10 +2,11 @@
 
 import type { Member } from '#client/answers';
 import { defineProgram } from '#process/cli/program';
-import { type Context, confirm, defineCommand, YES } from '../command';
+import { type Context, defineCommand } from '../command';
+import { confirmChange, YES } from '../consent';
 import { EXIT, WrongUse } from '../outcome';
 import { Waits } from '../waits';
-import { force, type Plan } from './force';
+import { forceLog, showPlan } from './force';
 
 const PROGRAM = defineProgram({
   does: 'Shows the members of the log, and changes them.',
@@ -45,8 +46,8 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
   remove: async (node, context, isSure) => {
     const { log, output } = context;
-    const loss = `${named(node)} is removed for good: its queue is deleted, and its copy counts no more.`;
-    if (!isSure) await confirm(loss, named(node), context);
+    const loss = `This removes ${named(node)}: its queue is deleted, and it no longer counts toward a quorum.`;
+    if (!isSure) await confirmChange(loss, named(node), context);
     await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(named(node))}`));
     await output.row(
       { id: node, removed: true },
@@ -70,12 +71,8 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     const rows = Object.entries(verdicts).map(([what, is]) => [what, is ? 'yes' : 'no']);
     await output.table(found, ['', ''], [...rows, ['entries at risk', lost], ['why', why]]);
   },
-  force: async (name, context, isSure) => {
-    const { log, output } = context;
-    const plan =
-      name === undefined ? await log.call<Plan>('GET', '/members/force') : await force(name, context, isSure);
-    await output.row(plan, [plan.log, plan.detail]);
-  },
+  force: (name, context, isSure) =>
+    name === undefined ? showPlan(false, context) : forceLog({ name, isSure }, context),
 };
 
 interface WhatIf {

@@ -1,6 +1,7 @@
 /** `rlog trim`: gives up the beginning of the log. */
 import { defineProgram } from '#process/cli/program';
-import { confirm, defineCommand, seqIn, YES } from '../command';
+import { defineCommand, seqIn } from '../command';
+import { confirmChange, YES } from '../consent';
 import { EXIT } from '../outcome';
 import { Waits } from '../waits';
 
@@ -21,7 +22,11 @@ Example:
     const { log, output } = context;
     const before = seqIn(operands[0]);
     if (!values['--yes'])
-      await confirm(`The entries before ${before} are given up. This cannot be undone.`, String(before), context);
+      await confirmChange(
+        `This deletes the entries before ${before} on all nodes. This cannot be undone.`,
+        String(before),
+        context,
+      );
     const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before });
     const trimmed = await new Waits(context).changed(trim);
     await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.`);

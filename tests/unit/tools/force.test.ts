@@ -1,4 +1,4 @@
-/** `npm run force` as a process, against an HTTP server that answers as a master does. */
+/** `npm run force` as a process, against an HTTP server that answers as a master without plan ids does. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -54,12 +54,15 @@ beforeEach(async () => {
   let isForced = false;
   const answerTo = async (request: IncomingMessage): Promise<Answer> => {
     tokens.add(request.headers.authorization);
+    if (request.url === '/livez') return { status: 200, body: {} };
     if (request.url === '/health') {
       const reigns = isForced && begins;
       return { status: 200, body: reigns ? { ...HEALTH, status: 'degraded', epoch: 4, forcedEpoch: 4 } : HEALTH };
     }
     if (request.method === 'GET') return { status: 200, body: plans.length > 1 ? plans.shift() : plans[0] };
-    posted.push(await json(request));
+    const order = await json(request);
+    if ('plan' in Object(order)) return { status: 400, body: { type: '/problems/invalid-request' } };
+    posted.push(order);
     const answer = (answers.length > 1 ? answers.shift() : answers[0]) as Answer;
     isForced ||= answer.status === 202;
     return answer;
@@ -95,19 +98,22 @@ test('shows what would be given up, asks for the name, and says what has begun',
   expect(stdout).toContain('waiting for 1 more vote from secondary-1, secondary-2\n');
   expect(stdout).toMatch(/^ {2}master +holds entries 3 to 5$/m);
   expect(stdout).toContain(DETAIL);
-  expect(stdout).toContain('The log goes on in epoch 4 with entries 3 to 7 of secondary-2');
+  expect(stdout).toContain('The log continues in epoch 4 with entries 3 to 7 of secondary-2');
   expect(posted).toEqual([{ log: 'rlog' }]);
   expect(code).toBe(0);
 });
 
 test.each([['yes\n'], [''], ['other\n']])('with %j typed for the name forces nothing', async (typed) => {
-  expect(await force([], typed)).toMatchObject({ code: 1, stderr: 'Not confirmed. Nothing was forced.\n' });
+  expect(await force([], typed)).toMatchObject({
+    code: 1,
+    stderr: 'Not confirmed. Nothing was forced. An unattended force needs --log rlog --yes.\n',
+  });
   expect(posted).toEqual([]);
 });
 
 test('a name that is not the log of this master forces nothing, whatever else is said', async () => {
   const { code, stderr } = await force(['--log', 'other', '--yes']);
-  expect([code, stderr]).toEqual([1, expect.stringContaining(`--log says other, and the log of ${url} is rlog.`)]);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('This log is named rlog, not other.')]);
   expect(posted).toEqual([]);
 });
 
@@ -115,18 +121,30 @@ test('asks the question after the listening, and the master again while it still
   const fetching = { status: 409, body: { ...NOT_YET, detail: 'Still fetching from secondary-2.' } };
   plans = [{ log: 'rlog', ...LISTENING }, { log: 'rlog', ...LISTENING }, ...plans];
   answers = [fetching, fetching, ...answers];
-  const { code, stdout } = await force(['--log', 'rlog', '--yes']);
-  expect(stdout).toMatch(/Still listening.*It would begin.*Still fetching.*The log goes on/s);
+  const { code, stdout } = await force([], 'rlog\n');
+  expect(stdout).toMatch(/Still listening.*It would begin.*Still fetching.*The log continues/s);
   expect(stdout.match(/Still/g)).toHaveLength(2);
   expect(posted).toHaveLength(3);
   expect(code).toBe(0);
+});
+
+test('a changed plan of a node without plan ids is not covered by the first confirmation', async () => {
+  plans.push({ log: 'rlog', ...READY, lastSeq: 2, detail: 'It would begin with entries 1 to 2.' });
+  expect(await force([], 'rlog\n')).toMatchObject({ code: 1, stdout: expect.stringContaining('plan has changed') });
+  expect(posted).toEqual([]);
+});
+
+test('waits while promotable nodes have no candidate', async () => {
+  answers.unshift({ status: 503, body: { type: '/problems/no-master', detail: 'No master.', stored: false } });
+  expect(await force(['--log', 'rlog', '--yes'])).toMatchObject({ code: 0 });
+  expect(posted).toHaveLength(2);
 });
 
 test('a refusal, and a master that is not ready in time, end it with the reason', async () => {
   answers = [{ status: 409, body: { type: '/problems/ambiguous', detail: 'Several logs are held.' } }];
   expect(await force(['--log', 'rlog', '--yes'])).toMatchObject({
     code: 1,
-    stderr: 'Refused (409): Several logs are held.\n',
+    stderr: expect.stringContaining('Several logs are held. (409)'),
   });
   answers = [{ status: 409, body: { ...NOT_YET, detail: 'Still fetching.' } }];
   const late = await force(['--log', 'rlog', '--yes', '--timeout', '1']);
@@ -152,7 +170,7 @@ test('--new begins a log where there is none', async () => {
 test('--new is refused where there is a log', async () => {
   expect(await force(['--new'], 'rlog\n')).toMatchObject({
     code: 1,
-    stderr: `Refused (log-exists): ${LOG_EXISTS.detail}\n`,
+    stderr: `Refused (log-exists): ${LOG_EXISTS.detail} (409)\n`,
   });
   expect(posted).toEqual([]);
 });

@@ -322,7 +322,7 @@ describe('rlog members', () => {
     expect(await remove()).toMatchObject({ code: 2, complaints: expect.stringContaining('add --yes') });
     expect(await remove('yes')).toMatchObject({
       code: 1,
-      questions: [expect.stringMatching(/^b is removed for good/)],
+      questions: [expect.stringMatching(/^This removes b:/m)],
     });
     expect(master.memberList).toHaveLength(1);
     expect(await remove('b')).toMatchObject({ code: 0 });
@@ -336,19 +336,6 @@ describe('rlog members', () => {
     expect((await run(['members', 'force'])).out).toBe('rlog\tThere is nothing to give up.\n');
     // The master refuses it, so there is nothing to ask.
     expect(await run(['members', 'force', 'rlog'])).toMatchObject({ code: 1, questions: [] });
-  });
-
-  it('forces a log only for a person who types its name, or with --yes', async () => {
-    const force = (...more: string[]) => ['members', 'force', 'rlog', ...more];
-    master.plans.best = { state: 'ready', from: 'master', lastSeq: 4, detail: 'Entries 5 to 7 are given up.' };
-    expect(await run(force())).toMatchObject({ code: 2, complaints: expect.stringContaining('add --yes') });
-    const refused = await run(force(), { answer: 'yes' });
-    expect(refused).toMatchObject({ code: 1, complaints: 'rlog: not confirmed: nothing was done\n' });
-    expect(refused.questions[0]).toMatch(/^Entries 5 to 7 are given up\..* Type rlog to go on: $/s);
-    expect(master.forced).toEqual([]);
-    expect(await run(force(), { answer: 'rlog' })).toMatchObject({ code: 0 });
-    expect(await run(force('--yes'))).toMatchObject({ code: 0, questions: [] });
-    expect(master.forced).toEqual(['best', 'best']);
   });
 });
 
@@ -378,11 +365,29 @@ it('rlog trim gives up the beginning only for a person who types the seq, or wit
   master.reader.moveHead(12);
   const refused = await run(['trim', '5'], { answer: 'yes' });
   expect(refused).toMatchObject({ code: 1, complaints: 'rlog: not confirmed: nothing was done\n' });
-  expect(refused.questions).toEqual([expect.stringMatching(/^The entries before 5 are given up\./)]);
+  expect(refused.questions).toEqual([
+    expect.stringMatching(/^Log a{16} .* entries 1 to 12\.\nThis deletes the entries before 5 /),
+  ]);
   expect(master.reader.first).toBe(1);
   expect(await run(['trim', '5'], { answer: '5' })).toMatchObject({ code: 0, out: '5\n' });
   expect(await run(['trim', '7', '--yes'])).toMatchObject({ code: 0, out: '7\n', questions: [] });
   expect(master.reader.first).toBe(7);
+});
+
+it.each([
+  [['trim', '5'], '5'],
+  [['members', 'remove', 'b'], 'b'],
+  [['bench'], 'yes'],
+])('%j does nothing when the log is replaced while it asks', async (args, typed) => {
+  master.reader.moveHead(12);
+  await run(['members', 'add', 'b']);
+  const health = master.health();
+  const ask = async () => {
+    master.health = () => ({ ...health, log: 'bbbbbbbbbbbbbbbb' });
+    return typed;
+  };
+  expect(await run(args, { ask })).toMatchObject({ code: 1, complaints: expect.stringContaining('the log changed') });
+  expect([master.reader.first, master.memberList.length, master.requests]).toEqual([1, 1, []]);
 });
 
 it('rlog faults shows, changes and ends the faults of a secondary', async () => {

@@ -1,33 +1,80 @@
-import type { Context } from '#cli/command';
-import { force } from '#cli/commands/force';
-import { RefusedError } from '#client/errors';
+/** `rlog force` against the real HTTP edge of a master whose plan the test changes. */
+import type { ForcePlan } from '#master/core/election/force';
+import { FakeMaster } from '#tests/support/fakes/master';
+import type { HttpService } from '#tests/support/http/http-service';
+import { serveMaster } from '#tests/support/http/master-service';
+import { runRlog, type World } from '#tests/support/run-rlog';
 
-const READY = { log: 'rlog', detail: 'It begins.' };
-
-function refusal(kind: string, status: number): RefusedError {
-  return new RefusedError({ type: `/problems/${kind}`, title: kind, detail: kind, status }, 0);
-}
-
-/** A log that gives these answers, one by one, and what a person is told meanwhile. */
-function logWith(...answers: readonly (object | RefusedError)[]) {
-  const left = [...answers];
-  const told: string[] = [];
-  const call = (method: string) => {
-    const answer = left.shift() ?? new Error(`${method} is not expected`);
-    return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
-  };
-  const host = { signal: new AbortController().signal, complain: (text: string) => told.push(text) };
-  return { context: { log: { call }, host } as unknown as Context, told };
-}
-
-test('a force waits for a node that tries to lead, and for its answer', async () => {
-  const [none, notYet] = [refusal('no-master', 503), refusal('not-yet', 409)];
-  const { context, told } = logWith(none, none, notYet, none, READY);
-  expect(await force('rlog', context, true)).toEqual(READY);
-  expect(told).toEqual(['no-master', 'not-yet', 'no-master']);
+const LIMITS = { defaultWriteConcern: 'all', messageBytesMax: 64, bodyBytesMax: 1024 } as const;
+const keeping = (lastSeq: number): ForcePlan => ({
+  state: 'ready',
+  plan: `up to ${lastSeq}`,
+  from: 'master',
+  lastSeq,
+  detail: `It keeps ${lastSeq} entries.`,
 });
 
-test('a force that is refused is not asked for again', async () => {
-  const { context } = logWith(refusal('no-master', 503), refusal('not-recovering', 409), READY);
-  await expect(force('rlog', context, true)).rejects.toMatchObject({ kind: 'not-recovering' });
+let master: FakeMaster;
+let service: HttpService;
+
+beforeEach(async () => {
+  master = new FakeMaster();
+  master.plans.best = keeping(7);
+  const health = master.health();
+  master.health = () => ({ ...health, forcedEpoch: master.forced.length });
+  service = await serveMaster(master, LIMITS);
+});
+afterEach(() => service.stop());
+
+describe.each([['force'], ['members force']])('rlog %s', (command) => {
+  const force = (args: string[], world: World = {}) =>
+    runRlog([...command.split(' '), ...args], { environment: { RLOG_URL: service.url }, ...world });
+
+  it('needs the typed name of the log, or --yes', async () => {
+    expect(await force(['rlog'])).toMatchObject({ code: 2, complaints: expect.stringMatching(/keeps 7.*add --yes/s) });
+    expect(await force(['rlog'], { answer: 'yes' })).toMatchObject({ code: 1 });
+    expect(await force(['other', '--yes'])).toMatchObject({ code: 1 });
+    await force(['--yes']);
+    expect(master.forced).toEqual([]);
+    expect(await force(['rlog'], { answer: 'rlog' })).toMatchObject({ code: 0, out: 'rlog\tIt keeps 7 entries.\n' });
+    expect(await force(['rlog', '--yes'])).toMatchObject({ code: 0, questions: [] });
+    expect(master.forced).toEqual(['best', 'best']);
+  });
+
+  it('sends no order after a refused plan, even if the master would now accept it', async () => {
+    master.forcePlan = () => ({ state: 'refused', problem: 'not-recovering', detail: 'Nothing to force.' });
+    expect(await force(['rlog'])).toMatchObject({ code: 1, complaints: expect.stringContaining('Nothing to force.') });
+    expect(master.forced).toEqual([]);
+  });
+
+  it('asks again when the plan changes while the order is in flight', async () => {
+    const order = master.force.bind(master);
+    master.force = (...args) => {
+      master.plans.best = keeping(2);
+      return order(...args);
+    };
+    const answers = ['rlog', 'no'];
+    const { code, complaints } = await force(['rlog'], { ask: async () => answers.shift() ?? null });
+    expect(complaints).toMatch(/keeps 7.*The plan has changed.\nIt keeps 2.*not confirmed/s);
+    expect([code, master.forced]).toEqual([1, []]);
+  });
+
+  it('skips a standby', async () => {
+    const standby = new FakeMaster();
+    standby.plans.best = { state: 'refused', problem: 'standby', detail: 'Another process has the lock.' };
+    const other = await serveMaster(standby, LIMITS);
+    const { code } = await force(['rlog', '--yes', '--url', `${other.url},${service.url}`]).finally(() => other.stop());
+    expect([code, master.forced]).toEqual([0, ['best']]);
+  });
+
+  it('bootstraps a log with "new"', async () => {
+    master.plans.new = keeping(0);
+    expect(await force(['new'], { answer: 'new' })).toMatchObject({ code: 0 });
+    expect(master.forced).toEqual(['new']);
+  });
+});
+
+it('--dry-run changes nothing, even with --yes', async () => {
+  const { out } = await runRlog(['force', 'rlog', '--yes', '--dry-run', '--url', service.url], {});
+  expect([out, master.forced]).toEqual(['rlog\tIt keeps 7 entries.\n', []]);
 });

@@ -1,0 +1,37 @@
+/** Asks for confirmation before a command changes the log irreversibly. */
+import type { Health } from '#client/answers';
+import { RlogError } from '#client/errors';
+import { flag } from '#process/cli/program';
+import { keptEntries } from '#protocol/entry';
+import type { Context, Local } from './command';
+import { WrongUse } from './outcome';
+
+export const YES = flag('skip the confirmation prompt; required without a terminal');
+
+/**
+ * Resolves once the user has typed `expected`.
+ * @throws RlogError for another answer, WrongUse without a terminal
+ */
+export async function confirm(question: string, expected: string, { host }: Local): Promise<void> {
+  const typed = await host.ask(`${question} Type ${expected} to continue: `);
+  if (typed === null)
+    throw new WrongUse('nothing was done: there is no terminal to confirm at; to run unattended, add --yes');
+  if (typed.trim() !== expected) throw new RlogError('not confirmed: nothing was done', false);
+}
+
+/**
+ * Like `confirm`, and shows which log is affected. A prompt can stay open for hours, so the
+ * confirmation is void if that log was replaced or forced meanwhile.
+ */
+export async function confirmChange(question: string, expected: string, context: Context): Promise<void> {
+  const shown = await context.log.health();
+  const entries = keptEntries({ first: shown.first ?? 1, last: shown.head });
+  await confirm(`Log ${identityOf(shown)} at ${context.urls.join()} has ${entries}.\n${question}`, expected, context);
+  const current = identityOf(await context.log.health());
+  if (current !== identityOf(shown))
+    throw new RlogError(`the log changed to ${current} while the prompt was open: nothing was done`, false);
+}
+
+function identityOf({ branch, log }: Health): string {
+  return String(branch ?? log ?? '(no id yet)');
+}
