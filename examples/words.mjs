@@ -20,8 +20,10 @@ if (existsSync(file)) model = JSON.parse(readFileSync(file, 'utf8'));
 
 function take({ content, properties: { headers } }) {
   const { seq, log, 'x-stream-offset': offset } = headers;
-  // The stream repeats some entries and skips none. With another `log` the seqs may begin anew.
-  if (log === model.log && seq !== model.seq + 1) return;
+  // The stream repeats some entries. With another `log` the seqs may begin anew.
+  if (log === model.log && seq <= model.seq) return;
+  if (seq <= model.seq) console.error(`The log was reset: entries ${seq} to ${model.seq} stay in the counts.`);
+  if (seq > model.seq + 1) console.error(`Entries ${model.seq + 1} to ${seq - 1} are not in the stream.`);
   const counts = new Map(model.counts);
   for (const word of JSON.parse(content).message.match(/\p{L}{4,}/gu) ?? [])
     counts.set(word, (counts.get(word) ?? 0) + 1);

@@ -2,10 +2,11 @@
  * Forms the messages of the stream: the body is the entry's JSON, and the headers are `seq`, `epoch`,
  * `log` and `eventId`, the id that the entry has as a server-sent event. With it a reader goes on at
  * `GET /messages` of any node, and the next master after the last message of the stream.
+ *
+ * `log` is the whole identity, with its branches: epochs are comparable within one branch only.
  */
 import type { Options } from 'amqplib/callback_api';
 import type { LogReader } from '#http/reading/log-reader';
-import { logIdOf } from '#protocol/identity';
 import { entryOf } from '#protocol/record';
 import { type ReignRun, reignRunAt, tokenRest } from '#protocol/resume-token';
 
@@ -39,7 +40,7 @@ export function streamMessages(
       if (run === null) return [];
       rest = tokenRest({ ...run, commit, log });
     }
-    const headers = { seq, epoch: run.epoch, log: logIdOf(log), eventId: `${seq}${rest}` };
+    const headers = { seq, epoch: run.epoch, log, eventId: `${seq}${rest}` };
     messages.push(messageOf(bytes, headers));
   }
   return messages;

@@ -5,7 +5,8 @@
  *
  * The highest seq counts, not the last message. Whoever publishes begins after what it has found, and
  * in order, so everything below the highest seq is in the stream before it; a master that was
- * deposed may have sent a few known entries behind it.
+ * deposed may have sent a few known entries behind it. Once the stream has a message of this branch,
+ * readers have left the other branches, whose messages no longer count.
  */
 import { judge, type LogShape, parseResumePoint, type ResumePlace, type ResumeToken } from '#protocol/resume-token';
 
@@ -14,13 +15,17 @@ import { judge, type LogShape, parseResumePoint, type ResumePlace, type ResumeTo
  * log that this node has yet to learn of.
  */
 export function nextSeq(found: readonly ResumeToken[], place: ResumePlace, outline: LogShape): number | null {
+  const ofThisBranch = found.filter(({ log }) => log === place.log);
   let next = place.first;
-  for (const token of found) {
+  let isReset = false;
+  for (const token of ofThisBranch.length > 0 ? ofThisBranch : found) {
     const verdict = judge(token, place, outline);
     if (verdict.verdict === 'wait') return null;
+    isReset ||= verdict.verdict === 'reset';
     next = Math.max(next, verdict.from);
   }
-  return next;
+  // Only a message tells readers of a truncation. Without a new entry, the last one is repeated.
+  return isReset ? Math.max(place.first, Math.min(next, place.head)) : next;
 }
 
 /** The token in a message's header; null for a message that no master has published. */

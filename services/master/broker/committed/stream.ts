@@ -12,7 +12,7 @@
  * order, what it lost is a tail, and the next run finds the end again. Entries come twice where a
  * run began, and where the broker refused a part of a chunk, which is published again as a whole.
  * RabbitMQ drops repeated publishes by their id only for clients of its stream protocol. Readers
- * take the seq that follows their last one, and nothing else.
+ * drop the repeats (docs/amqp.md).
  */
 import { AmqpError } from '#amqp/error';
 import type { Trace } from '#amqp/link';

@@ -115,3 +115,26 @@ test('an id that is longer than an AMQP property is in the body alone', async ()
   await untilTaken(1);
   expect(published()[0]?.properties.messageId).toBeUndefined();
 });
+
+test.each([
+  ['a lower epoch', ['2b', '3c', '4d'], [1, 2, 3]],
+  ['a higher epoch', [], [3]],
+])('a forced branch with %s and fewer entries resets readers at once, and only once', async (_, reigns, repeated) => {
+  reader.moveHead(3);
+  for (const reign of reigns) reader.beginReign(reign);
+  reader.moveHead(8);
+  await untilTaken(8);
+  await endMaster();
+  reader = new FakeLogReader();
+  reader.moveHead(3);
+  reader.beginReign('5e');
+  reader.log = '1a/5e';
+  startMaster();
+  const ofBranch = () =>
+    published().flatMap(({ properties: { headers } }) => (headers.log === '1a/5e' ? headers.seq : []));
+  await eventually('the branch is in the stream', () => expect(ofBranch()).toEqual(repeated));
+  await endMaster();
+  reader.moveHead(4);
+  startMaster();
+  await eventually('it continues', () => expect(ofBranch()).toEqual([...repeated, 4]));
+});
