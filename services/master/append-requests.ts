@@ -33,7 +33,7 @@ import type { MasterTracing } from './tracing';
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** What a request resolves to when its client has gone; nobody reads it. */
-const GONE: Answer = {
+const GONE: Told = {
   outcome: 'unresolved',
   problem: 'shutting-down',
   repeated: false,
@@ -267,12 +267,14 @@ export class AppendRequests {
 
   /** Nothing that waits keeps the event, and with it the message: a client may wait for an hour. */
   private submit(event: Append | Await, timeoutMs: number | null, client: WaitingClient): Promise<Told> {
+    if (client.turn?.isLost() === true) return Promise.resolve(GONE);
     const { request, writeConcern } = event;
     const arrivedAt = performance.now();
     const appends = event.type === 'append' ? { writeConcern, count: 1, startedAt: arrivedAt } : null;
     const answer = this.wait({ request, arrivedAt, appends }, timeoutMs, client);
     if (appends !== null) this.options.tracing?.begin(request, client);
     this.options.dispatch(event);
+    if (client.turn !== undefined && this.waiting.has(request)) client.turn.pass();
     if (event.type === 'append') this.flushSoon();
     if (client.hasLeft) this.leave(event.request);
     return answer;

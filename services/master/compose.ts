@@ -215,7 +215,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
       });
     },
   };
-  for (const work of [createAppendQueue(node, context), stream]) if (work !== null) broker.accompany(work);
+  for (const work of [createAppendQueue(node, requests, context), stream]) if (work !== null) broker.accompany(work);
   return node;
 }
 
@@ -226,9 +226,13 @@ function createStream(reader: LogReader, context: NodeContext<MasterSettings>): 
 }
 
 /** The queue that takes appends; null when the settings ask for none. */
-function createAppendQueue(master: MasterPort, context: NodeContext<MasterSettings>): AppendQueue | null {
+function createAppendQueue(
+  master: MasterPort,
+  { seqOfId }: AppendRequests,
+  context: NodeContext<MasterSettings>,
+): AppendQueue | null {
   const { settings } = context;
-  return settings.appendQueue ? new AppendQueue({ ...besideParts(context), ...settings, master }) : null;
+  return settings.appendQueue ? new AppendQueue({ ...besideParts(context), ...settings, master, seqOfId }) : null;
 }
 
 /** What every work at the broker beside the log itself needs. */
@@ -269,6 +273,7 @@ function createQueueWatch(view: MasterView, { settings, logger }: NodeContext<Ma
     amqpUrl: urls[0] ?? '',
     queueOf: (node) => topology.entriesQueue(node),
     otherQueues: () => [topology.repliesQueue, ...view.members.map((node) => topology.controlQueue(node))],
+    appendQueues: settings.appendQueue ? topology : null,
     queueBytesMax: settings.queueBytesMax,
     members: () => (view.phaseName === 'reigning' ? view.members : []),
     logger,

@@ -32,6 +32,13 @@ export interface WaitingClient {
   readonly hasLeft: boolean;
   /** Of the request. Left out: it has none. */
   readonly traceHeaders?: TraceHeaders | undefined;
+  /** Of a client that keeps its appends in order by submitting them in turns. */
+  readonly turn?: {
+    /** An earlier append may have been lost, so this one must not be submitted. */
+    isLost(): boolean;
+    /** Called when the append has its place in the log and waits for its answer. */
+    pass(): void;
+  };
   /** Replaces the listener, which is called once, when the client leaves; null for none. */
   onLeave(listener: (() => void) | null): void;
 }

@@ -8,6 +8,7 @@
 export const LOG_EVENTS = {
   'appends.accepted': 'accepts appends',
   'appends.consumer-restarted': 'consumption of the queue of appends ended, starting again',
+  'appends.delivery-limit': 'the queue of appends may have a delivery limit: raise it to 2000000000 with a policy',
   'appends.put-off': 'an append from the queue failed: it is tried again after a second',
   'appends.queue-failed': 'appends cannot be taken from the queue, trying again',
   'appends.refused': 'read-only: no quorum',
@@ -106,7 +107,7 @@ export const LOG_EVENTS = {
   'queue.delete-failed': 'the queue of a former member could not be deleted',
   'queue.kept': 'a queue that clients use exists with other settings: it is used as it is',
   'queue.overflowed': 'the queue of a member is full: it drops the oldest batches',
-  'queue.policy': 'a policy limits a queue of the log: what it drops has to be fetched or said again',
+  'queue.policy': 'a policy limits a queue of the log, which may drop messages',
   'queue.refused': 'the broker refuses the queue of a member, which can only fetch',
   'queue.repaired': 'a queue accepts no message: it is deleted and declared again',
   'queue.replaced': 'the queue of a member has other settings: it is deleted and declared anew, the member fetches',

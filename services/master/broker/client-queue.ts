@@ -7,17 +7,22 @@ import { AmqpError } from '#amqp/error';
 import type { Trace } from '#amqp/link';
 import type { AmqpSession } from '#amqp/session';
 
-/** Rejects with an `AmqpError` when there is no such queue and none can be declared. */
+/**
+ * Rejects with an `AmqpError` when there is no such queue and none can be declared.
+ * @returns whether the queue has these settings
+ */
 export async function declareClientQueue(
   session: Pick<AmqpSession, 'onThrowAwayChannel'>,
   { queue, settings }: { readonly queue: string; readonly settings: QueueOptions['arguments'] },
   trace: Trace,
-): Promise<void> {
+): Promise<boolean> {
   const options = { durable: true, exclusive: false, autoDelete: false, arguments: settings };
   try {
     await session.onThrowAwayChannel('client queue', (channel) => channel.declareQueue(queue, options));
+    return true;
   } catch (error) {
     if (!(error instanceof AmqpError) || error.code !== 'mismatch') throw error;
     trace('info', 'queue.kept', { queue, reason: error.message });
+    return false;
   }
 }

@@ -11,6 +11,7 @@
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { logEvent } from '#process/logger';
+import type { Topology } from '#protocol/topology';
 import { PolicyWatch, policySchema } from './policy-watch';
 
 /** The state of a member's queue. */
@@ -31,6 +32,8 @@ interface QueueWatchOptions {
   readonly queueOf: (node: string) => string;
   /** Queues of the log that are no member's, asked for their policies. */
   readonly otherQueues: () => readonly string[];
+  /** Null: APPEND_QUEUE is off. */
+  readonly appendQueues: Pick<Topology, 'appendsQueue' | 'rejectedAppendsQueue'> | null;
   readonly queueBytesMax: number;
   readonly members: () => readonly string[];
   readonly logger: Logger;
@@ -63,7 +66,7 @@ export class QueueWatch {
   private isReachable: boolean | null = null;
 
   constructor(private readonly options: QueueWatchOptions) {
-    this.policies = new PolicyWatch(options.logger);
+    this.policies = new PolicyWatch(options.logger, options.appendQueues?.appendsQueue ?? null);
   }
 
   /** Policies that take away what the log needs, as sentences. */
@@ -101,8 +104,9 @@ export class QueueWatch {
   async askAll(): Promise<void> {
     const members = this.options.members();
     for (const node of [...this.seen.keys()]) if (!members.includes(node)) this.seen.delete(node);
-    const { queueOf, otherQueues } = this.options;
-    const others = otherQueues();
+    const { queueOf, otherQueues, appendQueues } = this.options;
+    const others = [...otherQueues()];
+    if (appendQueues !== null) others.push(appendQueues.appendsQueue, appendQueues.rejectedAppendsQueue);
     this.policies.keep(new Set([...members.map(queueOf), ...others]));
     const answers = await Promise.all([
       ...members.map((node) => this.ask(queueOf(node), (answer) => this.take(node, answer))),

@@ -6,7 +6,7 @@
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import { PrefetchWindow } from './prefetch';
+import type { PrefetchWindow } from './prefetch';
 
 interface Callbacks {
   /** `settled` is to be called when the delivery is settled, or was given back. */
@@ -17,7 +17,6 @@ interface Callbacks {
 }
 
 export class BoundedConsumer {
-  private readonly window: PrefetchWindow;
   /** Consumers so far; the last one's number. */
   private number = 0;
   private isConsuming = false;
@@ -26,11 +25,9 @@ export class BoundedConsumer {
   constructor(
     private readonly channel: AmqpChannel,
     private readonly queue: string,
-    countMax: number,
+    private readonly window: PrefetchWindow,
     private readonly callbacks: Callbacks,
-  ) {
-    this.window = new PrefetchWindow(countMax);
-  }
+  ) {}
 
   /** Rejects with an `AmqpError` when the broker refuses it. */
   begin(): Promise<void> {

@@ -23,10 +23,15 @@ export class PrefetchWindow {
   private seen = 0;
   private consumed = 0;
 
-  constructor(private readonly countMax: number) {}
+  /** @param isFixed the count is always `countMax`, and one consumer lasts as long as the channel */
+  constructor(
+    private readonly countMax: number,
+    private readonly isFixed = false,
+  ) {}
 
   /** The count of the consumer that begins now. */
   begin(): number {
+    if (this.isFixed) return this.countMax;
     this.consumed = this.consumed === 0 ? Math.min(COUNT_FIRST, this.countMax) : this.fitting;
     this.largest = 0;
     this.seen = 0;
@@ -46,6 +51,7 @@ export class PrefetchWindow {
 
   /** The consumer is to end now; another one begins when `hasRoom`. */
   get mustEnd(): boolean {
+    if (this.isFixed) return false;
     if (this.heldBytes >= BYTES_MAX) return true;
     if (this.seen === 0) return false;
     return 2 * this.fitting <= this.consumed || (this.seen >= this.consumed && this.fitting >= 2 * this.consumed);

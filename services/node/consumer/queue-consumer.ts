@@ -21,6 +21,7 @@ import type { WaitingClient } from '#http/wait-signal';
 import type { LogEvent } from '#protocol/log-events';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { BoundedConsumer } from './bounded-consumer';
+import { PrefetchWindow } from './prefetch';
 
 /**
  * One delivery, to be settled or given back once; later calls and calls after its channel's end do
@@ -69,6 +70,8 @@ interface QueueConsumerOptions {
   readonly queue: string;
   /** Unsettled deliveries at a time, of small ones. */
   readonly prefetch: number;
+  /** The count applies to deliveries of any size. */
+  readonly isPrefetchFixed?: boolean;
   /** Logged when consumption ended and starts again. */
   readonly restarted: LogEvent;
 }
@@ -166,12 +169,12 @@ export class QueueConsumer {
   }
 
   private async consumeOn(channel: AmqpChannel): Promise<void> {
-    const { queue, prefetch } = this.options;
+    const { queue, prefetch, isPrefetchFixed } = this.options;
     const unsettled = new Set<DeliveryHandle>();
     void channel.ended.then(() => {
       for (const handle of unsettled) handle.leave();
     });
-    const consumer = new BoundedConsumer(channel, queue, prefetch, {
+    const consumer = new BoundedConsumer(channel, queue, new PrefetchWindow(prefetch, isPrefetchFixed), {
       delivery: (delivery, settled) => {
         const { fields } = delivery;
         const handle: DeliveryHandle = new DeliveryHandle(channel, { fields }, () => {

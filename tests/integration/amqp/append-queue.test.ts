@@ -53,7 +53,7 @@ function publish(ids: readonly string[]): Promise<void> {
 const idsFrom = (first: number, count: number) => Array.from({ length: count }, (_, at) => `id-${first + at}`);
 
 it(
-  'every append that the broker has confirmed is in the log once, over a killed master and a killed broker',
+  'every append that the broker has confirmed is in the log once and in order, over a killed master and a killed broker',
   onShared(
     () => cluster,
     async () => {
@@ -66,7 +66,7 @@ it(
       await broker.kill();
       await Promise.all([broker.start(), publish(idsFrom(1_200, 300))]);
       const entries = await cluster.agreed(1_500);
-      expect(entries.map(({ id }) => id).sort()).toEqual(idsFrom(0, 1_500).sort());
+      expect(entries.map(({ id }) => id)).toEqual(idsFrom(0, 1_500));
       expect(entries.every(({ id, message }) => message === `text ${id}`)).toBe(true);
       const { appendsQueue } = cluster.topology;
       await eventually('the queue is empty', async () => {

@@ -22,6 +22,15 @@ export class ManagementApi {
     this.authorization = `Basic ${Buffer.from(login).toString('base64')}`;
   }
 
+  /** The broker grants this user all permissions in it. */
+  async addVhost(name: string, settings: object): Promise<void> {
+    await this.ask('PUT', `vhosts/${name}`, settings);
+  }
+
+  async deleteVhost(name: string): Promise<void> {
+    await this.ask('DELETE', `vhosts/${name}`);
+  }
+
   async setPolicy(name: string, { pattern, definition }: Policy): Promise<void> {
     await this.ask('PUT', `policies/${VHOST}/${name}`, { pattern, definition, 'apply-to': 'queues' });
   }

@@ -13,7 +13,7 @@ import type { QueuePublisher } from '../queue-publisher';
 import { type AppendMessage, askedOf, isQueueOf } from './message';
 
 /** An answer as HTTP gives it. */
-interface Answer {
+export interface Answer {
   readonly status: number;
   readonly text: string;
 }

@@ -6,9 +6,8 @@
  *                the log
  *     rejected   it is in no log, and the same message again would end the same: answered, and
  *                moved to the rejected ones
- *     later      this master cannot take it, or cannot tell what became of it: it goes back to the
- *                queue, and nobody is answered. The next delivery has the same id, so it is
- *                appended once at most
+ *     later      this master cannot take it, or cannot tell what became of it: it is retried with
+ *                the same id, and nobody is answered
  */
 import type { AppendOutcome } from '#master/core/append';
 
@@ -16,17 +15,15 @@ import type { AppendOutcome } from '#master/core/append';
 export type Fate =
   | { readonly is: 'appended'; readonly seq: number }
   | { readonly is: 'rejected'; readonly why: Exclude<AppendOutcome, { outcome: 'acknowledged' | 'trimmed' }> }
-  /** `afterMs`: before it, another try is in vain. */
-  | { readonly is: 'later'; readonly afterMs: number };
-
-/** For a master that lost its reign: another one is elected by then. */
-const NEXT_REIGN_MS = 1_000;
+  | { readonly is: 'later' };
 
 /** The fate of a message whose append ended so. */
 export function fateOf(outcome: AppendOutcome): Fate {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
-  if (outcome.outcome === 'refused') return { is: 'later', afterMs: outcome.retryAfterS * 1_000 };
+  if (outcome.outcome === 'refused') return { is: 'later' };
   if (outcome.outcome === 'unresolved' && outcome.stored === true) return { is: 'appended', seq: outcome.seq };
-  if ('stored' in outcome && outcome.stored === 'unknown') return { is: 'later', afterMs: NEXT_REIGN_MS };
+  // A retry would end the same way, and hold up the queue.
+  if (outcome.outcome === 'unsatisfiable' || outcome.outcome === 'too-large') return { is: 'rejected', why: outcome };
+  if ('stored' in outcome && outcome.stored === 'unknown') return { is: 'later' };
   return { is: 'rejected', why: outcome };
 }

@@ -27,7 +27,12 @@ afterEach(() => {
 });
 
 function watch(
-  more: { readonly userInfo?: string; readonly amqpUrl?: string; readonly otherQueues?: string[] } = {},
+  more: {
+    readonly userInfo?: string;
+    readonly amqpUrl?: string;
+    readonly otherQueues?: string[];
+    readonly appendQueue?: true;
+  } = {},
 ): QueueWatch {
   const { port } = server.address() as AddressInfo;
   return new QueueWatch({
@@ -35,6 +40,9 @@ function watch(
     amqpUrl: more.amqpUrl ?? 'amqp://log:secret@localhost/logs',
     queueOf: (node) => `rlog.entries.${node}`,
     otherQueues: () => more.otherQueues ?? [],
+    appendQueues: more.appendQueue
+      ? { appendsQueue: 'rlog.appends', rejectedAppendsQueue: 'rlog.appends.rejected' }
+      : null,
     queueBytesMax: 1_000,
     members: () => ['secondary-1'],
     logger: log.logger,
@@ -131,4 +139,21 @@ test('an answer that is none is no answer', async () => {
   const queues = watch();
   await queues.askAll();
   expect(queues.of('secondary-1')).toBeNull();
+});
+
+test.each([
+  [{ effective_policy_definition: { 'message-ttl': 2_000 } }, ['message-ttl=2000']],
+  [{ effective_policy_definition: { 'max-length': 5 } }, ['max-length=5']],
+  [{ effective_policy_definition: { 'max-length': 5, overflow: 'reject-publish' } }, []],
+  [{ effective_policy_definition: { 'max-length': 5 }, arguments: { 'x-overflow': 'reject-publish' } }, []],
+  [{ arguments: { 'x-expires': 9 } }, ['expires=9']],
+  [{ delivery_limit: 20 }, ['delivery-limit=20']],
+  [{ arguments: { 'x-delivery-limit': 2e9 }, delivery_limit: 2e9 }, []],
+  [{ effective_policy_definition: { 'delivery-limit': -1 }, delivery_limit: 'unlimited' }, []],
+])('a queue of appends with %j is reported for %j', async (body, named) => {
+  answer.body = body;
+  const queues = watch({ appendQueue: true });
+  await queues.askAll();
+  const reported = queues.warnings.flatMap((warning) => /rlog\.appends \((.*)\): it can drop/.exec(warning)?.[1] ?? []);
+  expect(reported).toEqual(named);
 });

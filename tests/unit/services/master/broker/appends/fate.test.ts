@@ -20,7 +20,7 @@ test.each<[string, AppendOutcome, object]>([
     { outcome: 'unresolved', problem: 'deposed', stored: 'unknown', ...WAITED },
     { is: 'later' },
   ],
-  ['no quorum', { outcome: 'refused', problem: 'no-quorum', ...REFUSED }, { is: 'later', afterMs: 2_000 }],
+  ['no quorum', { outcome: 'refused', problem: 'no-quorum', ...REFUSED }, { is: 'later' }],
   ['its id is taken', { outcome: 'id-conflict', seq: 1 }, { is: 'rejected' }],
   ['its id is reserved', { outcome: 'id-reserved' }, { is: 'rejected' }],
   ['more nodes than there are', { outcome: 'unsatisfiable', w: 4, nodes: 3 }, { is: 'rejected' }],

@@ -49,6 +49,8 @@ let isReady: boolean;
 let isReplaced: boolean;
 /** Of the appends, as the master has got them. */
 let traces: unknown[];
+/** Runs before an append reaches the master; an outcome replaces the master's. */
+let intercept: jest.Mock;
 let attached: ReturnType<QueueBroker['connect']>;
 
 /** A master of a log of three nodes that begins alone. */
@@ -57,9 +59,10 @@ beforeEach(async () => {
   const fail = (error: unknown): never => {
     throw error;
   };
+  const store = new MemoryLogStore();
   node = createMaster({
     settings,
-    store: new MemoryLogStore(),
+    store,
     logger: pino({ level: 'silent' }),
     fail,
     restart: fail,
@@ -73,15 +76,16 @@ beforeEach(async () => {
   const readiness = () => (isReady ? node.readiness() : ({ ready: false, reason: '' } as const));
   const options = { topology, logName: 'rlog', queueType: 'classic', messageBytesMax: 1_000 } as const;
   traces = [];
-  const append: MasterNode['append'] = (request, client) => {
+  intercept = jest.fn();
+  const append: MasterNode['append'] = async (request, client) => {
     traces.push(client.traceHeaders);
-    return node.append(request, client);
+    return (await intercept(client)) ?? node.append(request, client);
   };
   const position = () => ({ ...node.reader.position(), epoch: isReplaced ? 2 : 1 });
   const reader = Object.create(node.reader, { position: { value: position } });
   const replication = (seq: number) => (isReplaced ? { acks: [], committed: true } : node.replication(seq));
   const master = { ...node, append, readiness, reader, replication };
-  queue = new AppendQueue({ ...options, master, trace: () => undefined, fail });
+  queue = new AppendQueue({ ...options, master, seqOfId: (id) => store.seqOfId(id), trace: () => undefined, fail });
   attach();
 });
 afterEach(async () => {
@@ -242,4 +246,55 @@ test('a queue that is deleted under its consumer is declared and consumed again'
   await eventually('it is there again', () => expect(broker.queues.has(appendsQueue)).toBe(true));
   publish('a', 'one', { w: 1 });
   await eventually('it is answered', () => expect(answers()).toMatchObject([{ seq: 1 }]));
+});
+
+const REFUSED = { outcome: 'refused', problem: 'overloaded', retryAfterS: 1 };
+const THREE = ['one', 'two', 'three'];
+
+test('a refused append is retried without a redelivery, and nothing overtakes it', async () => {
+  const giveBack = jest.spyOn(broker.queueOf(appendsQueue), 'giveBack');
+  intercept.mockReturnValueOnce(undefined).mockReturnValueOnce(REFUSED).mockReturnValueOnce(REFUSED);
+  for (const text of THREE) publish(text, text, { w: 1 });
+  await untilEmpty();
+  expect(await entries()).toEqual(THREE);
+  expect(giveBack).not.toHaveBeenCalled();
+});
+
+test('nothing is appended behind an admitted entry whose write has failed', async () => {
+  let failWrite = (): void => undefined;
+  intercept.mockImplementationOnce((client) => {
+    client.turn.pass();
+    return new Promise((resolve) => {
+      failWrite = () => resolve({ ...REFUSED, problem: 'storage' });
+    });
+  });
+  intercept.mockImplementationOnce(() => {
+    failWrite();
+    return new Promise(setImmediate);
+  });
+  for (const text of THREE) publish(text, text, { w: 1 });
+  await untilEmpty();
+  expect(await entries()).toEqual(THREE);
+});
+
+test('an append that waits for an absent node does not hold up the next one', async () => {
+  publish('a', 'one', { w: 3 });
+  publish('b', 'two', { w: 1 });
+  await eventually('the second is answered', () => expect(answers()).toMatchObject([{ id: 'b', seq: 2 }]));
+});
+
+test.each([
+  ['more nodes than there are', 'one', { w: 4 }, { stored: true, seq: 1 }],
+  ['an invalid header', 'one', { timeoutMs: 'soon' }, { stored: true, seq: 1 }],
+  ['an invalid header and another text', 'other', { timeoutMs: 'soon' }, { stored: false }],
+])('a known id with %s: the answer says whether the entry is stored', async (_, text, headers, said) => {
+  publish('a', 'one', { w: 1 });
+  await eventually('the first is answered', () => expect(answers()).toHaveLength(1));
+  publish('a', text, headers);
+  await eventually('it is answered', () => {
+    ackAll();
+    expect(answers()).toHaveLength(2);
+  });
+  expect(answers()[1]).toMatchObject({ status: 400, ...said });
+  expect(broker.queueOf(rejectedAppendsQueue).messages).toHaveLength(said.stored ? 0 : 1);
 });

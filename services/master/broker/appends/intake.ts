@@ -1,0 +1,227 @@
+/**
+ * Appends the deliveries of one consumer channel to the log, in the order of the queue.
+ *
+ * Deliveries take turns: one is submitted when its predecessor has a place in the log or is
+ * rejected. A turn normally takes a few microtasks, so deliveries still share a disk write, and they
+ * wait for their write concerns concurrently. A refused delivery keeps its turn and is retried in
+ * place. Requeuing it would let others overtake it, and would count against the delivery limit of a
+ * quorum queue.
+ *
+ * An intake ends when an admitted entry may have been lost: the epoch changed, or a write failed.
+ * Nothing is submitted after that, and the broker redelivers every unsettled message with its id.
+ */
+
+import { isUtf8 } from 'node:buffer';
+import { setMaxListeners } from 'node:events';
+import type { Trace } from '#amqp/link';
+import { pause } from '#amqp/session';
+import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import type { WaitingClient } from '#http/wait-signal';
+import { answerOf, committedAt, problemOfOutcome } from '#master/appends/answer';
+import type { SeqOfId } from '#master/core/admission/idempotency';
+import type { AppendOutcome, AppendRequest } from '#master/core/append';
+import type { MasterPort } from '#master/ports';
+import type { DeliveryHandle } from '#node/consumer/queue-consumer';
+import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
+import type { Topology } from '#protocol/topology';
+import type { QueuePublisher } from '../queue-publisher';
+import { type Answer, answerTo, moveTo, problemAnswer } from './answers';
+import { type Fate, fateOf } from './fate';
+import { type AppendMessage, readAppend } from './message';
+
+/** After a refusal. An overload usually ends with the next disk write or publisher confirm. */
+const RETRY: RetryPolicy = { delayMsMin: 2, delayMsMax: 100 };
+/** After an error, such as an unreadable record. */
+const RETRY_AFTER_ERROR_MS = 1_000;
+/**
+ * Redeliveries at which a message is copied to the rejected queue. By default a quorum queue drops
+ * it after the 20th, and the last deliveries may be lost with their connections.
+ */
+const LAST_REDELIVERIES: readonly unknown[] = [16, 17, 18, 19, 20];
+
+const AT_DELIVERY_LIMIT: Problem = {
+  kind: PROBLEM_KINDS.recovering,
+  detail:
+    'a copy of an append that is near the delivery limit of its queue and may or may not reach the log; ' +
+    'publish it again with the same message_id',
+};
+
+export interface IntakeOptions {
+  readonly master: Pick<MasterPort, 'append' | 'awaitConcern' | 'replication' | 'reader' | 'readiness'>;
+  readonly seqOfId: SeqOfId;
+  readonly topology: Topology;
+  readonly logName: string;
+  readonly messageBytesMax: number;
+  readonly trace: Trace;
+}
+
+interface IntakeChannel {
+  readonly publisher: QueuePublisher;
+  /** The queue may have the broker's default delivery limit. */
+  readonly hasDeliveryLimit: boolean;
+  /** Closes the consumer's channel. */
+  readonly close: () => void;
+}
+
+interface Delivery {
+  readonly message: AppendMessage;
+  readonly handle: DeliveryHandle;
+  /** Lets the next delivery be submitted; null once it was called. */
+  passTurn: (() => void) | null;
+}
+
+/** The deliveries of one consumer channel in one epoch. */
+export class Intake {
+  /** Number of unsettled deliveries. */
+  held = 0;
+  private readonly epoch: number;
+  private readonly ended = new AbortController();
+  private lastTurn: Promise<void> = Promise.resolve();
+
+  constructor(
+    private readonly options: IntakeOptions,
+    private readonly channel: IntakeChannel,
+  ) {
+    this.epoch = options.master.reader.position().epoch;
+    setMaxListeners(0, this.ended.signal);
+  }
+
+  get isOver(): boolean {
+    const isSameEpoch = this.options.master.reader.position().epoch === this.epoch;
+    return this.ended.signal.aborted || !this.channel.publisher.isOpen || !isSameEpoch;
+  }
+
+  /** Returns the unsettled deliveries to the queue. */
+  end(): void {
+    if (this.ended.signal.aborted) return;
+    this.ended.abort();
+    this.channel.close();
+  }
+
+  /** Resolves when the delivery is settled or the intake has ended. */
+  async take(message: AppendMessage, handle: DeliveryHandle): Promise<void> {
+    const delivery: Delivery = { message, handle, passTurn: null };
+    const turn = this.lastTurn;
+    this.lastTurn = new Promise((resolve) => {
+      delivery.passTurn = resolve;
+    });
+    this.held += 1;
+    if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
+    await turn;
+    if (await this.persist(delivery, () => this.finish(delivery))) handle.settle();
+    else this.end();
+    passTurn(delivery);
+    this.held -= 1;
+  }
+
+  private isNearDeliveryLimit({ properties }: AppendMessage): boolean {
+    return this.channel.hasDeliveryLimit && LAST_REDELIVERIES.includes(properties.headers?.['x-delivery-count']);
+  }
+
+  private holds({ handle }: Delivery): boolean {
+    return !handle.hasLeft && !this.isOver;
+  }
+
+  /** Retries a step that throws. @returns its result; false when the delivery is no longer held */
+  private async persist(delivery: Delivery, step: () => Promise<boolean>): Promise<boolean> {
+    while (this.holds(delivery)) {
+      try {
+        return await step();
+      } catch (error) {
+        if (!this.holds(delivery)) break;
+        const reason = error instanceof Error ? error.message : String(error);
+        this.options.trace('warn', 'appends.put-off', { id: delivery.message.properties.messageId, reason });
+        await pause(RETRY_AFTER_ERROR_MS, this.ended.signal);
+      }
+    }
+    return false;
+  }
+
+  /** @returns whether the message is committed or in the rejected queue */
+  private async finish(delivery: Delivery): Promise<boolean> {
+    const read = readAppend(delivery.message, this.options);
+    if ('problem' in read) return this.reject(delivery, read.problem);
+    const outcome = await this.submit(delivery, read.request);
+    if (outcome === null) return false;
+    const fate = fateOf(outcome);
+    if (fate.is === 'later') return false;
+    const isCommitted = committedAt(this.options.master);
+    if (fate.is === 'rejected') return this.reject(delivery, problemOfOutcome(fate.why, isCommitted));
+    passTurn(delivery);
+    await this.answer(delivery, answerOf(outcome, isCommitted));
+    if (!isCommitted(fate.seq)) {
+      const request = { seq: fate.seq, writeConcern: 'majority', timeoutMs: null } as const;
+      const waited = await this.options.master.awaitConcern(request, delivery.handle);
+      if (waited?.outcome !== 'acknowledged') return false;
+    }
+    // In another epoch the seq may belong to another entry.
+    return this.holds(delivery);
+  }
+
+  /** Retries refusals while the delivery has the turn. Null: the delivery is no longer held. */
+  private async submit(delivery: Delivery, request: AppendRequest): Promise<AppendOutcome | null> {
+    const { master } = this.options;
+    for (let attempt = 1; this.holds(delivery); attempt += 1) {
+      if (master.readiness().ready) {
+        const outcome = await master.append(request, this.clientOf(delivery));
+        if (outcome.outcome !== 'refused' || delivery.passTurn === null) return outcome;
+      }
+      await pause(retryDelayMs(RETRY, attempt, Math.random()), this.ended.signal);
+    }
+    return null;
+  }
+
+  /**
+   * Answers with a permanent problem. An earlier delivery may have been appended under other limits
+   * or with more members; then the answer says so, and the message is not moved.
+   */
+  private async reject(delivery: Delivery, problem: Problem): Promise<boolean> {
+    const earlier = problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
+    if (earlier?.is === 'later') return false;
+    passTurn(delivery);
+    const members = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : { stored: false };
+    if (!members.stored && !(await this.copyToRejected(delivery, problem))) return false;
+    await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...members } }));
+    return true;
+  }
+
+  /** Repeats the append of a known id, which compares the texts and awaits the commit. */
+  private async earlierFate(delivery: Delivery): Promise<Fate | null> {
+    const { content, properties } = delivery.message;
+    const id: unknown = properties.messageId;
+    if (typeof id !== 'string' || !isUtf8(content) || this.options.seqOfId(id) === null) return null;
+    // No log has this head, so the repeat cannot become a new entry.
+    const asked = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
+    const outcome = await this.submit(delivery, { id, message: content.toString(), ...asked });
+    return outcome === null ? { is: 'later' } : fateOf(outcome);
+  }
+
+  private copyToRejected(delivery: Delivery, problem: Problem): Promise<boolean> {
+    const { publisher } = this.channel;
+    return this.persist(delivery, async () => {
+      await moveTo(this.options.topology.rejectedAppendsQueue, delivery.message, { problem, publisher });
+      return true;
+    });
+  }
+
+  private answer({ message }: Delivery, answer: Answer): Promise<void> {
+    return answerTo(message, answer, { publisher: this.channel.publisher, logName: this.options.logName });
+  }
+
+  private clientOf(delivery: Delivery): WaitingClient {
+    const { handle, message } = delivery;
+    return {
+      get hasLeft() {
+        return handle.hasLeft;
+      },
+      onLeave: (listener) => handle.onLeave(listener),
+      traceHeaders: message.properties.headers,
+      turn: { isLost: () => !this.holds(delivery), pass: () => passTurn(delivery) },
+    };
+  }
+}
+
+function passTurn(delivery: Delivery): void {
+  delivery.passTurn?.();
+  delivery.passTurn = null;
+}

@@ -1,0 +1,81 @@
+/** The queue of appends in a vhost whose default queue type is quorum, with its delivery limit. */
+import { randomUUID } from 'node:crypto';
+import { type ChannelModel, type ConfirmChannel, connect } from 'amqplib';
+import { eventually } from '#tests/support/eventually';
+import { RealCluster } from '#tests/support/real/cluster';
+import { ManagementApi } from '#tests/support/real/management-api';
+import { findBroker } from './amqp-support';
+
+const TEST_MS = 120_000;
+const OVERLOADED = { MAX_IN_FLIGHT_BYTES: '65536', MAX_MESSAGE_BYTES: '32768' };
+
+let api: ManagementApi;
+let vhost: string;
+let cluster: RealCluster;
+let connection: ChannelModel;
+let channel: ConfirmChannel;
+
+beforeEach(async () => {
+  const broker = await findBroker();
+  api = new ManagementApi(broker.management);
+  vhost = `quorum-${randomUUID()}`;
+  await api.addVhost(vhost, { default_queue_type: 'quorum' });
+  const brokerUrl = new URL(`/${vhost}`, broker.url).href;
+  const env = { APPEND_QUEUE: 'true', QUEUE_TYPE: 'classic', ...OVERLOADED };
+  cluster = new RealCluster({ brokerUrl, secondaries: ['secondary-1'], env });
+  connection = await connect(brokerUrl);
+  channel = await connection.createConfirmChannel();
+  // The type is named for RabbitMQ 3.10, which has no default queue type.
+  await channel.assertQueue(cluster.topology.appendsQueue, { arguments: { 'x-queue-type': 'quorum' } });
+});
+afterEach(async () => {
+  await connection.close();
+  await cluster.end();
+  await api.deleteVhost(vhost);
+});
+
+async function publish(count: number): Promise<string[]> {
+  const ids = Array.from({ length: count }, (_, at) => `id-${at}`);
+  for (const [at, messageId] of ids.entries()) {
+    const body = Buffer.alloc(at % 500 === 1 ? 20_000 : 1_000, 'x');
+    channel.sendToQueue(cluster.topology.appendsQueue, body, { messageId, persistent: true });
+  }
+  await channel.waitForConfirms();
+  return ids;
+}
+
+it(
+  'confirmed appends reach the log in order under overload and over two crashes of the master',
+  async () => {
+    const ids = await publish(3_000);
+    await cluster.start();
+    for (const head of [300, 900]) {
+      await eventually(`the log has ${head} entries`, async () =>
+        expect((await cluster.master.health()).head).toBeGreaterThan(head),
+      );
+      await cluster.master.kill();
+      await cluster.startMaster();
+    }
+    expect((await cluster.agreed(ids.length)).map(({ id }) => id)).toEqual(ids);
+    expect((await channel.checkQueue(cluster.topology.rejectedAppendsQueue)).messageCount).toBe(0);
+  },
+  TEST_MS,
+);
+
+it(
+  'an append on its last delivery is copied to the rejected queue, and is appended too',
+  async () => {
+    const { appendsQueue, rejectedAppendsQueue } = cluster.topology;
+    await publish(1);
+    for (let lost = 0; lost < 20; lost += 1) {
+      const consumer = await connection.createChannel();
+      await new Promise((resolve) => void consumer.consume(appendsQueue, resolve));
+      await consumer.close();
+    }
+    await cluster.start();
+    expect(await cluster.agreed(1)).toMatchObject([{ id: 'id-0' }]);
+    const copy = await new Promise((resolve) => void channel.consume(rejectedAppendsQueue, resolve));
+    expect(copy).toMatchObject({ properties: { messageId: 'id-0', headers: { status: 503 } } });
+  },
+  TEST_MS,
+);
