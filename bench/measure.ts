@@ -6,7 +6,7 @@ import { BenchSession } from './load/session';
 import type { Options } from './options';
 import type { Budget } from './recorders/way';
 import { allPlots } from './report/docs';
-import { describeMachine, type Run, systemLoad, tableOf } from './report/report';
+import { describeCommit, describeMachine, type Run, systemLoad, tableOf } from './report/report';
 import type { Measurement, Row, RowResult, Series } from './row';
 import { amqpAppends, streamCost } from './rows/amqp';
 import {
@@ -126,7 +126,14 @@ function rowsOf({ rows }: Options): readonly Row[] {
 }
 
 function factsOf({ isQuick }: Options, broker: string, load: number): Omit<Run, 'rows' | 'series' | 'budgets'> {
-  return { at: new Date().toISOString(), isQuick, machine: describeMachine(), broker, load: [load, systemLoad()] };
+  return {
+    at: new Date().toISOString(),
+    ...describeCommit(),
+    isQuick,
+    machine: describeMachine(),
+    broker,
+    load: [load, systemLoad()],
+  };
 }
 
 /** Stops what it started, then ends, however often it is asked to. */

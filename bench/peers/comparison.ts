@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { Histogram } from '../load/histogram';
 import { inClosedLoop } from '../load/load';
 import type { Options } from '../options';
-import { describeMachine, systemLoad } from '../report/report';
+import { describeCommit, describeMachine, systemLoad } from '../report/report';
 import { etcd } from './etcd';
 import { nats } from './nats';
 import { installOfficialClients, versionOfOfficialClient } from './official/install';
@@ -144,6 +144,7 @@ export class PeerComparison {
     const systems = this.progress.map(resultOf);
     return {
       at: new Date().toISOString(),
+      ...describeCommit(),
       isQuick: this.options.isQuick,
       machine: describeMachine(),
       load: [this.load, systemLoad()],

@@ -99,6 +99,8 @@ export interface PeerRatio {
 
 export interface PeersRun {
   readonly at: string;
+  /** The measured commit; absent outside a Git checkout. */
+  readonly commit?: string;
   readonly isQuick: boolean;
   readonly machine: string;
   /** As Run.load. */

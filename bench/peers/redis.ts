@@ -21,7 +21,7 @@ const BY_VERSION = {
   wait: {
     command: ['WAIT', '1', WAIT_MS_MAX],
     durable: 'fsync on 2 of 3 (promised: 1)',
-    said: '`WAIT 1` behind each request, `WAITAOF` is not there before 7.2: what is promised is that a replica has it; a trace of the system calls of 7.0.15 shows that it syncs before it acknowledges',
+    said: '`WAIT 1` after each request (`WAITAOF` needs 7.2), which promises only that a replica received it; a trace of the system calls of 7.0.15 shows that it syncs before it acknowledges',
   },
 };
 

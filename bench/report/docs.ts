@@ -1,24 +1,22 @@
 /**
- * Puts a run into docs/performance.md, between two marks, and its plots into docs/images: what is shown
- * is what was measured. Rows that were asked for by name have marks of their own, and so have the
- * soak and a comparison with peers.
+ * Writes a run into docs/performance.md and its plots into docs/images. The full run, named rows,
+ * the soak and the peer comparison each have their own block. Targets and per-round details appear
+ * only in the terminal report.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
 import type { PeersRun } from '../peers/peer';
-import { peersParts } from '../peers/report';
+import { peersFacts, peersTable } from '../peers/report';
+import type { RowResult } from '../row';
 import { budgetPlot, budgetTable } from './budget';
 import { nameOf, type Plot, plotsOf } from './plot';
-import { notesOf, type Run, tableOf } from './report';
+import { type Run, shown, tableLines } from './report';
 
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const NAMED_PLACE = ['<!-- named: written by npm run bench -- --rows … --docs -->', '<!-- /named -->'] as const;
 const SOAK_PLACE = ['<!-- soak: written by npm run bench -- --rows soak --docs -->', '<!-- /soak -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
-
-/** At the start there is nothing of ours that could want a core; at the end there is. */
-const IDLE_LOAD_MAX = 0.5;
 
 /**
  * @param saved a run to show the budget beside; null: none
@@ -34,11 +32,10 @@ export function writeDocs(
   mkdirSync(images, { recursive: true });
   const plots = allPlots(run, saved);
   for (const [name, { svg }] of plots) writeFileSync(join(images, `bench-${name}.svg`), svg);
-  const shown = plots.map(([name, { title }]) => `![${title}](images/bench-${name}.svg)`).join('\n');
-  const [facts, table, notes] = [factsOf(run), tableOf(run.rows), notesAsList(run)];
+  const pictures = plots.map(([name, { title }]) => `![${title}](images/bench-${name}.svg)`).join('\n');
   const budget = run.budgets === undefined ? [] : [budgetTable(run.budgets, saved?.budgets)];
   const marks = rows.length === 0 ? ROWS_PLACE : rows.every((row) => row === 'soak') ? SOAK_PLACE : NAMED_PLACE;
-  replace(join(root, 'docs', 'performance.md'), marks, [facts, table, notes, ...budget, shown]);
+  replace(join(root, 'docs', 'performance.md'), marks, [factsOf(run), resultsTable(run.rows), ...budget, pictures]);
 }
 
 /** Every plot of a run, by the name of its file. */
@@ -49,21 +46,41 @@ export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly
 
 /** @param root of the checkout */
 export function writePeersDocs(run: PeersRun, root: string): void {
-  replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, peersParts(run));
+  const settings = run.systems.flatMap(({ title, configuration = [] }) =>
+    configuration.map((fact) => `* ${title}: ${fact}`),
+  );
+  const parts = [`${commitOf(run)}, ${peersFacts(run)}`, peersTable(run), [...new Set(settings)].join('\n')];
+  replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, parts);
 }
 
 function replace(path: string, marks: readonly [string, string], parts: readonly string[]): void {
   putBetween(path, marks, `\n\n${parts.join('\n\n')}\n\n`);
 }
 
-function factsOf({ at, machine, broker, load: [before, after] }: Run): string {
-  const load = `System load ${before} at the start and ${after} at the end${before < IDLE_LOAD_MAX ? '' : ': others were using the machine'}.`;
-  return `${at.slice(0, 10)}, ${machine}; ${broker.split(',')[0]}. ${load}`;
+function commitOf({ commit }: Pick<Run, 'commit'>): string {
+  return commit === undefined ? 'Unknown commit' : `Commit ${commit}`;
 }
 
-function notesAsList(run: Run): string {
-  return notesOf(run.rows)
-    .split('\n')
-    .map((note) => `* ${note.trim()}`)
-    .join('\n');
+function factsOf(run: Run): string {
+  const { at, machine, broker, load, isQuick } = run;
+  const setup = `${commitOf(run)}, ${at.slice(0, 10)}, ${machine}; ${broker.split(',')[0]}.`;
+  return `${setup}\nSystem load was ${load[0]} before the ${isQuick ? 'quick run' : 'run'} and ${load[1]} after it.`;
+}
+
+const COLUMNS: readonly (readonly [title: string, cell: (row: RowResult) => string])[] = [
+  ['Measurement', ({ title }) => title],
+  ['Result', ({ value, unit }) => `${shown(value)} ${unit}`],
+  ['Baseline', ({ limit }) => (limit === undefined ? '' : `${limit.what}: ${shown(limit.value)}`)],
+  ['p50 / p99 / p99.9 ms', ({ latencyMs: ms }) => (ms === undefined ? '' : `${ms.p50} / ${ms.p99} / ${ms.p999}`)],
+  ['CPU per entry, all nodes', ({ cpuMicros }) => (cpuMicros === undefined ? '' : `${shown(cpuMicros)} µs`)],
+];
+
+/** Omits columns that no row fills. */
+function resultsTable(rows: readonly RowResult[]): string {
+  const columns = COLUMNS.filter(([, cell]) => rows.some((row) => cell(row) !== ''));
+  const body = rows.map((row) => columns.map(([, cell]) => cell(row)));
+  return tableLines(
+    columns.map(([title]) => title),
+    body,
+  );
 }

@@ -1,10 +1,13 @@
 /** The run as a person reads it: a table, plots, and what changed since a saved run. */
+import { spawnSync } from 'node:child_process';
 import { cpus, loadavg, totalmem } from 'node:os';
 import type { Budget } from '../recorders/way';
 import type { RowResult, Series } from '../row';
 
 export interface Run {
   readonly at: string;
+  /** The measured commit; absent outside a Git checkout. */
+  readonly commit?: string;
   readonly isQuick: boolean;
   readonly machine: string;
   readonly broker: string;
@@ -22,6 +25,12 @@ export interface Run {
 export function describeMachine(): string {
   const model = cpus()[0]?.model ?? 'unknown';
   return `${cpus().length} × ${model}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}, ${process.platform}`;
+}
+
+/** The checked-out commit, marked `-dirty` if it has uncommitted changes. */
+export function describeCommit(): Pick<Run, 'commit'> {
+  const git = spawnSync('git', ['describe', '--always', '--dirty'], { cwd: __dirname, encoding: 'utf8' });
+  return git.status === 0 ? { commit: git.stdout.trim() } : {};
 }
 
 export function systemLoad(): number {
@@ -109,7 +118,7 @@ export function movedCpu(rows: readonly RowResult[], saved: readonly RowResult[]
   });
 }
 
-function shown(value: number): string {
+export function shown(value: number): string {
   if (value >= 1_000) return Math.round(value).toLocaleString('en');
   return String(Number(value.toPrecision(3)));
 }

@@ -91,6 +91,6 @@ async function appendsBeside(context: BenchContext, cluster: BenchCluster, files
   const notes = [
     `one backup after the other, ${backups} in all; pairs: ${ratios.map((each) => each.toFixed(2)).join(', ')}`,
   ];
-  const title = 'append rate kept beside backups';
+  const title = 'append rate kept during backups';
   return { id: 'backup-appends', title, value, ratio: value, unit: '×', floor: 0.7, goal: 0.8, notes };
 }

@@ -44,13 +44,7 @@ export const failover: Row = {
       rows: [
         row('failover-kill', 'master killed (kill -9) to the next majority append, p50', killed, 0.5, [1.5, 1]),
         row('failover-hang', 'master hung (SIGSTOP) to the next majority append, p99', hung, 0.99, [6, 5]),
-        row(
-          'failover-transfer',
-          'planned change of master to the next majority append, p50',
-          handedOver,
-          0.5,
-          [0.3, 0.2],
-        ),
+        row('failover-transfer', 'leadership transfer to the next majority append, p50', handedOver, 0.5, [0.3, 0.2]),
       ],
     };
   },

@@ -12,7 +12,7 @@ const STARTS = 7;
 
 export const start: Row = {
   id: 'start',
-  title: 'start with a long log, ready after the broker',
+  title: 'startup with a long log',
   async measure(context) {
     const cluster = await context.newCluster(2);
     const head = await fill(cluster, entriesFor(context), context.say);

@@ -142,7 +142,7 @@ export const catchUp: Row = {
         { id: this.id, title: `${this.title}, alone`, value: alone, unit: 'entries/s', floor: 150_000, goal: 250_000 },
         {
           id: `${this.id}-beside`,
-          title: `${this.title}, beside appends`,
+          title: `${this.title}, under append load`,
           value: beside.rate,
           unit: 'entries/s',
           floor: 0,
@@ -150,7 +150,7 @@ export const catchUp: Row = {
         },
         {
           id: `${this.id}-kept`,
-          title: 'appends kept beside it',
+          title: 'append rate kept during catch-up',
           value: kept,
           ratio: kept,
           unit: '×',

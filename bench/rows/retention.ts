@@ -33,7 +33,7 @@ interface Sample {
 
 export const retention: Row = {
   id: 'retention',
-  title: 'how much the disk of a log varies that keeps a million entries',
+  title: 'disk usage variation, retaining a million entries',
   async measure(context) {
     const whole = await sampled(context, 'keeps everything', context.soakMinutes * COMPARED_SHARE, {});
     const env = { RETENTION_ENTRIES: String(KEPT) };
@@ -86,7 +86,7 @@ export function measurementOf(whole: readonly Sample[], kept: readonly Sample[])
   const load = `${REQUESTS_PER_SECOND * LINES} entries/s in requests of ${LINES}, w=2; ${entries.toLocaleString('en')} entries`;
   const memory = `memory of a node ${full[0]?.memoryMib} MiB when it was full, ${full.at(-1)?.memoryMib} MiB at the end`;
   const ratio = digits(p99 / wholeP99);
-  const title = 'p99 of appends while a log is trimmed, against one that keeps everything';
+  const title = 'append p99 with retention, relative to none';
   const notes = [`p99 ${digits(p99)} against ${digits(wholeP99)} ms, medians of the minutes`];
   return {
     rows: [

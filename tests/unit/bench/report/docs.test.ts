@@ -1,0 +1,33 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { writeDocs } from '#bench/report/docs';
+
+const PAGE = readFileSync(join(__dirname, '../../../../docs/performance.md'), 'utf8');
+
+test.each([
+  ['measured', []],
+  ['named', ['backup']],
+  ['soak', ['soak']],
+])('the %s block gets the commit and the results, without targets or notes', (block, rows) => {
+  const root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
+  const path = join(root, 'docs/performance.md');
+  const row = { id: 'a', title: 'appends', value: 1234, unit: '/s', floor: 7, goal: 9, notes: ['rounds: 1, 2'] };
+  const facts = { at: '2026-01-02T03:04Z', commit: 'abc1234', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
+  try {
+    mkdirSync(join(root, 'docs'));
+    writeFileSync(path, PAGE);
+    writeDocs({ ...facts, load: [0.1, 2], rows: [row], series: [] }, null, { root, rows });
+    const written = new RegExp(`<!-- ${block}:.*?-->(.*)<!-- /${block} `, 's').exec(readFileSync(path, 'utf8'));
+    expect(written?.[1]?.trim().split('\n')).toEqual([
+      'Commit abc1234, 2026-01-02, 2 cores; RabbitMQ 4.',
+      'System load was 0.1 before the quick run and 2 after it.',
+      '',
+      '| Measurement | Result   |',
+      '| ----------- | -------- |',
+      '| appends     | 1,234 /s |',
+    ]);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
