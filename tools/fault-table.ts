@@ -22,7 +22,7 @@ const PROGRAM = defineProgram({
   does: 'Makes the table of docs/reference/faults.md from what the fault tests measured.',
   synopsis: [
     'RLOG_FAULT_REPORT=faults.jsonl npm run test:integration',
-    'npx tsx tools/fault-table.ts faults.jsonl --into docs/reference/faults.md --on "which machine, and how busy"',
+    'npx tsx tools/fault-table.ts faults.jsonl --into docs/reference/faults.md --on "commit, machine and load"',
   ],
   options: {
     '--into': option('FILE', 'write the page there (stdout)', textField(null)),
@@ -47,21 +47,20 @@ void runProgram(PROGRAM, ({ values, operands: [report = ''] }) => {
 });
 
 function headOf(measuredOn: string | null): string {
-  return `# Faults and what becomes of them
+  return `# Faults and recovery times
 
-\`tools/fault-table.ts\` generated this page from a run of the tests that the last column
-names. Each test ends with all logs equal: no entry is missing, none is there twice, and every
-acknowledged entry is in its place. The cluster has three nodes on one machine, real processes and a
-real RabbitMQ.
+Each row links to a test that runs three nodes and RabbitMQ on one machine. Clients retry with their
+ids after a 503 or a lost connection. The test ends by checking that all logs are equal, without
+duplicates, and hold every entry that the [guarantees](../guarantees.md) cover.
 
-*Writable again* counts from the start of the fault to the first append that a majority
-acknowledged. If no append was possible while the cause lasted (a full disk, a network cut), it
-counts from the end of the cause. *Converged* counts from the end of the cause (the process was
-started again, the network or the disk was restored) until all nodes show the same log. A client
-sends an append again, with its id, after a 503 or a lost connection.
+*Writable* is the time from the start of the fault to the next append acknowledged by a majority.
+If the fault blocks all appends while it lasts, the time counts from its end. *Converged* is the
+time from the end of the fault until all nodes show the same log.
+
+To regenerate this page, see \`npx tsx tools/fault-table.ts --help\`.
 ${measuredOn === null ? '' : `\n${measuredOn}\n`}
-| fault | what a client sees | writable again | converged | what brought it back | test |
-| --- | --- | --- | --- | --- | --- |
+| Fault | Clients see | Writable | Converged | Recovered by |
+| --- | --- | --- | --- | --- |
 `;
 }
 
@@ -74,14 +73,13 @@ function parse(line: string, where: string): FaultRow {
 }
 
 function rowOf({ fault, clientSees, writableAgainMs, convergedMs, broughtBackBy, test }: FaultRow): string {
-  const [file, ...name] = test.split(': ');
+  const [file] = test.split(': ');
   const cells = [
-    fault,
+    `[${fault}](../../${file})`,
     clientSees,
     duration(writableAgainMs),
     duration(convergedMs),
     broughtBackBy,
-    `[${name.join(': ')}](../../${file})`,
   ];
   return `| ${cells.map((cell) => String(cell).replaceAll('|', '\\|')).join(' | ')} |\n`;
 }

@@ -81,7 +81,7 @@ it(
     const { log, status, warning } = await healthOf(master);
     expect({ status, warning }).toEqual({ status: 'degraded', warning: expect.stringContaining(`LOG_ID=${log}`) });
 
-    const watch = FaultWatch.begin('borders: the master of an open log loses its disk, and all nodes are killed');
+    const watch = FaultWatch.begin('log identity: the master of an open log loses its disk, and all nodes are killed');
     await stopAll(cluster);
     wipe(cluster, 'master');
     watch.liftedBeforeWritable();
@@ -93,7 +93,7 @@ it(
     watch.writable();
     expect(await cluster.agreed(4)).toMatchObject([...ABC, 'd'].map((message) => ({ message })));
     watch.converged({
-      clientSees: '503 recovering, naming who is missing',
+      clientSees: '503 recovering, listing the missing nodes',
       broughtBackBy: 'the log that LOG_ID names, fetched from a secondary; votes of both',
     });
   }),
@@ -151,7 +151,7 @@ it(
     await stopAll(cluster);
     wipe(cluster, 'master', 'secondary-2');
     await cluster.loseBrokerData();
-    const watch = FaultWatch.begin('borders: everything is lost but the folder of one secondary');
+    const watch = FaultWatch.begin('log identity: everything is lost but the folder of one secondary');
     const again = await cluster.startMaster();
     const survivor = await cluster.startSecondary('secondary-1');
     await cluster.startSecondary('secondary-2');
@@ -196,7 +196,7 @@ it(
     await cluster.loseBrokerData();
     const anew = await cluster.start();
     for (const text of ABC) await append(anew, text);
-    const watch = FaultWatch.begin('borders: a secondary gets the folder of another log');
+    const watch = FaultWatch.begin('log identity: a secondary gets the folder of another log');
     await cluster.node('secondary-2').kill();
     wipe(cluster, 'secondary-2');
     cpSync(former, cluster.dataDirOf('secondary-2'), { recursive: true });
@@ -215,7 +215,7 @@ it(
     await append(anew, 'e');
     expect(await cluster.agreed(5)).toMatchObject([...ABC, 'd', 'e'].map((message) => ({ message })));
     watch.converged({
-      clientSees: 'nothing: w=1 and majority go on, w=all waits',
+      clientSees: 'only w=all waits',
       broughtBackBy: 'an operator who wipes the folder; fetches',
     });
   }),
@@ -350,7 +350,7 @@ it(
   onCluster({}, async (cluster) => {
     const master = await cluster.start();
     await append(master, 'a');
-    const watch = FaultWatch.begin('borders: a secondary is put back to an older copy of its folder');
+    const watch = FaultWatch.begin('log identity: a secondary is put back to an older copy of its folder');
     await cluster.node('secondary-1').stop();
     const copy = `${cluster.dataDirOf('secondary-1')}-copy`;
     cpSync(cluster.dataDirOf('secondary-1'), copy, { recursive: true });
@@ -369,8 +369,8 @@ it(
     await cluster.untilAllVote(master);
     expect(await cluster.agreed(5)).toMatchObject([...ABC, 'd', 'e'].map((message) => ({ message })));
     watch.converged({
-      clientSees: 'nothing: w=1 and majority go on, w=all waits',
-      broughtBackBy: 'the master, which tells it; a new store with what is there; fetches',
+      clientSees: 'only w=all waits',
+      broughtBackBy: 'rollback detection; a new store id; fetches',
     });
   }),
   TEST_MS,

@@ -17,7 +17,7 @@ import { testWithPrivateNode } from '../amqp/with-private-node';
 
 const TEST_MS = 90_000;
 const VICTIM = 'secondary-1';
-const GOES_ON = 'nothing: w=1 and majority go on, w=all waits until it is back';
+const GOES_ON = 'only w=all waits';
 /** Of the broker's memory: below what it needs to run, and its default. */
 const TOO_LOW = '0.00001';
 const AS_EVER = '0.4';
@@ -104,7 +104,7 @@ testWithPrivateNode(
     watch.writable();
     await expectRecovered();
     expect(await cluster.master.health()).toMatchObject({ epoch });
-    watch.converged({ clientSees: 'appends take longer', broughtBackBy: 'new sessions, batches published again' });
+    watch.converged({ clientSees: 'appends take longer', broughtBackBy: 'new sessions, batches republished' });
   }),
   TEST_MS,
 );
@@ -203,7 +203,7 @@ testWithPrivateNode(
     const { counters } = await cluster.node(VICTIM).health<{ counters: { fetches: number } }>();
     expect(counters.fetches).toBeGreaterThan(0);
     await expectRecovered();
-    watch.converged({ clientSees: GOES_ON, broughtBackBy: 'its queue, and fetches for what fell out' });
+    watch.converged({ clientSees: GOES_ON, broughtBackBy: 'its queue, and fetches of dropped batches' });
     await eventually('it is shown as empty', async () =>
       expect((await memberOf(VICTIM))?.queue).toMatchObject({ messages: 0, overflowed: false }),
     );

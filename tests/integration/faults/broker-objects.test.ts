@@ -13,7 +13,7 @@ import { FaultWatch } from '#tests/support/real/fault-watch';
 
 const TEST_MS = 60_000;
 const VICTIM = 'secondary-1';
-const GOES_ON = 'nothing: w=1 and majority go on, w=all waits until it is back';
+const GOES_ON = 'only w=all waits';
 
 const cluster = new RealCluster();
 const clients = new Clients(() => cluster.master);

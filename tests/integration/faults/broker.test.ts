@@ -101,7 +101,7 @@ it(
     await clients.append('majority');
     watch.writable();
     await expectRecovered();
-    watch.converged({ clientSees: '503 recovering', broughtBackBy: 'connections tried again, at most 5 s apart' });
+    watch.converged({ clientSees: '503 recovering', broughtBackBy: 'reconnects, at most 5 s apart' });
   }),
   TEST_MS,
 );
@@ -120,7 +120,7 @@ it(
     watch.writable();
     await untilNewSessions(before);
     await expectRecovered();
-    watch.converged({ clientSees: WAITS, broughtBackBy: 'new sessions; the master goes on in its epoch' });
+    watch.converged({ clientSees: WAITS, broughtBackBy: 'new sessions; the master keeps its epoch' });
     expect(await cluster.master.health()).toMatchObject({ epoch, status: 'ok' });
   }),
   TEST_MS,
@@ -141,7 +141,7 @@ it(
     await inFlight;
     await expectRecovered();
     expect(await cluster.master.health()).toMatchObject({ epoch });
-    watch.converged({ clientSees: WAITS, broughtBackBy: 'new sessions, unconfirmed batches published again' });
+    watch.converged({ clientSees: WAITS, broughtBackBy: 'new sessions, unconfirmed batches republished' });
   }),
   TEST_MS,
 );
@@ -173,7 +173,7 @@ it(
     await clients.append('majority');
     watch.writable();
     await expectRecovered();
-    watch.converged({ clientSees: WAITS, broughtBackBy: 'connections tried again, at most 5 s apart' });
+    watch.converged({ clientSees: WAITS, broughtBackBy: 'reconnects, at most 5 s apart' });
   }),
   TEST_MS,
 );
@@ -193,7 +193,7 @@ it(
     watch.writable();
     await cluster.startSecondary('secondary-1');
     await expectRecovered();
-    watch.converged({ clientSees: WAITS, broughtBackBy: 'the master declares everything anew; fetches' });
+    watch.converged({ clientSees: WAITS, broughtBackBy: 'the master redeclares its objects; fetches' });
     const queue = cluster.topology.entriesQueue('secondary-1');
     const { consumerCount } = await cluster.onBroker((channel) => channel.checkQueue(queue));
     expect(consumerCount).toBe(1);

@@ -64,7 +64,10 @@ withPrlimit(
     watch.writable();
     await clients.append('all');
     await expectConverged(cluster, clients);
-    watch.converged({ clientSees: '503 storage, stored: false; reads go on', broughtBackBy: 'a free file descriptor' });
+    watch.converged({
+      clientSees: '503 storage, stored: false; reads continue',
+      broughtBackBy: 'a free file descriptor',
+    });
   }),
   TEST_MS,
 );

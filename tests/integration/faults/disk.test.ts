@@ -72,7 +72,7 @@ onSmallDisk(
     await Promise.all(waiting);
     watch.writable();
     await expectConverged(cluster, clients);
-    watch.converged({ clientSees: '503 storage, stored: false; reads go on', broughtBackBy: 'room on the disk' });
+    watch.converged({ clientSees: '503 storage, stored: false; reads continue', broughtBackBy: 'free disk space' });
 
     await cluster.master.kill();
     const again = await cluster.startMaster({ DATA_DIR: disk.dataDir, ...ON_SMALL_DISK });
@@ -113,7 +113,7 @@ onSmallDisk(
     await expectConverged(cluster, clients);
     expect(clients.setbacks).toEqual([]);
     watch.converged({
-      clientSees: 'nothing: w=1 and majority go on, w=all waits',
+      clientSees: 'only w=all waits',
       broughtBackBy: 'its queue, redelivered with backoff; fetches',
     });
   }),
@@ -221,8 +221,8 @@ async function flipAndRepair(cluster: RealCluster, id: string, which: 'last' | '
   await clients.append('all');
   await expectConverged(cluster, clients);
   watch.converged({
-    clientSees: isMaster ? 'no answer, then 503 recovering' : 'nothing: w=1 and majority go on, w=all waits',
-    broughtBackBy: 'a new store with the good part of the old one; fetches',
+    clientSees: isMaster ? 'no answer, then 503 recovering' : 'only w=all waits',
+    broughtBackBy: 'a new store from the intact prefix; fetches',
   });
 }
 

@@ -112,7 +112,7 @@ it(
   onCluster({}, async (cluster) => {
     const clients = await atWork(cluster);
     expect((await force(cluster.master, cluster.log)).status).toBe(409);
-    const watch = FaultWatch.begin('members: both secondaries lose their stores; an operator forces a new list');
+    const watch = FaultWatch.begin('members: both secondaries lose their stores; an operator forces the log');
     await Promise.all(cluster.nodes.map((node) => node.kill()));
     for (const id of cluster.secondaryIds) rmSync(cluster.dataDirOf(id), { recursive: true });
     const again = await cluster.startMaster();
@@ -176,7 +176,7 @@ it(
     watch.writable();
     await clients.append('all');
     await expectConverged(cluster, clients);
-    watch.converged({ clientSees: '503 no-quorum, naming the way out', broughtBackBy: "the operator's force" });
+    watch.converged({ clientSees: '503 no-quorum, suggesting a force', broughtBackBy: "the operator's force" });
     await cluster.untilAllVote();
   }),
   TEST_MS,

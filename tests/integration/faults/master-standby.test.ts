@@ -145,7 +145,7 @@ it(
     const books = booksOf(clients, witnesses);
     witnesses.expectTrue(await expectConverged(reignOf(cluster, standby), books));
     watch.converged({
-      clientSees: 'no answer; those that waited there: 503 deposed, stored: unknown',
+      clientSees: 'no answer; waiting clients get 503 deposed, stored: unknown',
       broughtBackBy: "the broker's heartbeat, which frees the lock; the epoch, which fences the old master",
     });
 

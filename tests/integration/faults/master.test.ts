@@ -132,7 +132,10 @@ it(
     expect(await readyAfterVoteMs(again.process)).toBeLessThan(AFTER_VOTE_MS_MAX);
     await cluster.startSecondary('secondary-2');
     await expectRecovered(cluster, clients);
-    watch.converged({ clientSees: '503 recovering, naming who is missing', broughtBackBy: 'the vote of a secondary' });
+    watch.converged({
+      clientSees: '503 recovering, listing the missing nodes',
+      broughtBackBy: 'the vote of a secondary',
+    });
   }),
   TEST_MS,
 );
@@ -156,7 +159,7 @@ it(
     expect(await readyAfterVoteMs(again.process)).toBeLessThan(AFTER_VOTE_MS_MAX);
     await expectRecovered(cluster, clients, toldBeforeLoss);
     watch.converged({
-      clientSees: '503 recovering, naming who is missing',
+      clientSees: '503 recovering, listing the missing nodes',
       broughtBackBy: 'the log of the secondary that is furthest, fetched; votes of both secondaries',
     });
     await cluster.untilAllVote();
@@ -214,7 +217,7 @@ it(
     expect(log).toHaveLength(11);
     watch.converged({
       clientSees: '503 recovering until all were heard; the log begins at 1',
-      broughtBackBy: 'word from every member that it has no log: memory alone keeps nothing',
+      broughtBackBy: 'bootstrap, once every member reports no log',
     });
   }),
   TEST_MS,

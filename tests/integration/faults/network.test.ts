@@ -19,7 +19,7 @@ const TEST_MS = 60_000;
 const SECONDARY = 'secondary-1';
 const SETTINGS = { AMQP_HEARTBEAT_S: '2' };
 const SESSION = 'the session with the broker is set up';
-const GOES_ON = 'nothing: w=1 and majority go on, w=all waits';
+const GOES_ON = 'only w=all waits';
 
 const cluster = new RealCluster({ env: SETTINGS });
 const clients = new Clients(() => cluster.master);
@@ -139,7 +139,7 @@ describe("a secondary's link", () => {
         secondaryLink.heal();
         await expectRecovered();
         watch.converged({
-          clientSees: clientSees('w=all takes 4 s and more, w=1 and majority as ever'),
+          clientSees: clientSees('w=all takes 4 s and more, w=1 and majority are unaffected'),
           broughtBackBy: 'nothing',
         });
       },
@@ -187,7 +187,7 @@ describe("the master's link", () => {
         expect(await cluster.master.health()).toMatchObject({ epoch });
         watch.converged({
           clientSees: clientSees('w>1 waits'),
-          broughtBackBy: 'a new session, batches published again',
+          broughtBackBy: 'a new session, batches republished',
         });
       },
     ),
@@ -244,8 +244,8 @@ describe("the master's link", () => {
         watch.writable();
         await expectRecovered();
         watch.converged({
-          clientSees: clientSees('reads go on'),
-          broughtBackBy: 'a new session, batches published again',
+          clientSees: clientSees('reads continue'),
+          broughtBackBy: 'a new session, batches republished',
         });
       },
     ),

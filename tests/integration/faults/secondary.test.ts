@@ -15,7 +15,7 @@ const TEST_MS = 60_000;
 const LONG_TEST_MS = 240_000;
 
 const VICTIM = 'secondary-1';
-const GOES_ON = 'nothing: w=1 and majority go on, w=all waits until it is back';
+const GOES_ON = 'only w=all waits';
 
 interface CatchingUp {
   readonly status: string;
@@ -141,7 +141,7 @@ it.each([
       expect(opened.records).toBe(0);
       expect(opened.store).not.toBe(store);
       await expectUnharmed(cluster, clients);
-      watch.converged({ clientSees: GOES_ON, broughtBackBy: 'fetches from the master; then the voters list' });
+      watch.converged({ clientSees: GOES_ON, broughtBackBy: 'fetches from the master; a configuration change' });
       await cluster.untilAllVote();
     });
     await play();
@@ -234,7 +234,7 @@ it(
     await expectUnharmed(cluster, clients);
     const changes = cluster.master.process.lines.slice(from).filter(({ msg }) => msg.startsWith('becomes '));
     expect(changes).toEqual([]);
-    watch.converged({ clientSees: 'w=all waits as long as it takes', broughtBackBy: 'nothing was to be brought back' });
+    watch.converged({ clientSees: 'w=all waits as long as it takes', broughtBackBy: 'nothing' });
   }),
   TEST_MS,
 );

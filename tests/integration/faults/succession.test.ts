@@ -88,7 +88,7 @@ test(
   onCluster(EQUAL, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'before');
-    const watch = FaultWatch.begin('equal nodes: the master hangs (SIGSTOP), and goes on later');
+    const watch = FaultWatch.begin('equal nodes: the master hangs (SIGSTOP), then resumes');
     master.process.signal('SIGSTOP');
     await appendAnywhere(others(cluster, master), 'while it hangs');
     watch.writable();
@@ -112,7 +112,7 @@ test(
     await appendAnywhere(cluster.nodes, 'first');
     const headers = { 'Content-Type': 'application/json' };
     const path = '/members/transfer';
-    const watch = FaultWatch.begin('equal nodes: planned change of master');
+    const watch = FaultWatch.begin('equal nodes: leadership transfer');
     const answer = await master.ask({ method: 'POST', path, headers, body: '{"to":"secondary-2"}' });
     expect([answer.status, answer.json()]).toEqual([
       200,

@@ -50,8 +50,8 @@ test(
     const entries = await cluster.agreed(3, [master, cluster.node('secondary-1'), back]);
     expect(entries.map(({ id }) => id)).toEqual([`id-${MESSAGES - 2}`, `id-${MESSAGES - 1}`, 'beside']);
     watch.converged({
-      clientSees: 'nothing: w=1 and majority go on, w=all waits',
-      broughtBackBy: 'a snapshot with the ids of what was trimmed, a start with it; fetches of what is kept',
+      clientSees: 'only w=all waits',
+      broughtBackBy: 'a snapshot with the ids of what was trimmed, a restart; fetches',
     });
     await cluster.untilAllVote();
     await master.kill();
