@@ -13,20 +13,14 @@ import { PLANTED_BUGS } from './simulation/planted/bugs';
 const PAGE = resolve(__dirname, '../docs/internals/verification.md');
 const RATE_RUNS = 400;
 const RATE_SEED = 1_000;
-/** The size of run that the rate is stated for. */
-const STEPS = 1_000;
 
-function plantedTable(): string {
-  const rows = PLANTED_BUGS.map((bug) => {
+function plantedText(): string {
+  const seeds = PLANTED_BUGS.map((bug) => {
     const found = findBug(bug);
     if (found === null) throw new Error(`${bug.name} is not found within ${bug.seeds} seeds`);
-    return `| ${bug.name} | ${bug.schedule ?? (bug.wild === true ? 'wild' : 'any')} | ${found.seed - FIRST_SEED + 1} | ${bug.seeds} | ${found.failure.rule} |`;
+    return found.seed - FIRST_SEED + 1;
   });
-  return [
-    '| planted bug | schedule | found after | bound in the test | shows as |',
-    '| --- | --- | --- | --- | --- |',
-    ...rows,
-  ].join('\n');
+  return `All ${seeds.length} planted bugs are detected, each within the first ${Math.max(...seeds)} seeds of its schedule.`;
 }
 
 function rateText(): string {
@@ -37,8 +31,7 @@ function rateText(): string {
   const { user, system } = process.cpuUsage(before);
   const seconds = (user + system) / 1e6;
   const perRun = Math.round(steps / RATE_RUNS);
-  const [runs, asDrawn] = [steps / STEPS / seconds, RATE_RUNS / seconds].map(Math.round);
-  return `Measured on one core of ${cpus()[0]?.model ?? 'an unknown CPU'}, Node ${process.versions.node}: ${RATE_RUNS} runs of ${perRun} steps on average took ${seconds.toFixed(1)} s of processor time, which is **${runs} runs of ${STEPS} steps a second** (${asDrawn} of the runs as they are drawn).`;
+  return `On one core of ${cpus()[0]?.model ?? 'an unknown CPU'} with Node ${process.versions.node}, ${RATE_RUNS} runs averaging ${perRun} steps took ${seconds.toFixed(1)} s of CPU time.`;
 }
 
 function summaryOf(path: string): Summary {
@@ -55,28 +48,14 @@ function chaosTable(all: readonly Summary[]): string {
     const longest = Math.max(...each.map(({ recoverMsMax }) => recoverMsMax ?? 0));
     return `| ${kind} | ${sum(({ seen }) => seen)} | ${sum(({ unseen }) => unseen)} | ${medians[Math.floor(medians.length / 2)] ?? '–'} | ${longest} |`;
   });
-  const outcomes = new Map<string, number>();
-  for (const summary of all)
-    for (const [name, count] of Object.entries(summary.outcomes)) outcomes.set(name, (outcomes.get(name) ?? 0) + count);
-  const told = [...outcomes].sort((a, b) => b[1] - a[1]).map(([name, count]) => `${count} ${name}`);
-  const resets = new Map<string, number>();
-  for (const { tails } of all)
-    for (const [reason, count] of Object.entries(tails.resets)) resets.set(reason, (resets.get(reason) ?? 0) + count);
-  const sent = (of: (summary: Summary) => number) => all.reduce((total, summary) => total + of(summary), 0);
-  const reset = [...resets].map(([reason, count]) => `${count} of reason ${reason}`).join(', ') || 'none';
-  const readers = `Readers: ${sent(({ tails }) => tails.connections)} connections, ${sent(({ tails }) => tails.events)} events; resets: ${reset}.`;
   const minutes = all.reduce((total, { elapsedS }) => total + elapsedS, 0) / 60;
   const head = `${minutes.toFixed(0)} minutes in ${all.length} runs, seeds ${all.map(({ seed }) => seed).join(', ')}; ${all.reduce((total, { entries }) => total + entries, 0)} entries; violations: ${violationsOf(all)}. Longest time between two appends that a majority acknowledged: ${Math.max(...all.map(({ worstBlockedMs }) => worstBlockedMs))} ms.`;
   return [
     head,
     '',
-    '| fault | effect seen | not seen | ms to the next safe append, median of the runs’ medians | longest |',
+    '| Fault | Observed | No effect | Next majority append, ms: median of run medians | Maximum |',
     '| --- | --- | --- | --- | --- |',
     ...rows,
-    '',
-    `Attempts to append: ${told.join(', ')}.`,
-    '',
-    readers,
   ].join('\n');
 }
 
@@ -90,7 +69,7 @@ function equalTable(all: readonly Summary[]): string {
     return `| ${run.seed} | ${run.nodes} | ${run.brokers} | ${minutes} | ${run.outcomes.ok ?? 0} | ${run.safe} | ${seen} of ${seen + unseen} | ${run.masterChanges} |`;
   });
   return [
-    '| seed | nodes | brokers | minutes | acknowledged | of them by a majority | faults, effect seen | changes of master |',
+    '| Seed | Nodes | Brokers | Minutes | Acknowledged | By a majority | Faults observed | Failovers |',
     '| --- | --- | --- | --- | --- | --- | --- | --- |',
     ...rows,
     '',
@@ -109,15 +88,14 @@ function put(place: string, text: string): void {
 }
 
 const PROGRAM = defineProgram({
-  does: `Writes into docs/internals/verification.md after how many seeds each planted bug is found, how many runs a second are simulated, and, from
-the reports of chaos runs that are named, what these came to.`,
+  does: 'Updates docs/internals/verification.md with the planted bugs, the simulation rate and the given chaos reports.',
   synopsis: ['npm run proof -- [chaos-reports/chaos-N.json …]'],
   options: {},
   operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '' },
 });
 
 void runProgram(PROGRAM, ({ operands }) => {
-  put('planted bugs', plantedTable());
+  put('planted bugs', plantedText());
   put('rate', rateText());
   const runs = operands.map(summaryOf);
   const [fixed, equal] = [runs.filter(({ isEqual }) => !isEqual), runs.filter(({ isEqual }) => isEqual)];

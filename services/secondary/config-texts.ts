@@ -5,7 +5,7 @@ import type { SECONDARY_FIELDS } from './config';
 /** A text for every variable. */
 export const SECONDARY_TEXTS: SettingTexts<typeof SECONDARY_FIELDS> = {
   ...NODE_TEXTS,
-  DELAY_MS: { does: 'How long it waits before it appends a batch. For demonstrations.', unit: 'ms' },
-  FAIL_RATE: { does: 'Probability, 0 to 1, that it fails after an append and before its ack. For demonstrations.' },
-  FAULT_INJECTION: { does: '`true`: faults can be seen and set at `/faults`.' },
+  DELAY_MS: { does: 'Artificial delay before storing a batch. For demonstrations.', unit: 'ms' },
+  FAIL_RATE: { does: 'Probability (0 to 1) of failing between storing and acknowledging. For demonstrations.' },
+  FAULT_INJECTION: { does: 'Enables `GET /faults` and `PUT /faults`.' },
 };

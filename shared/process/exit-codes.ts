@@ -17,21 +17,21 @@ export const EXIT = {
 
 /** What each code tells an operator and a supervisor. */
 export const EXIT_TEXTS: Readonly<Record<keyof typeof EXIT, { readonly when: string; readonly advice: string }>> = {
-  ok: { when: 'The process was asked to stop (SIGTERM, SIGINT), or only printed something.', advice: 'Nothing.' },
+  ok: { when: 'Graceful shutdown (SIGTERM, SIGINT), or an option such as `--print-config`.', advice: 'None.' },
   unavailable: {
     when: 'It cannot listen at `HTTP_HOST` and `HTTP_PORT`.',
-    advice: 'Free the port or take another one.',
+    advice: 'Free the port or choose another.',
   },
   software: {
     when: 'A write to the log failed, or an invariant is broken. Nothing that it had acknowledged is lost.',
-    advice: 'Start it again. If it ends again, see the last lines of its log.',
+    advice: 'Restart it. If it exits again, check its last log lines.',
   },
   store: {
-    when: 'The folder cannot be used, another process has it, a record is damaged, or the log has to begin anew with a snapshot.',
-    advice: 'Start it again: a start repairs what can be repaired, and says what cannot.',
+    when: 'The folder is unusable or locked, a record is corrupt, or a snapshot must be installed.',
+    advice: 'Restart it. Startup repairs the store or reports why it cannot.',
   },
   config: {
     when: 'A setting is wrong, or the folder holds another log than `LOG_ID` or `LOG_NAME` says.',
-    advice: 'Correct it first. To start it again changes nothing.',
+    advice: 'Fix the setting; a restart alone does not help.',
   },
 };

@@ -10,7 +10,7 @@ import { tableOf } from './table';
 
 type Texts = Readonly<Record<string, SettingText>>;
 
-const HEAD = ['variable', 'default', 'unit', 'what it does'];
+const HEAD = ['Variable', 'Default', 'Unit', 'Description'];
 
 function rowsOf(fields: SettingFields, texts: Texts, others: SettingFields, isShared: boolean) {
   return Object.entries(fields).flatMap(([variable, field]) => {
@@ -41,17 +41,17 @@ function exitRows() {
 export function configurationPage(): string {
   return `# Configuration
 
-Environment variables are the only configuration of a node. They are checked at the start: with a
-wrong value the process ends with exit code 78, after it has listed every fault. An empty variable
-counts as unset. A variable that is nearly a setting is named in a warning.
+Nodes are configured only through environment variables. At startup, a node lists every invalid
+value and exits with code 78. An empty variable counts as unset, and a likely misspelling causes a
+warning.
 
-\`--print-config\` prints the settings that apply as JSON, with secrets masked, and starts nothing:
+\`--print-config\` prints the effective settings as JSON, with secrets masked, and exits:
 
 \`\`\`sh
 node dist/services/master/main.js --print-config
 \`\`\`
 
-\`npm run reference\` generated this page.
+\`npm run reference\` generates this page.
 
 ## Both roles
 
@@ -64,7 +64,7 @@ ${tableOf(HEAD, rowsOf(MASTER_FIELDS, MASTER_TEXTS, SECONDARY_FIELDS, false))}
 ${tableOf(HEAD, rowsOf(SECONDARY_FIELDS, SECONDARY_TEXTS, MASTER_FIELDS, false))}
 ## Exit codes
 
-${tableOf(['code', 'when', 'what to do'], exitRows())}
-After a second signal a process ends at once, with 128 and the number of the signal.
+${tableOf(['Code', 'Cause', 'Action'], exitRows())}
+A second signal ends the process at once, with 128 plus the signal number.
 `;
 }

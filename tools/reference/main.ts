@@ -6,7 +6,7 @@ import { runProgram } from '#process/cli/run-program';
 import { PAGES } from './pages';
 
 const PROGRAM = defineProgram({
-  does: `Writes ${Object.keys(PAGES).join(' and ')} from the code.`,
+  does: `Writes ${Object.keys(PAGES).join(', ')} from the code.`,
   synopsis: ['npm run reference'],
   options: {},
   notes: 'A unit test compares the pages with the code.',

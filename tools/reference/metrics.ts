@@ -9,16 +9,12 @@ export function metricsPage(): string {
   });
   return `# Metrics
 
-\`GET /metrics\` of every node has these metrics in Prometheus' text format, and those of Node.js that
-prom-client collects (\`process_…\`, \`nodejs_…\`). Each series also has the labels \`log\` (\`LOG_NAME\`)
-and \`node\`. With a token set the request needs one, like other reads. Both roles have all metrics;
-what a role does not know has no series.
+\`GET /metrics\` exports these metrics in Prometheus text format, along with the standard
+\`process_…\` and \`nodejs_…\` ones. Every series also has the labels \`log\` (\`LOG_NAME\`) and \`node\`. A
+metric that does not apply to the node's role has no series. See
+[monitoring](../operations/monitoring.md) for scraping, alerts and the dashboard.
 
-[ops/prometheus/rules.yml](../../ops/prometheus/rules.yml) has alerts,
-[ops/grafana/replicated-log.json](../../ops/grafana/replicated-log.json) a dashboard, and
-[operations.md](../operations/monitoring.md#watch) says how to use them.
-
-\`npm run reference\` generated this page.
+\`npm run reference\` generates this page.
 
 ${tableOf(['metric', 'type', 'labels', 'meaning'], rows)}`;
 }

@@ -19,7 +19,6 @@ const COMMANDS = [
   'doctor',
   'start',
   'await 4 --w all',
-  'bench --yes --seconds 5 --w majority',
   'verify',
 ];
 /** These talk to the launcher. */

@@ -83,5 +83,5 @@ export function pidOf({ text }: Running, node: string): string {
 /** The command that starts what is down, from the greeting's example for one node. */
 export function startAgain({ text }: Running): string {
   const [, command = '', where = ''] = /^ {2}(.*rlog.* start) \S+(.*)$/m.exec(text) ?? [];
-  return `${command}${where}   # whatever is down`;
+  return `${command}${where}   # all stopped nodes`;
 }

@@ -34,10 +34,10 @@ const PAGES: ReadonlyMap<string, Script> = new Map([
   ['tutorial', { files: ['docs/tutorial.md'], make: tutorial }],
   ['api', { files: ['docs/http-api.md'], make: api }],
   ['cli', { files: ['docs/cli.md'], make: cli }],
-  ['docker', { files: ['docs/operations/containers.md'], make: docker }],
+  ['docker', { files: ['docs/tutorial.md'], make: docker }],
   ['operations', { files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md'], make: operations }],
   ['console', { files: ['docs/console.md'], make: consolePictures }],
-  ['pictures', { files: ['docs/operations/containers.md'], make: pictures }],
+  ['pictures', { files: ['docs/tutorial.md'], make: pictures }],
 ]);
 const NAMES = [...PAGES.keys()];
 
@@ -46,9 +46,8 @@ const PROGRAM = defineProgram({
   synopsis: [`npm run transcript -- [${NAMES.join(' | ')}] …`],
   options: {},
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
-  notes: `readme (when none is named): README.md, and tutorial: docs/tutorial.md, from a fresh clone of this checkout's last commit; api: docs/http-api.md; cli: docs/cli.md; docker: docs/operations/containers.md,
-from such a clone, too; operations: docs/operations/recovery.md, from this checkout; console: the pictures of README.md,
-docs/console.md and docs/lab.md; pictures: those of docs/operations/containers.md.
+  notes: `readme (the default), tutorial and docker run in a fresh clone of the last commit; the others run in this
+checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
 
 All need the ports 8000 to 8002; docker and pictures need a Docker engine and port 15672, console and pictures a
 Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,

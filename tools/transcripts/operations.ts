@@ -1,7 +1,6 @@
 /**
- * The transcripts of docs/operations/recovery.md: starts a cluster with `npm start` in an empty folder, and
- * has its nodes lose and exchange their folders. In the end the folder is deleted; where RabbitMQ
- * was a container, its volume too.
+ * The transcripts of docs/operations/recovery.md and backup-retention.md: starts a cluster in an
+ * empty folder, and has its nodes lose and swap their data folders.
  */
 import { join } from 'node:path';
 import { ROOT } from '../build';
@@ -45,11 +44,10 @@ class Operations {
       transcribe({ ...this.place, isTerminal: true }, use.bind(this));
     try {
       return {
-        identity: await transcript(this.identity),
         inspect: await transcript(this.inspect),
         begin: await transcript(this.begin),
         foreign: await transcript(this.foreign),
-        force: await transcript(this.force),
+        force: await typed(this.force),
         backup: await typed(this.backup),
         'same-log': await typed(this.sameLog),
         trim: await typed(this.trim),
@@ -71,45 +69,37 @@ class Operations {
     await this.started.at(-1)?.stop();
   }
 
-  private async identity(terminal: Terminal): Promise<void> {
+  private async inspect(terminal: Terminal): Promise<void> {
     await this.start();
     await run(this.place, append('one'));
     await run(this.place, append('two'));
-    await terminal.type(fields(8000, 'status, log, voters'));
-    await terminal.type('cat ./data/log-id');
     await this.stop();
-  }
-
-  private async inspect(terminal: Terminal): Promise<void> {
-    await terminal.type('npm run -s inspect -- ./data/secondary-1');
-    await terminal.type('npm run -s inspect -- ./data/secondary-1 --entries 2> /dev/null');
+    await terminal.type('npx rlog inspect ./data/secondary-1');
+    await terminal.type('npx rlog inspect ./data/secondary-1 --entries 2> /dev/null');
   }
 
   private async begin(terminal: Terminal): Promise<void> {
-    await terminal.type('npm run -s begin -- ./data/new-master');
-    await terminal.type('npm run -s inspect -- ./data/new-master');
-    await terminal.type('npm run -s begin -- ./data/master');
+    await terminal.type('npx rlog begin ./data/new-master');
+    await terminal.type('npx rlog begin ./data/master');
     await run(this.place, 'rm -r ./data/new-master');
   }
 
   /** secondary-2 comes with the folder of a log that was begun somewhere else. */
   private async foreign(terminal: Terminal): Promise<void> {
     await this.exchangeFolder();
-    terminal.say('with the kept id the node does not start, and npm start says why');
+    terminal.say('with LOG_ID pinned, the node refuses to start');
     terminal.show('npm start', this.said(await this.start(), 'secondary-2 (pid'));
-    terminal.say('with LOG_ID=auto it runs, and takes part in nothing');
+    terminal.say('with LOG_ID=auto it runs but does not replicate');
     await this.start('LOG_ID=auto');
     await until('the master has heard of it', async () => ((await health()).foreign as unknown[]).length === 1);
     terminal.show('LOG_ID=auto npm start', '…');
     await terminal.type(fields(8000, 'status, log, foreign'));
-    await terminal.type(fields(8002, 'status, log, applied, foreign'));
     await terminal.type('curl -s localhost:8002/messages');
-    terminal.say('look at what it holds, by the id of its log');
+    terminal.say('read it by its log id');
     await terminal.type(`curl -s 'localhost:8002/messages?log=${(await health(8002)).log}'`);
     await this.stop();
-    terminal.say('stop it, save what it holds, give it an empty folder, and start again');
-    await terminal.type('npm run -s inspect -- ./data/secondary-2 --entries > ./data/saved.ndjson 2> /dev/null');
-    await terminal.type('cat ./data/saved.ndjson');
+    terminal.say('stop it, save its entries and restart it with an empty folder');
+    await terminal.type('npx rlog inspect ./data/secondary-2 --entries > ./data/saved.ndjson 2> /dev/null');
     await terminal.type('mv ./data/secondary-2 ./data/secondary-2.foreign');
     await this.start();
     await untilAllVote();
@@ -133,9 +123,7 @@ class Operations {
     await terminal.type('rm -r ./data/secondary-1 ./data/secondary-2');
     const cluster = await this.start();
     terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nWatch it')}`);
-    const command = 'npm run -s force -- --url http://127.0.0.1:8000 --log rlog';
-    const output = await run(this.place, command, 'rlog\n');
-    terminal.show(command, output.replace('to force it: ', 'to force it: rlog\n'));
+    await terminal.type('npx rlog members force rlog --yes');
     await untilAllVote();
     await terminal.type(fields(8000, 'status, log, branch, forcedEpoch, voters'));
   }
@@ -157,7 +145,7 @@ class Operations {
     await this.start();
     await untilAllVote();
     terminal.show('npm start', '…');
-    terminal.say('a client does not know whether its append is in the log, and sends it again');
+    terminal.say('a retry is still deduplicated');
     await terminal.type(PAID);
     await terminal.type(append('next'));
     await terminal.type('curl -s localhost:8001/messages');
@@ -190,9 +178,9 @@ class Operations {
     });
     await terminal.type('du -sh ./data/master');
     await terminal.type("curl -s 'localhost:8000/messages?from=1'");
-    terminal.say('the id is known for as long as the log lives');
+    terminal.say('the id outlives its entry');
     await terminal.type(PAID);
-    terminal.say('a node that has lost its disk fetches what is kept');
+    terminal.say('a node that has lost its disk fetches the retained entries');
     await terminal.type('npx rlog stop secondary-2 --data ./data');
     await terminal.type('rm -r ./data/secondary-2');
     await terminal.type('npx rlog start secondary-2 --data ./data');

@@ -1,5 +1,5 @@
 /**
- * The pictures of docs/operations/containers.md: RabbitMQ's management UI while a secondary is away, by a headless
+ * The pictures of docs/tutorial.md: RabbitMQ's management UI while a secondary is away, by a headless
  * Chromium: the list of queues, and the queue of that secondary.
  */
 import { join } from 'node:path';

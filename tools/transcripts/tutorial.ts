@@ -22,12 +22,12 @@ export async function tutorial(home: string): Promise<Record<string, string>> {
   const place = await cloned(home);
   const cluster = await startCluster(place);
   const typed = { ...place, isTerminal: true };
-  const made: Record<string, string> = {};
+  const made: Record<string, string> = { start: place.shown(cluster.text.slice(cluster.text.indexOf('Setting up'))) };
   try {
-    made['iteration-1'] = await transcribe(typed, iteration1);
-    made['iteration-2'] = await transcribe(typed, iteration2);
+    made.blocking = await transcribe(typed, blocking);
+    made['write-concerns'] = await transcribe(typed, writeConcerns);
     for (const port of [8001, 8002]) await run(place, faults(port, '{"delayMs": 0}'));
-    made['iteration-3'] = await transcribe(typed, (terminal) => iteration3(terminal, place, cluster));
+    made['catch-up'] = await transcribe(typed, (terminal) => catchUp(terminal, place, cluster));
     made.heartbeats = await transcribe(typed, (terminal) => heartbeats(terminal, cluster));
     made.quorum = await transcribe(typed, (terminal) => quorum(terminal, cluster));
     await cluster.stop();
@@ -51,18 +51,18 @@ async function succession(terminal: Terminal, cluster: Running): Promise<void> {
     `curl -sfL --retry 9 --retry-connrefused -H 'Content-Type: application/json' -d '{"message": "${message}", "id": "${message}"}' localhost:8001/messages`;
   await untilAllVote();
   const { head } = await health();
-  terminal.say(`the same log, by ${EQUAL}; clients may ask any node`);
+  terminal.say('clients can contact any node and follow its redirect');
   await terminal.type(append('one'));
   await terminal.type(ROLES);
-  await terminal.type(`kill -9 ${pidOf(cluster, 'master')}    # the node that leads`);
-  await terminal.type(append('two'), SECONDS);
+  await terminal.type(`kill -9 ${pidOf(cluster, 'master')}    # the master`);
+  await terminal.type(append('two'));
   await terminal.type(ROLES);
-  terminal.say('the former master comes back as a secondary, with the whole log');
+  terminal.say('the former master rejoins as a secondary and catches up');
   await terminal.type(startAgain(cluster));
   await until('the former master follows', async () => (await health()).status === 'ok');
   await terminal.type(ROLES);
   await terminal.type(textsFrom(8000, head + 1));
-  terminal.say('before an upgrade the leadership is handed over');
+  terminal.say('transfer leadership, as before planned maintenance');
   await terminal.type(
     `curl -sL -X POST -H 'Content-Type: application/json' -d '{"to": "master"}' localhost:8001/members/transfer`,
   );
@@ -76,14 +76,14 @@ async function echo(terminal: Terminal, place: Place): Promise<void> {
   await server.stop('SIGTERM');
 }
 
-async function iteration1(terminal: Terminal): Promise<void> {
+async function blocking(terminal: Terminal): Promise<void> {
   await terminal.type(post('{"message": "first"}'), SECONDS);
   await terminal.type(faults(8002, '{"delayMs": 2000}'));
   await terminal.type(post('{"message": "second"}'), SECONDS);
   await terminal.type(faults(8002, '{"delayMs": 0}'));
 }
 
-async function iteration2(terminal: Terminal): Promise<void> {
+async function writeConcerns(terminal: Terminal): Promise<void> {
   await terminal.type(faults(8001, '{"delayMs": 1000}'));
   await terminal.type(faults(8002, '{"delayMs": 3000}'));
   await terminal.type(post('{"message": "one", "w": 1}'), SECONDS);
@@ -93,13 +93,13 @@ async function iteration2(terminal: Terminal): Promise<void> {
   await terminal.type(post('{"message": "two", "w": 2}'), SECONDS);
   await terminal.type(post('{"message": "three", "w": 3}'), SECONDS);
   await terminal.type(texts(8002));
-  terminal.say('the same id and message again is the same append; with another message it is refused');
+  terminal.say('a retry is deduplicated; the same id with another message is rejected');
   await terminal.type(post('{"message": "paid", "id": "order-17", "w": 1}'));
   await terminal.type(post('{"message": "paid", "id": "order-17", "w": 1}'));
   await terminal.type(post('{"message": "unpaid", "id": "order-17", "w": 1}'));
 }
 
-async function iteration3(terminal: Terminal, place: Place, cluster: Running): Promise<void> {
+async function catchUp(terminal: Terminal, place: Place, cluster: Running): Promise<void> {
   await terminal.type(`kill ${pidOf(cluster, 'secondary-2')}        # secondary-2`);
   await untilStatus('secondary-2', 'Unhealthy');
   await terminal.type(post('{"message": "Msg1", "w": 1}'));
@@ -108,11 +108,11 @@ async function iteration3(terminal: Terminal, place: Place, cluster: Running): P
   await until('Msg3 waits', async () => (await run(place, texts(8000))).includes('Msg3'));
   await terminal.type(post('{"message": "Msg4", "w": 1}'));
   await terminal.type(texts(8000));
-  terminal.say('secondary-2 comes back, with everything, and the waiting client gets its 201');
+  terminal.say('secondary-2 restarts and catches up, and the waiting client gets its 201');
   await terminal.type(startAgain(cluster));
   await terminal.collect();
   await terminal.type(texts(8002));
-  terminal.say('random errors after the append, losses, duplicates, reordering: no gap, no duplicate');
+  terminal.say('inject failures, losses, duplicates and reordering: the logs still end up identical');
   await terminal.type(faults(8001, '{"failRate": 0.3, "dropRate": 0.3, "duplicateRate": 0.3, "reorderRate": 0.3}'));
   const fifty = `for i in $(seq 1 50); do ${post('{"message": "x", "w": 1}')} > /dev/null; done`;
   await terminal.type(`${fifty}; ${post('{"message": "last", "w": 3}')}`);
@@ -142,7 +142,7 @@ async function quorum(terminal: Terminal, cluster: Running): Promise<void> {
   await terminal.type(`kill ${pids.join(' ')}    # both secondaries`);
   await until('the log is read-only', async () => (await health()).status === 'read-only');
   await terminal.type(post('{"message": "refused", "w": 1}'));
-  terminal.say('reads go on');
+  terminal.say('reads still work');
   await terminal.type(`curl -s 'localhost:8000/messages?limit=1'`);
   await terminal.type(startAgain(cluster));
   await until('there is a quorum again', async () => (await health()).status !== 'read-only');

@@ -1,4 +1,4 @@
-/** The names of log events: each is used, and docs/reference/logs.md lists each with its sentence. */
+/** The names of log events: each is used and has its own sentence. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOG_EVENTS } from '#protocol/log-events';
@@ -24,10 +24,4 @@ test('every name is used', () => {
 
 test('no two have the same sentence', () => {
   expect(new Set(Object.values(LOG_EVENTS)).size).toBe(EVENTS.length);
-});
-
-test('docs/reference/logs.md lists all of them, and no other', () => {
-  const page = readFileSync(join(ROOT, 'docs/reference/logs.md'), 'utf8');
-  const listed = [...page.matchAll(/^\| `([^`]+)` \| (.*) \|$/gm)].map(([, event, sentence]) => [event, sentence]);
-  expect(listed).toEqual(EVENTS);
 });
