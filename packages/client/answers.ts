@@ -36,6 +36,8 @@ export interface BulkReceipt {
   readonly first: number;
   readonly last: number;
   readonly count: number;
+  /** Of the last message. */
+  readonly id: string;
   readonly w?: number;
   readonly acks: readonly string[];
   readonly repeated: boolean;

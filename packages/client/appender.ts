@@ -31,7 +31,10 @@ const OVERDUE_MS = 1_000;
 const OVERLAPPING_MAX = 16;
 
 /** After all that runs in this turn, so that callers who continue together are gathered. */
-const soon: (run: () => void) => void = typeof setImmediate === 'function' ? setImmediate : queueMicrotask;
+function soon(run: () => void): void {
+  if (typeof setImmediate === 'function') setImmediate(run);
+  else queueMicrotask(run);
+}
 
 /** A message of a bulk append. */
 export interface NewEntry {
@@ -68,11 +71,12 @@ export class Appender {
     return this.enqueue({ body, isBulk: false, options }, [id], id === options.id) as Promise<Receipt>;
   }
 
-  appendMany(entries: readonly NewEntry[], options: AppendOptions): Promise<BulkReceipt> {
+  async appendMany(entries: readonly NewEntry[], options: AppendOptions): Promise<BulkReceipt> {
     const ids = entries.map(({ id }) => id ?? this.newId());
     const body = entries.map((entry, at) => JSON.stringify({ ...entry, id: ids[at] })).join('\n');
     const hasGivenId = entries.some(({ id }, at) => id === ids[at]);
-    return this.enqueue({ body, isBulk: true, options }, ids, hasGivenId) as Promise<BulkReceipt>;
+    const receipt = await this.enqueue({ body, isBulk: true, options }, ids, hasGivenId);
+    return { ...receipt, id: ids.at(-1) } as BulkReceipt;
   }
 
   private newId(): string {
