@@ -198,7 +198,7 @@ export class AppendRequests {
 
   private appendOf(
     entries: readonly NewEntry[],
-    { writeConcern, expectedSeq = null, requestId }: Omit<AppendRequest, 'message' | 'id' | 'timeoutMs'>,
+    { writeConcern, expectedSeq = null, requestId, order }: Omit<AppendRequest, 'message' | 'id' | 'timeoutMs'>,
   ): Append {
     return {
       type: 'append',
@@ -208,6 +208,7 @@ export class AppendRequests {
       writeConcern,
       expectedSeq,
       requestId,
+      order,
       deferFlush: true,
     };
   }

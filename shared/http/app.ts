@@ -22,8 +22,9 @@ import { AnswerHeaders } from './answer-headers';
 import { tokenGuard } from './bearer-token';
 import { restOfBody } from './body/rest';
 import { type Address, hostGuard, isLoopback } from './known-host';
-import { PROBLEM_KINDS, type Problem, problemOf, sendProblem, sendRefusal } from './problem';
+import { PROBLEM_KINDS, type Problem, problemOf, sendProblem } from './problem';
 import { refuseQueries } from './query';
+import { sendRefusal } from './refusal';
 import { textAnswerOf, writeText } from './text-answer';
 
 /** The settings of a node that its HTTP edge needs. Without `host` any `Host` is served. */

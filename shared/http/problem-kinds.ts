@@ -125,6 +125,14 @@ export const PROBLEM_KINDS = {
     stored: 'This request stores nothing; the lines in "lines" were stored before.',
     remedy: 'Send the other lines alone.',
   },
+  predecessorLost: {
+    name: 'predecessor-lost',
+    status: 409,
+    title: 'An earlier entry of this producer was lost',
+    meaning: 'The entry that Rlog-Order names by seq and epoch is not in the log: a failover truncated it.',
+    stored: AS_SAID,
+    remedy: 'Resend from the first lost entry. Entries acknowledged with w=majority survive a failover.',
+  },
   wrongExpectedSeq: {
     name: 'wrong-expected-seq',
     status: 409,
@@ -307,6 +315,14 @@ export const PROBLEM_KINDS = {
     meaning: 'This master lost an election while the request waited.',
     stored: AS_SAID,
     remedy: 'Send an append again with the same id, to the new master: it is appended once at most.',
+  },
+  outOfOrder: {
+    name: 'out-of-order',
+    status: 503,
+    title: 'The append is out of order',
+    meaning: 'This master has not accepted the request that Rlog-Order names, or an earlier line of this request.',
+    stored: AS_SAID,
+    remedy: 'Resend the unacknowledged appends in order, with the same ids and a higher request number.',
   },
   overloaded: {
     name: 'overloaded',

@@ -51,14 +51,6 @@ export function isAppend({ method, path }: Context): boolean {
   return method === 'POST' && /^(?:\/nodes\/[^/]+)?\/messages\/?$/i.test(path);
 }
 
-/**
- * Answers a request that nothing was done for, whatever it is; an append is told that it is in no
- * log.
- */
-export function sendRefusal(ctx: Context, problem: Problem): void {
-  sendProblem(ctx, isAppend(ctx) ? { ...problem, members: { ...problem.members, stored: false } } : problem);
-}
-
 /** RFC 9457 §6.1. */
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
 

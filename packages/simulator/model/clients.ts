@@ -248,8 +248,8 @@ export class Clients {
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: true });
         return undefined;
       case 'refused':
-        if (answer.stored === 'unknown') this.history.recordUnknown();
-        else this.history.recordRefused(operation);
+        // `stored: 'unknown'` speaks of earlier attempts; this one is in no log.
+        this.history.recordRefused(operation);
         return this.again(attempt, timeoutMs);
       case 'wrong-expected-seq':
         if (attempt.expectedSeq === null || attempt.expectedSeq === answer.head)

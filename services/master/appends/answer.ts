@@ -5,6 +5,7 @@
  * whether a majority of the voters holds it: only then no later master can remove it.
  */
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, problemBody } from '#http/problem';
+import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import type { TextAnswer } from '#http/text-answer';
 import type { AppendOutcome, MissingNode, Refusal } from '#master/core/append';
 import type { MasterPort } from '../ports';
@@ -18,6 +19,8 @@ const REFUSALS: Readonly<Record<Refusal, ProblemKind>> = {
   'another-log': PROBLEM_KINDS.anotherLog,
   standby: PROBLEM_KINDS.standby,
   overloaded: PROBLEM_KINDS.overloaded,
+  'out-of-order': PROBLEM_KINDS.outOfOrder,
+  'predecessor-lost': PROBLEM_KINDS.predecessorLost,
   storage: PROBLEM_KINDS.storage,
   'shutting-down': PROBLEM_KINDS.shuttingDown,
   deposed: PROBLEM_KINDS.deposed,
@@ -40,14 +43,11 @@ export function notStored(problem: Problem): Problem {
   return { ...problem, members: { ...problem.members, stored: false } };
 }
 
-/**
- * The problem of a refused append. The entry is in no log, unless one with the same id was in this
- * node's log: the next reign may keep or truncate it.
- */
+/** The problem of a refused append. The entry is in no log, unless an earlier attempt may have stored it. */
 export function refusedAppend(outcome: OutcomeOf<'refused'>): Problem {
   const problem = refusedProblem(outcome);
   if (outcome.stored === undefined) return notStored(problem);
-  return { ...problem, members: { ...problem.members, stored: outcome.stored } };
+  return { ...problem, members: { ...problem.members, ...MAYBE_STORED_BEFORE } };
 }
 
 /**
@@ -86,7 +86,7 @@ export function problemOfOutcome(
 ): Problem {
   switch (outcome.outcome) {
     case 'unsatisfiable':
-      return notStored(unsatisfiableProblem(outcome));
+      return unsatisfiableAppend(outcome);
     case 'id-conflict':
       return notStored(idConflict(outcome));
     case 'id-reserved':
@@ -121,10 +121,19 @@ export function unsatisfiableProblem({ w, nodes }: OutcomeOf<'unsatisfiable'>): 
   return { kind: PROBLEM_KINDS.unsatisfiable, detail, members: { w, nodes } };
 }
 
+export function unsatisfiableAppend(outcome: OutcomeOf<'unsatisfiable'>): Problem {
+  const problem = unsatisfiableProblem(outcome);
+  return { ...problem, members: { ...problem.members, stored: outcome.stored ?? false } };
+}
+
 /** The problem for an append that expected another head. */
 export function wrongExpectedSeq({ head, stored }: OutcomeOf<'wrong-expected-seq'>): Problem {
   const detail = `the head is ${head}, not the expectedSeq; read what is new, and decide again whether to append`;
-  return { kind: PROBLEM_KINDS.wrongExpectedSeq, detail, members: { head, stored: stored ?? false } };
+  return {
+    kind: PROBLEM_KINDS.wrongExpectedSeq,
+    detail,
+    members: { head, ...(stored === undefined ? { stored: false } : MAYBE_STORED_BEFORE) },
+  };
 }
 
 function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {

@@ -17,6 +17,20 @@ export interface AppendRequest {
   readonly expectedSeq?: number | null;
   /** X-Request-Id of the request, for the history of the entry. */
   readonly requestId?: string;
+  readonly order?: RequestOrder | undefined;
+}
+
+/** The place of a request among those of its producer (admission/producers.ts). */
+export interface RequestOrder {
+  readonly producer: string;
+  /** From 1, and higher for each request, also for a retry. */
+  readonly request: number;
+  /** The request that has to be accepted first; 0: none. */
+  readonly after: number;
+  /** No line is appended behind one that this request did not append. */
+  readonly isFailStop: boolean;
+  /** An entry that has to be in the log still; null: none. */
+  readonly follows: { readonly seq: number; readonly epoch: number } | null;
 }
 
 /** A secondary that is not Healthy. */
@@ -36,6 +50,8 @@ export type Refusal =
   | 'another-log'
   | 'standby'
   | 'overloaded'
+  | 'out-of-order'
+  | 'predecessor-lost'
   | 'storage'
   | 'shutting-down'
   | 'deposed';
@@ -64,7 +80,8 @@ export type AppendOutcome =
       /** It had the same message; false: nothing was kept to compare it with. */
       readonly compared: boolean;
     }
-  | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number }
+  /** `stored`: an earlier attempt appended the entry. */
+  | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number; readonly stored?: true }
   | { readonly outcome: 'id-conflict'; readonly seq: number }
   /** An id of the generated form that this log has not given. */
   | { readonly outcome: 'id-reserved' }
@@ -88,8 +105,8 @@ export type AppendOutcome =
       readonly quorum: { readonly required: number; readonly alive: number };
       readonly missing: readonly MissingNode[];
       /**
-       * An entry with the same id was in this node's log, and the next reign may keep or truncate
-       * it. Left out: the entry is in no log.
+       * An earlier attempt may have stored the entry: its id was in this node's log, or another
+       * node may be the master. Left out: the entry is in no log.
        */
       readonly stored?: 'unknown';
     }

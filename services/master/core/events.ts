@@ -8,7 +8,7 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { AppendOutcome } from './append';
+import type { AppendOutcome, RequestOrder } from './append';
 import type { ForcePlan } from './election/force';
 import type { Publish } from './leadership/publish-window';
 
@@ -33,6 +33,7 @@ export interface Append {
   readonly expectedSeq?: number | null;
   /** As in `AppendRequest`. No decision depends on it. */
   readonly requestId?: string | undefined;
+  readonly order?: RequestOrder | undefined;
   /**
    * The group stays open until a `flush`, which the driver promises for the end of its turn. Left
    * out: the group may go to the store at once.

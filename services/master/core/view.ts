@@ -181,6 +181,15 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.state.settings.promotable === true && !this.state.broker.connected;
   }
 
+  /**
+   * Is an id that this log lacks in no other log either? A promotable node without a quorum may have
+   * been replaced, and not yet have noticed that its connection is dead.
+   */
+  get isAuthoritative(): boolean {
+    const { broker, settings } = this.state;
+    return this.phaseName === 'reigning' && broker.hasLock && (this.quorum.ok || settings.promotable !== true);
+  }
+
   get successor(): string | null {
     return this.state.handover.successor?.node ?? null;
   }

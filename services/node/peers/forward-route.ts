@@ -10,9 +10,10 @@ import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { BodyBudget, readRawBody } from '#http/body/raw';
 import type { Places } from '#http/places';
-import { isAppend, PROBLEM_KINDS, type Problem, sendProblem, sendRefusal } from '#http/problem';
+import { isAppend, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { seqParameter } from '#http/reading/routes';
+import { sendRefusal } from '#http/refusal';
 import { waitSignal } from '#http/wait-signal';
 import type { NodeReport, StateEvent } from '#node/state/report';
 import { type AskNode, jsonOf, Unanswered, urlAt } from './ask-node';
@@ -39,6 +40,7 @@ const REQUEST_HEADERS = [
   'authorization',
   'content-type',
   'idempotency-key',
+  'rlog-order',
   'if-none-match',
   'last-event-id',
   'traceparent',

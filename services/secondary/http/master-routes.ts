@@ -8,8 +8,9 @@ import type { Context } from 'koa';
 import { z } from 'zod';
 import { onlyAtMaster } from '#http/not-master';
 import type { Operations } from '#http/openapi/operation';
-import { PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
+import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { readsQuery } from '#http/query';
+import { sendRefusal } from '#http/refusal';
 import type { SecondaryPort } from './ports';
 
 /** Seconds after which a client may ask again: an election takes about one. */
@@ -52,8 +53,8 @@ export function addMasterRoutes(router: Router, secondary: Pick<SecondaryPort, '
   for (const path of ROUTES.delete) router.delete(path, redirect);
 }
 
-function sendElsewhere(ctx: Context, master: string | null): void {
-  sendProblem(ctx, masterOrNone(master, ctx));
+function sendElsewhere(ctx: Context, master: string | null): Promise<void> {
+  return sendRefusal(ctx, masterOrNone(master, ctx));
 }
 
 /**

@@ -47,6 +47,8 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
     linesMax: WHOLE.optional(),
     lines: LINES,
   },
+  outOfOrder: REFUSED,
+  predecessorLost: REFUSED,
   noQuorum: REFUSED,
   recovering: REFUSED,
   anotherLog: REFUSED,
@@ -68,6 +70,11 @@ const STORED = z
   .optional()
   .describe('Of an append: whether the entry is in the log of the master.');
 
+const APPENDED = z
+  .literal(false)
+  .optional()
+  .describe('This request appended nothing: `stored` is unknown only because of earlier attempts.');
+
 /** Name of the schema for a problem with this name. */
 export function problemSchemaId(name: string): string {
   return `problem.${name}`;
@@ -86,6 +93,7 @@ export function problemSchemas(): ReadonlyMap<string, z.ZodType> {
         detail: z.string(),
         ...(key === undefined ? {} : MEMBERS[key]),
         stored: STORED,
+        appended: APPENDED,
       });
       return [name, schema.describe(meaning)];
     }),

@@ -2,12 +2,13 @@
  * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
  * or is answered at once.
  *
- *     ask ─▶ more nodes than there are? ─▶ ids known? ─new──▶ gates.ts ─▶ gets its seq (reign.ts)
- *      ▲     unsatisfiable                 │  │      └repeat▶ waits for its concern (reign.ts)
- *      └───────────── loaded ◀──load───────┘  └─conflict, reserved, a part known: answered
+ *     ask ─▶ ids known? ─new──▶ gates.ts ─▶ in order (producers.ts)? ─▶ gets its seq (reign.ts)
+ *      ▲     │  │       └repeat▶ waits for its concern (reign.ts)
+ *      └load─┘  └─conflict, reserved, a part known: answered
  *
- * The rules for ids are in idempotency.ts. They come before the gates, because a repeat takes no
- * room and no seq, and a conflict does not depend on the master's state.
+ * The rules for ids are in idempotency.ts. They come first, because a repeat takes no room and no
+ * seq, and because every refusal says whether an earlier attempt stored the entry. A node that may
+ * not be the master cannot know that: it refuses an append with an id as `stored: 'unknown'`.
  *
  * An append may expect a head (`expectedSeq`). It is compared with the end of the log, durable or
  * not, in the step that would give the seq: so of several appends that expect the same head, one
@@ -32,7 +33,8 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
-import { judge, type KnownIds } from './idempotency';
+import { type Clash, judge, type KnownIds } from './idempotency';
+import { Producers } from './producers';
 
 /** The facts about the master that a decision needs. */
 export interface Admitting {
@@ -44,6 +46,10 @@ export interface Admitting {
   readonly head: number;
   /** Seq of the last entry of the log, durable or not; 0: none. */
   readonly lastSeq: number;
+  /** Seq up to which entries are known to be committed. */
+  readonly commit: number;
+  /** No other node is the master, as far as this one can tell. */
+  readonly isAuthoritative: boolean;
   readonly isStopping: boolean;
   readonly sizeLimit: SizeLimit;
   /** How often the log was cut. */
@@ -100,6 +106,7 @@ interface Reading {
 /** The requests of clients. Those whose records are being read are kept here. */
 export class Admission {
   private readonly readings = new Map<number, Reading>();
+  private readonly producers = new Producers();
   private readonly ids: KnownIds;
 
   constructor(
@@ -152,21 +159,32 @@ export class Admission {
 
   private decide(reading: Reading, moment: Moment): void {
     const { event } = reading;
-    const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
-    if (unsatisfiable !== null) return answer(event.request, { outcome: 'unsatisfiable', ...unsatisfiable }, moment);
     if (event.type === 'append') this.decideAppend(event, reading, moment);
-    else this.decideAwait(event, reading, moment);
+    else if (!this.refuseConcern(event, {}, moment)) this.decideAwait(event, reading, moment);
+  }
+
+  /** @returns true when the write concern exceeds the number of nodes, and the request was answered */
+  private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, moment: Moment): boolean {
+    const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
+    if (unsatisfiable !== null) answer(event.request, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, moment);
+    return unsatisfiable !== null;
   }
 
   private decideAppend(event: Append, reading: Reading, moment: Moment): void {
-    const { request, entries } = event;
+    const { request, entries, order } = event;
+    // The store may be closed already.
+    if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
+    // After a reading, later entries of the producer may be in the log.
+    const isInOrder = order === undefined || (!reading.wasKnown && this.producers.admit(order, this.history));
     const verdict = judge(entries, this.knownIds, reading.read);
     if (event.separate === true && verdict.is !== 'new') return answer(request, { outcome: 'split' }, moment);
+    if (verdict.is !== 'new') this.recordNotAppended(event, verdict.is === 'unreadable');
     switch (verdict.is) {
       case 'new':
-        return this.append(event, reading, moment);
+        return this.append(event, reading, isInOrder, moment);
       case 'repeat': {
         const { first, last } = verdict;
+        if (this.refuseConcern(event, { stored: true }, moment)) return undefined;
         return this.wait(reading, { first: first.seq, seq: last.seq, id: last.id }, moment);
       }
       case 'trimmed': {
@@ -179,40 +197,85 @@ export class Admission {
       case 'unreadable':
         return answer(request, { outcome: 'unreadable' }, moment);
       case 'id-conflict':
-        return answer(request, { outcome: 'id-conflict', lines: verdict.lines, seq: verdict.seq }, moment);
       case 'id-reserved':
       case 'ids-known':
-        return answer(request, { outcome: verdict.is, lines: verdict.lines }, moment);
+        return answer(request, this.answerToClash(verdict, moment.now), moment);
     }
+  }
+
+  /** A client acts on these answers for good, so they come only from a log that will not be replaced. */
+  private answerToClash(clash: Clash, now: number): Answer {
+    const { master } = this;
+    const isCommitted = clash.is !== 'id-reserved' && clash.seq <= master.commit;
+    const canKnow = master.isAuthoritative || (clash.is === 'id-conflict' && isCommitted);
+    const refusal = canKnow ? null : master.refusal(now);
+    if (refusal !== null) return { ...refusal, stored: 'unknown' };
+    if (clash.is === 'id-conflict') return { outcome: clash.is, lines: clash.lines, seq: clash.seq };
+    if (clash.is === 'id-reserved' || isCommitted) return { outcome: clash.is, lines: clash.lines };
+    const detail = 'Some of the lines are in the log but not committed yet. Retry the whole request.';
+    return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
+  }
+
+  /** @param isRetried the producer will send it again, so its later entries have to wait */
+  private recordNotAppended({ order }: Append, isRetried: boolean): void {
+    if (order !== undefined && (isRetried || order.isFailStop)) this.producers.interrupt(order);
+  }
+
+  private get history(): string {
+    return `${this.master.epoch.reign}/${this.master.cuts}`;
   }
 
   private decideAwait(event: Await, reading: Reading, moment: Moment): void {
     const { request, seq } = event;
     const index = seq > this.master.head || seq < this.master.first ? null : this.master.outline.indexOf(seq);
-    if (index === null) return answer(request, { outcome: 'no-such-entry' }, moment);
+    const refusal = index === null && !this.master.isAuthoritative ? this.master.refusal(moment.now) : null;
+    if (index === null) return answer(request, refusal ?? { outcome: 'no-such-entry' }, moment);
     const record = reading.read.get(index);
     if (record === undefined) return this.load(reading, [index], moment);
     this.wait(reading, { first: seq, seq, id: record.id ?? '' }, moment);
   }
 
-  /** An entry that was in this log before, and is not now, may be in another node's log. */
-  private append(event: Append, { wasKnown, isExpired }: Reading, moment: Moment): void {
+  private append(event: Append, { wasKnown, isExpired }: Reading, isInOrder: boolean, moment: Moment): void {
     const { now, reign, out } = moment;
     const { request } = event;
-    const { bytesMax } = this.master.sizeLimit;
-    const lines = this.master.sizeLimit.tooLarge(event.entries);
-    if (lines.length > 0 && event.separate === true) return answer(request, { outcome: 'split' }, moment);
-    if (lines.length > 0) return answer(request, { outcome: 'too-large', lines, bytesMax }, moment);
-    const refusal = this.master.refusal(now);
-    if (refusal !== null) return answer(request, wasKnown ? { ...refusal, stored: 'unknown' } : refusal, moment);
-    const { lastSeq: head } = this.master;
-    if ((event.expectedSeq ?? head) !== head) {
-      const wrong = { outcome: 'wrong-expected-seq', head } as const;
-      return answer(request, wasKnown ? { ...wrong, stored: 'unknown' } : wrong, moment);
+    const rejection = this.rejectionOf(event, isInOrder, now);
+    if (rejection !== null) {
+      const { outcome } = rejection;
+      if (outcome !== 'split') this.recordNotAppended(event, outcome === 'refused');
+      // An entry that was in this log before, and is not now, may be in another node's log.
+      const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
+      const saysStored = outcome === 'refused' || outcome === 'wrong-expected-seq';
+      return answer(request, isUnknown && saysStored ? { ...rejection, stored: 'unknown' } : rejection, moment);
     }
     // The driver promises no `flush` for the step in which a reading ends.
     reign?.append(wasKnown ? { ...event, deferFlush: false } : event, out);
     if (isExpired) reign?.timeOut(request, out);
+  }
+
+  /** Why these new entries are not appended; null: they are. */
+  private rejectionOf(event: Append, isInOrder: boolean, now: number): Answer | null {
+    const { master } = this;
+    const unsatisfiable = master.unsatisfiable(event.writeConcern);
+    if (unsatisfiable !== null) return { outcome: 'unsatisfiable', ...unsatisfiable };
+    const lines = master.sizeLimit.tooLarge(event.entries);
+    if (lines.length > 0 && event.separate === true) return { outcome: 'split' };
+    if (lines.length > 0) return { outcome: 'too-large', lines, bytesMax: master.sizeLimit.bytesMax };
+    const refusal = master.refusal(now) ?? this.orderRefusal(event, isInOrder, now);
+    const { lastSeq: head } = master;
+    return refusal ?? ((event.expectedSeq ?? head) === head ? null : { outcome: 'wrong-expected-seq', head });
+  }
+
+  private orderRefusal({ order }: Append, isInOrder: boolean, now: number): Refused | null {
+    const { master } = this;
+    const follows = order?.follows ?? null;
+    if (follows !== null && master.outline.epochAt(master.outline.indexOf(follows.seq) ?? 0) !== follows.epoch) {
+      const lost = `Entry ${follows.seq} of epoch ${follows.epoch} was lost in a failover.`;
+      if (follows.epoch <= master.epoch.epoch) return refused('predecessor-lost', lost, master.situation(now));
+      const detail = `This master is behind epoch ${follows.epoch}, which the producer has seen.`;
+      return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
+    }
+    if (isInOrder) return null;
+    return refused('out-of-order', 'An earlier append of this producer has not been accepted.', master.situation(now));
   }
 
   private wait({ event, isExpired }: Reading, entries: Pick<EntryWait, 'first' | 'seq' | 'id'>, moment: Moment): void {
@@ -243,6 +306,10 @@ export class Admission {
   get knownIds(): KnownIds {
     return this.ids;
   }
+}
+
+function hasIds({ entries }: Append): boolean {
+  return entries.some(({ id }) => id !== null);
 }
 
 function answer(request: number, told: Answer, { out }: Moment): void {

@@ -71,13 +71,13 @@ type Verdict =
   | Clash;
 
 /** The append is refused, and nothing is appended. Lines count its entries from 1. */
-type Clash =
+export type Clash =
   /** Ids of other texts, and reserved ids; `seq` of the first entry with another text. */
   | { readonly is: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
   /** No text differs, but these ids are reserved. */
   | { readonly is: 'id-reserved'; readonly lines: readonly number[] }
-  /** These ids are known with the same texts; the other ids are new. */
-  | { readonly is: 'ids-known'; readonly lines: readonly number[] };
+  /** These ids are known with the same texts; the other ids are new. `seq` of the newest. */
+  | { readonly is: 'ids-known'; readonly lines: readonly number[]; readonly seq: number };
 
 type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 
@@ -154,7 +154,8 @@ function compare(entries: readonly NewEntry[], known: readonly Known[]): Verdict
   if (seq !== null) return { is: 'id-conflict', lines: clashLines, seq };
   if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
   const [first] = same;
-  if (first === undefined || same.length < entries.length) return { is: 'ids-known', lines: sameLines };
+  if (first === undefined || same.length < entries.length)
+    return { is: 'ids-known', lines: sameLines, seq: same.reduce((newest, entry) => Math.max(newest, entry.seq), 0) };
   const ends = {
     first: same.reduce((least, entry) => (entry.seq < least.seq ? entry : least), first),
     last: same.reduce((newest, entry) => (entry.seq > newest.seq ? entry : newest), first),

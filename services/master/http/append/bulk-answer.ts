@@ -11,7 +11,7 @@ import {
   refusedAppend,
   tooLargeForBroker,
   unresolvedProblem,
-  unsatisfiableProblem,
+  unsatisfiableAppend,
   wrongExpectedSeq,
 } from '#master/appends/answer';
 import type { BulkOutcome } from '#master/core/append';
@@ -50,7 +50,7 @@ function problemOfOutcome(
 ): Problem {
   switch (outcome.outcome) {
     case 'unsatisfiable':
-      return notStored(unsatisfiableProblem(outcome));
+      return unsatisfiableAppend(outcome);
     case 'too-large':
       return notStored(tooLarge(linesOf(outcome.lines, lines), outcome.bytesMax));
     case 'refused':

@@ -6,15 +6,17 @@
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { readRawBody } from '#http/body/raw';
-import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault, sendProblem } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
+import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
-import { committedAt, notStored } from '#master/appends/answer';
+import { committedAt } from '#master/appends/answer';
 import { ID_HEADER } from '#master/appends/request';
 import { type BulkQuery, parseBulkQuery } from '#master/appends/wait-query';
-import type { BulkOutcome } from '#master/core/append';
+import type { AppendRequest, BulkOutcome } from '#master/core/append';
 import { sendBulkOutcome } from './bulk-answer';
 import { BULK_LINES_MAX, type BulkBody, type BulkLines, type LineFault, NO_LINE, parseBulkBody } from './bulk-request';
 import { type AppendOptions, boundsOf } from './options';
+import { readOrderHeader } from './order-header';
 import { LineAnswers, sendAnswers } from './separate-answer';
 import { parseSeparateBody } from './separate-request';
 
@@ -40,7 +42,7 @@ type Begun =
 /** Appends the entries of the body, and answers once their write concern is met. */
 export async function answerBulk(ctx: Context, options: AppendOptions): Promise<void> {
   const begun = await beginBulk(ctx, options);
-  if ('problem' in begun) sendProblem(ctx, notStored(begun.problem));
+  if ('problem' in begun) await sendRefusal(ctx, begun.problem);
   else if ('answers' in begun) await sendAnswers(ctx, begun.answers);
   else sendBulkOutcome(ctx, await begun.outcome, begun.lines, committedAt(options.master));
 }
@@ -50,8 +52,10 @@ async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
   const body = await readRawBody(ctx.req, boundsOf(options));
   if ('problem' in body) return body;
   const wait = parseBulkQuery(ctx.query);
-  const faults = [...headerFaults(ctx), ...('faults' in wait ? wait.faults : [])];
-  if (!('faults' in wait) && faults.length === 0 && !wait.atomic) return beginEach(ctx, body.bytes, wait, options);
+  const { order, faults: orderFaults } = readOrderHeader(ctx.req);
+  const faults = [...headerFaults(ctx), ...orderFaults, ...('faults' in wait ? wait.faults : [])];
+  if (!('faults' in wait) && faults.length === 0 && !wait.atomic)
+    return beginEach(ctx, body.bytes, { ...wait, order }, options);
   const parsed = parseBulkBody(body.bytes, options.messageBytesMax);
   if ('faults' in parsed) return { problem: badLines([...faults, ...parsed.faults]) };
   if ('faults' in wait || faults.length > 0) return { problem: invalidRequest(faults) };
@@ -59,11 +63,16 @@ async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
   const writeConcern = wait.writeConcern ?? options.defaultWriteConcern;
   const { timeoutMs, expectedSeq } = wait;
   const requestId = requestIdOf(ctx);
-  const request = { entries: parsed.entries, writeConcern, timeoutMs, expectedSeq, requestId };
+  const request = { entries: parsed.entries, writeConcern, timeoutMs, expectedSeq, requestId, order };
   return { outcome: options.master.appendAll(request, new HttpClient(ctx.res)), lines: parsed.lines };
 }
 
-function beginEach(ctx: Context, body: Buffer, wait: BulkQuery, options: AppendOptions): Begun {
+function beginEach(
+  ctx: Context,
+  body: Buffer,
+  wait: BulkQuery & Pick<AppendRequest, 'order'>,
+  options: AppendOptions,
+): Begun {
   const lines = parseSeparateBody(body, { ...options, ...wait, requestId: requestIdOf(ctx) });
   if (lines === null) return { problem: tooManyLines(BULK_LINES_MAX) };
   if (lines.count === 0) return { problem: invalidRequest([NO_LINE]) };

@@ -11,13 +11,13 @@ import { requestIdOf } from '#http/app';
 import { createJsonBodyReader, type JsonBodyReader } from '#http/body/json';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
+import { sendRefusal } from '#http/refusal';
 import { answerText } from '#http/text-answer';
 import { HttpClient } from '#http/wait-signal';
 import {
   committedAt,
   type IsCommitted,
   messageTooLarge,
-  notStored,
   problemOfOutcome,
   receiptOf,
   trimmedReceipt,
@@ -25,8 +25,10 @@ import {
 import { parseAppendRequest, readIdHeader } from '#master/appends/request';
 import type { AppendOutcome } from '#master/core/append';
 import { type Answered, answered } from '#process/steps';
+import { StorageError } from '#storage/log-store';
 import { answerBulk, isBulk } from './bulk-route';
 import { type AppendOptions, boundsOf } from './options';
+import { readOrderHeader } from './order-header';
 
 type Begun = { readonly outcome: Promise<AppendOutcome> } | { readonly problem: Problem };
 
@@ -43,10 +45,10 @@ async function answerAppend(ctx: Context, options: AppendOptions, readBody: Json
   try {
     if (isBulk(ctx)) return await answerBulk(ctx, options);
     const begun = await beginAppend(ctx, options, readBody);
-    if ('problem' in begun) sendProblem(ctx, notStored(begun.problem));
+    if ('problem' in begun) await sendRefusal(ctx, begun.problem);
     else sendOutcome(ctx, await begun.outcome, committedAt(options.master));
   } catch (cause) {
-    throw new ProblemError(appendFailed(ctx), { cause });
+    throw new ProblemError(isStoreClosed(cause) ? ROLE_ENDED : appendFailed(ctx), { cause });
   }
 }
 
@@ -55,12 +57,14 @@ async function beginAppend(ctx: Context, options: AppendOptions, readBody: JsonB
   if ('problem' in body) return body;
   const { defaultWriteConcern, messageBytesMax, master } = options;
   const parsed = parseAppendRequest(body.value, ctx.query, readIdHeader(ctx.req), defaultWriteConcern);
-  if ('faults' in parsed) return { problem: invalidRequest(parsed.faults) };
+  const { order, faults } = readOrderHeader(ctx.req);
+  if ('faults' in parsed) return { problem: invalidRequest([...parsed.faults, ...faults]) };
+  if (faults.length > 0) return { problem: invalidRequest(faults) };
   const { message, id, writeConcern, timeoutMs, expectedSeq = null } = parsed.request;
   const messageBytes = Buffer.byteLength(message);
   if (messageBytes > messageBytesMax) return { problem: messageTooLarge(messageBytes, messageBytesMax) };
   // Each member by its name: a spread costs microseconds, here more than the parsing.
-  const request = { message, id, writeConcern, timeoutMs, expectedSeq, requestId: requestIdOf(ctx) };
+  const request = { message, id, writeConcern, timeoutMs, expectedSeq, requestId: requestIdOf(ctx), order };
   return { outcome: master.append(request, new HttpClient(ctx.res)) };
 }
 
@@ -74,6 +78,18 @@ function sendAcknowledged(ctx: Context, outcome: Extract<AppendOutcome, { outcom
   answerText(ctx, receiptOf(outcome));
   if (answered.hasSubscribers) answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
 }
+
+/** A shutdown or a change of role closed the store before the receipt was read. */
+function isStoreClosed(error: unknown): boolean {
+  return error instanceof StorageError && error.code === 'closed';
+}
+
+const ROLE_ENDED: Problem = {
+  kind: PROBLEM_KINDS.shuttingDown,
+  detail: 'this master stopped before it could answer; retry with the same id',
+  members: { stored: 'unknown' },
+  headers: { 'Retry-After': '1' },
+};
 
 /** The append failed at an unknown point, so `stored` is "unknown". */
 function appendFailed(ctx: Context): Problem {

@@ -10,7 +10,7 @@ import { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import { type Problem, problemBody } from '#http/problem';
 import { CHUNK_BYTES } from '#http/reading/reads';
-import { committedAt, notStored, problemOfOutcome } from '#master/appends/answer';
+import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import type { LineListener, SectionOutcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { generatedId, parseGeneratedId } from '#protocol/entry';
@@ -29,6 +29,8 @@ export class LineAnswers implements LineListener {
   /** The first line that has not been taken. */
   private at = 0;
   private failure: Error | null = null;
+  /** Of the master when the first line ended. In a later one, other entries may have the same seqs. */
+  private epoch: number | null = null;
   private wake: (() => void) | null = null;
 
   constructor(
@@ -36,11 +38,13 @@ export class LineAnswers implements LineListener {
     problems: SeparateLines['problems'],
     private readonly master: MasterPort,
   ) {
-    for (const [at, problem] of problems) this.ended.set(at, { count: 1, outcome: notStored(problem) });
+    for (const [at, problem] of problems)
+      this.ended.set(at, { count: 1, outcome: { ...problem, members: { stored: false, ...problem.members } } });
   }
 
   told(at: number, count: number, outcome: SectionOutcome): void {
     this.ended.set(at, { count, outcome });
+    this.epoch ??= this.master.reader.position().epoch;
     if (at === this.at) this.wake?.();
   }
 
@@ -111,7 +115,8 @@ export class LineAnswers implements LineListener {
     for (let from = to - count + 1; from <= to; ) {
       const range = { from, to, maxBytes: CHUNK_BYTES, separator: LINE_FEED };
       const read = await this.master.reader.readJoined(range);
-      if (read.count === 0) throw new Error(`entry ${from} was acknowledged and cannot be read`);
+      if (read.count === 0 || this.master.reader.position().epoch !== this.epoch)
+        throw new Error(`entry ${from} was acknowledged and cannot be read`);
       from += read.count;
       const { buffer, byteOffset, byteLength } = read.bytes;
       text += Buffer.from(buffer, byteOffset, byteLength).toString('latin1');

@@ -9,8 +9,9 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { textOf } from '#http/body/json';
-import { invalidRequest, type Problem } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { Query } from '#http/query';
+import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import { messageTooLarge } from '#master/appends/answer';
 import { parseAppendRequest } from '#master/appends/request';
@@ -24,7 +25,7 @@ const SECTION_LINES_MAX = 1_024;
 const SECTION_UNITS_MAX = 256 * 1024;
 
 /** What the request says for all its lines. */
-export interface LineDefaults {
+export interface LineDefaults extends Pick<AppendRequest, 'order'> {
   /** `w` and `timeoutMs` as the query has them. */
   readonly query: Query;
   /** The same, parsed; null: not given. */
@@ -128,7 +129,8 @@ class SeparateReader implements SeparateLines {
 
   private take(append: AppendRequest): void {
     const { message, id } = append;
-    const { messageBytesMax } = this.defaults;
+    const { messageBytesMax, order } = this.defaults;
+    if (order?.isFailStop === true && this.problems.size > 0) return this.refuse(AFTER_BAD_LINE);
     if (isLarger(message, messageBytesMax))
       return this.refuse(messageTooLarge(Buffer.byteLength(message), messageBytesMax));
     const section = this.open !== null && fits(append, this.open) ? this.open : this.begin(append);
@@ -142,8 +144,8 @@ class SeparateReader implements SeparateLines {
   }
 
   private begin({ writeConcern, timeoutMs, expectedSeq = null }: AppendRequest): OpenSection {
-    const { requestId } = this.defaults;
-    const asked = { writeConcern, timeoutMs, expectedSeq, requestId };
+    const { requestId, order } = this.defaults;
+    const asked = { writeConcern, timeoutMs, expectedSeq, requestId, order };
     this.open = { at: this.count, entries: [], ...asked, seen: new Set(), units: 0 };
     this.sections.push(this.open);
     return this.open;
@@ -173,6 +175,12 @@ function fits(append: AppendRequest, section: OpenSection): boolean {
     (id === null ? section.seen.size === 0 : section.seen.size > 0 && !section.seen.has(id))
   );
 }
+
+const AFTER_BAD_LINE: Problem = {
+  kind: PROBLEM_KINDS.outOfOrder,
+  detail: 'an earlier line of this fail-stop request is invalid',
+  members: MAYBE_STORED_BEFORE,
+};
 
 const MEMBERS: ReadonlySet<string> = new Set(['message', 'id', 'w', 'timeoutMs']);
 

@@ -66,7 +66,10 @@ const APPENDING: Operations = {
     description:
       'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is an append of its own, which is answered with a line of its own.',
     query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape }),
-    headers: { 'Idempotency-Key': 'Another way to give the `id`.' },
+    headers: {
+      'Idempotency-Key': 'Another way to give the `id`.',
+      'Rlog-Order': 'Keeps the overlapping requests of a producer in order: `producer=NAME, request=7, after=6`.',
+    },
     body: { 'application/json': APPEND_BODY, 'application/x-ndjson': z.union([APPEND_BODY, z.string()]) },
     answers: {
       201: {
@@ -85,6 +88,8 @@ const APPENDING: Operations = {
       PROBLEM_KINDS.unsatisfiable,
       PROBLEM_KINDS.idConflict,
       PROBLEM_KINDS.idsKnown,
+      PROBLEM_KINDS.outOfOrder,
+      PROBLEM_KINDS.predecessorLost,
       PROBLEM_KINDS.wrongExpectedSeq,
       PROBLEM_KINDS.writeConcernTimeout,
       PROBLEM_KINDS.trimmed,

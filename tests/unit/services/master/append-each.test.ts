@@ -306,7 +306,9 @@ describe('a line of a request with atomic=false', () => {
   it('that comes while the master stops is refused', async () => {
     node.release();
     const answers = linesOf(await post(['a', { message: 'b', id: 'b' }]));
-    expect(answers).toMatchObject(Array(2).fill({ status: 503, type: '/problems/shutting-down', stored: false }));
+    expect(answers).toMatchObject(
+      [false, 'unknown'].map((stored) => ({ status: 503, type: '/problems/shutting-down', stored })),
+    );
   });
 
   it('does not keep its message in memory while it waits', async () => {

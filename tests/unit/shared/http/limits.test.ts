@@ -182,7 +182,7 @@ describe('a body', () => {
     await eventually('the budget is used up', async () => expect((await post()).status).toBe(503));
     const text = await readToEnd(stalled);
     expect(text).toMatch(/^HTTP\/1.1 408 /);
-    expect(text).toContain('"stored":false');
+    expect(text).toContain('"stored":"unknown","appended":false');
     expect(text.toLowerCase()).toContain('connection: close');
     expect((await post()).status).toBe(400);
   });

@@ -23,6 +23,7 @@ class Desk {
   /** The log has lost its entries. */
   isCut = false;
   cuts = 0;
+  commit: number | null = null;
   isDamaged = false;
   /** Entries below it were trimmed. */
   first = 1;
@@ -121,6 +122,12 @@ class Desk {
       },
       get lastSeq() {
         return outline.lastSeq;
+      },
+      get commit() {
+        return desk.commit ?? log.commitSeq;
+      },
+      get isAuthoritative() {
+        return desk.reign !== null;
       },
       get isStopping() {
         return desk.isStopping;
@@ -232,10 +239,46 @@ describe('an append', () => {
     expect(desk.lastSeq).toBe(0);
   });
 
-  test('for more nodes than there are is not looked up', () => {
+  test('for more nodes than there are says whether an earlier attempt stored it', () => {
     desk.stored('a', 'text a');
-    expect(desk.answerTo(desk.append([A], 4))).toEqual({ outcome: 'unsatisfiable', w: 4, nodes: 3 });
-    expect(desk.loads).toEqual([]);
+    const requests = [desk.append([A], 4), desk.append([B], 4)];
+    desk.loaded();
+    const unsatisfiable = { outcome: 'unsatisfiable', w: 4, nodes: 3 };
+    expect(requests.map((request) => desk.answerTo(request))).toEqual([
+      { ...unsatisfiable, stored: true },
+      unsatisfiable,
+    ]);
+  });
+
+  test.each([
+    ['a new id', [B]],
+    ['a known and a new id', [A, B]],
+    ['the id of another, uncommitted message', [{ ...A, message: 'other' }]],
+  ])('with %s is unknown to a node that does not lead', (_, entries) => {
+    desk.stored('a', 'text a');
+    desk.commit = 0;
+    desk.reign = null;
+    desk.isRefused = true;
+    const request = desk.append(entries);
+    if (desk.loads.length > 0) desk.loaded();
+    expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', stored: 'unknown' });
+  });
+
+  test.each([
+    [0, { outcome: 'refused', stored: 'unknown' }],
+    [1, { outcome: 'ids-known', lines: [1] }],
+  ])('is told of known lines only once they are committed (commit %i)', (commit, told) => {
+    desk.stored('a', 'text a');
+    desk.commit = commit;
+    const request = desk.append([A, B]);
+    desk.loaded();
+    expect(desk.answerTo(request)).toMatchObject(told);
+  });
+
+  test('that arrives after the store was closed is refused without a look-up', () => {
+    desk.isStopping = true;
+    desk.isDamaged = true;
+    expect(desk.answerTo(desk.append([A]))).toMatchObject({ outcome: 'refused', stored: 'unknown' });
   });
 
   test('is answered when the store cannot be read, and takes no seq', () => {

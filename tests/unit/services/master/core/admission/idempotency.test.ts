@@ -98,8 +98,8 @@ describe('nothing is appended', () => {
     ['a reserved id among new ones', ['c:x', `${REIGN}-5:x`], { is: 'id-reserved', lines: [2] }],
     ['a reserved id beside a conflict', [`${REIGN}-5:x`, 'b:z'], { is: 'id-conflict', lines: [1, 2], seq: 2 }],
     ['a given id with another text', [`${REIGN}-3:x`], { is: 'id-conflict', lines: [1], seq: 3 }],
-    ['a part that is known', ['a:text a', 'c:x', 'p:text p'], { is: 'ids-known', lines: [1, 3] }],
-    ['a part that is known, the rest without ids', [':x', 'a:text a'], { is: 'ids-known', lines: [2] }],
+    ['a part that is known', ['a:text a', 'c:x', 'p:text p'], { is: 'ids-known', lines: [1, 3], seq: 4 }],
+    ['a part that is known, the rest without ids', [':x', 'a:text a'], { is: 'ids-known', lines: [2], seq: 1 }],
   ])('%s', (_, lines, verdict) => {
     expect(judge(asked(...lines), IDS, READ)).toEqual(verdict);
   });

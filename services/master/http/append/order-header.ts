@@ -1,0 +1,48 @@
+/**
+ * Parses `Rlog-Order: producer=NAME, request=7, after=6`, by which a producer keeps overlapping requests
+ * in order (core/admission/producers.ts). It is a header because earlier releases ignore those, and
+ * refuse unknown parameters.
+ */
+import type { IncomingMessage } from 'node:http';
+import { z } from 'zod';
+import type { RequestFault } from '#http/problem';
+import { wholeNumber } from '#http/query';
+import { requestFaults } from '#http/request-faults';
+import type { RequestOrder } from '#master/core/append';
+
+const NAME_RULE = 'must have 1 to 64 letters, digits, "_" or "-"';
+const count = wholeNumber(1, 'must be a whole number of 1 or more');
+
+const ORDER = z.strictObject({
+  producer: z.string({ error: NAME_RULE }).regex(/^[\w-]{1,64}$/, NAME_RULE),
+  request: count,
+  after: count.optional(),
+  failStop: z.enum(['true', 'false'], { error: 'must be true or false' }).optional(),
+  seq: count.optional(),
+  epoch: count.optional(),
+});
+
+interface ReadOrder {
+  readonly order?: RequestOrder;
+  readonly faults: readonly RequestFault[];
+}
+
+const NO_ORDER: ReadOrder = { faults: [] };
+
+export function readOrderHeader({ headers }: IncomingMessage): ReadOrder {
+  const text = headers['rlog-order'];
+  if (typeof text !== 'string') return NO_ORDER;
+  const read = ORDER.safeParse(Object.fromEntries(new URLSearchParams(text.replace(/, */g, '&'))));
+  if (!read.success) return invalid(...requestFaults(read.error, ORDER));
+  const { producer, request, after = 0, failStop, seq, epoch } = read.data;
+  if (after >= request) return invalid({ path: 'after', message: 'must be below request' });
+  if (after > 0 && failStop === 'true')
+    return invalid({ path: 'after', message: 'is not for fail-stop requests, which do not overlap' });
+  const follows = seq !== undefined && epoch !== undefined ? { seq, epoch } : null;
+  if (follows === null && seq !== epoch) return invalid({ path: 'seq', message: 'must be given together with epoch' });
+  return { order: { producer, request, after, isFailStop: failStop === 'true', follows }, faults: [] };
+}
+
+function invalid(...faults: readonly RequestFault[]): ReadOrder {
+  return { faults: faults.map(({ path, message }) => ({ path: `Rlog-Order: ${path}`, message })) };
+}

@@ -1,0 +1,176 @@
+/**
+ * The client's appends against whole masters, over a link that delays, drops and refuses requests. No
+ * secondary answers, so an append with w=3 waits for ever.
+ */
+import pino from 'pino';
+import { RlogClient } from '#client/client';
+import { createMaster } from '#master/compose';
+import { readMasterSettings } from '#master/config';
+import { entryOf } from '#protocol/record';
+import { SeededRandom } from '#simulator/seeded-random';
+import { MemoryLogStore } from '#storage/memory';
+import { eventually } from '#tests/support/eventually';
+import { serveMaster } from '#tests/support/http/master-service';
+
+jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
+
+const stops = [];
+let leave: AbortController;
+let master: Awaited<ReturnType<typeof startMaster>>;
+
+async function startMaster() {
+  const settings = readMasterSettings({ SECONDARIES: 's1,s2', QUORUM_APPEND: 'false', HEARTBEAT_INTERVAL_MS: '50' });
+  const fail = (error) => {
+    throw error;
+  };
+  const logger = pino({ level: 'silent' });
+  const node = createMaster({ settings, store: new MemoryLogStore(), logger, fail, restart: fail });
+  node.start('http://localhost:8000');
+  const service = await serveMaster(node, { defaultWriteConcern: 1, messageBytesMax: 2_000, bodyBytesMax: 2 ** 16 });
+  stops.push(async () => {
+    node.release();
+    await service.stop();
+    await node.stop();
+  });
+  await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }));
+  const messages = async () => {
+    const read = await node.reader.read({ from: 1, to: node.reader.position().head, maxBytes: 2 ** 24 });
+    return read.map((bytes) => entryOf(bytes).message);
+  };
+  return { url: service.url, messages };
+}
+
+beforeEach(async () => {
+  leave = new AbortController();
+  master = await startMaster();
+});
+afterEach(async () => {
+  leave.abort();
+  for (const stop of stops.splice(0)) await stop();
+});
+
+/** A client of the current master. `link` gets each append request and its number, from 1. */
+function connect(link = (send, _number) => send()) {
+  let requests = 0;
+  const viaLink = (url, init) => {
+    const send = () => fetch(url.replace('http://log', master.url), init);
+    return init.method === 'POST' ? link(send, ++requests) : send();
+  };
+  return new RlogClient({ urls: ['http://log'], fetch: viaLink });
+}
+
+/** The first request arrives after the second one has been answered. */
+function overtaking() {
+  let release: (value?: unknown) => void;
+  const overtaken = new Promise((resolve) => {
+    release = resolve;
+  });
+  return (send, number) => (number === 1 ? overtaken.then(send) : send().finally(release));
+}
+
+const blocked = (log, message) => void log.append(message, { w: 3, signal: leave.signal }).catch(() => undefined);
+const lost = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('other side closed') }));
+const numbered = (count, length = 0) => Array.from({ length: count }, (_, at) => `${at}`.padEnd(length, '.'));
+
+describe('the appends of a client are stored in call order', () => {
+  it('when a request overtakes an earlier one', async () => {
+    const log = connect(overtaking());
+    await Promise.all([log.append('a'), log.appendMany(['b', 'c']), log.append('d')]);
+    expect(await master.messages()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('when the overtaken request ends with an id that is in the log already', async () => {
+    await connect().append('old', { id: 'old' });
+    const log = connect(overtaking());
+    const receipts = await Promise.all([log.append('a'), log.append('old', { id: 'old' }), log.append('b', { w: 1 })]);
+    expect(receipts.map(({ repeated }) => repeated)).toEqual([false, true, false]);
+    expect(await master.messages()).toEqual(['old', 'a', 'b']);
+  });
+
+  it('when an earlier one waits for an absent node, with an invalid line behind it', async () => {
+    const log = connect();
+    blocked(log, 'a');
+    blocked(log, 'x'.repeat(3_000));
+    await log.append('b', { w: 1 });
+    expect(await master.messages()).toEqual(['a', 'b']);
+  });
+
+  it('when an earlier one still waits at a former master', async () => {
+    const log = connect();
+    blocked(log, 'a');
+    await log.append('lost with the master');
+    master = await startMaster();
+    await log.append('b');
+    expect(await master.messages()).toEqual(['a', 'b']);
+  });
+
+  it('when their request is too large for the node', async () => {
+    const log = connect();
+    await Promise.all(numbered(300, 1_200).map((message) => log.append(message)));
+    expect(await master.messages()).toEqual(numbered(300, 1_200));
+  });
+
+  it.each([1, 2, 3])('once each, on a link that loses requests and answers (seed %i)', async (seed) => {
+    const random = new SeededRandom(seed);
+    const log = connect(async (send) => {
+      const roll = random.next();
+      if (roll < 0.1) return lost();
+      const response = await send();
+      if (roll > 0.25) return response;
+      const text = await response.text();
+      return new Response(text.slice(0, Math.floor(text.length * roll * 3)), response);
+    });
+    const calls = numbered(60).map((message) =>
+      random.chance(0.3) ? log.appendMany([{ message, id: undefined }]) : log.append(message),
+    );
+    await Promise.all(calls);
+    expect(await master.messages()).toEqual(numbered(60));
+  });
+});
+
+describe('a writer', () => {
+  it.each([
+    ['too-large', 'x'.repeat(3_000), {}],
+    ['id-conflict', 'other', { id: 'old' }],
+    ['wrong-expected-seq', 'b', { expectedSeq: 0 }],
+  ])('stores nothing behind a line that is refused as %s', async (kind, message, options) => {
+    await connect().append('old', { id: 'old' });
+    const writer = connect().writer();
+    const ends = await Promise.allSettled([writer.append('a'), writer.append(message, options), writer.append('c')]);
+    const stopped = { name: 'AbortedError', stored: false };
+    expect(ends).toMatchObject([{ value: { seq: 2 } }, { reason: { kind } }, { reason: stopped }]);
+    await expect(writer.append('d')).rejects.toMatchObject(stopped);
+    expect(await master.messages()).toEqual(['old', 'a']);
+  });
+
+  it('continues behind lines that an earlier run stored', async () => {
+    await connect().append('a', { id: 'a' });
+    const writer = connect().writer();
+    await Promise.all(['a', 'b', 'c'].map((id) => writer.append(id, { id })));
+    expect(await master.messages()).toEqual(['a', 'b', 'c']);
+  });
+
+  it('stops when an acknowledged entry was lost', async () => {
+    const writer = connect().writer();
+    await writer.append('a');
+    master = await startMaster();
+    await expect(writer.append('b')).rejects.toMatchObject({ kind: 'predecessor-lost', stored: false });
+    expect(await master.messages()).toEqual([]);
+  });
+});
+
+it('a bulk append of which a part is in the log is not called unstored', async () => {
+  await connect().append('a', { id: 'a' });
+  const bulk = new RlogClient({ urls: [master.url], retryMs: 0 }).appendMany([{ message: 'a', id: 'a' }, 'b']);
+  await expect(bulk).rejects.toMatchObject({ kind: 'ids-known', stored: 'unknown', ids: ['a', expect.any(String)] });
+});
+
+it.each([
+  ['request=1', 'producer'],
+  ['producer=p, request=2, after=2', 'after'],
+  ['producer=p, request=1, seq=4', 'seq'],
+])('the header "Rlog-Order: %s" is refused for its %s', async (order, member) => {
+  const headers = { 'Content-Type': 'application/json', 'Rlog-Order': order };
+  const response = await fetch(`${master.url}/messages`, { method: 'POST', headers, body: '{"message":"a"}' });
+  expect(await response.json()).toMatchObject({ status: 400, errors: [{ path: `Rlog-Order: ${member}` }] });
+});
