@@ -104,7 +104,8 @@ class TailReader {
     const timer = setTimeout(leave, forMs);
     stopping.addEventListener('abort', leave);
     const { failure } = await journal.record({ actor, operation: 'tail' }, async () => {
-      const after = this.copy.lastEventId ?? undefined;
+      // Without a position, a tail would skip trimmed entries without a reset.
+      const after = this.copy.lastEventId ?? 0;
       for await (const event of client.tail({ after, committed, signal: leaving.signal })) this.take(event);
     });
     clearTimeout(timer);
