@@ -14,6 +14,7 @@ import type { BulkReceipt, Receipt } from './answers';
 import { AppendRequest } from './append-request';
 import { AbortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from './errors';
 import type { Nodes } from './nodes';
+import type { OwnEntries } from './own-entries';
 import { type AppendContent, type AppendOptions, PendingAppend } from './pending-append';
 import { RequestSize } from './request-size';
 import { isPassing } from './retries';
@@ -61,6 +62,7 @@ export class Appender {
 
   constructor(
     private readonly nodes: Nodes,
+    private readonly own: OwnEntries,
     /** No entry is stored after one that failed or was lost. Requests then never overlap. */
     private readonly isFailStop: boolean = false,
   ) {}
@@ -88,6 +90,7 @@ export class Appender {
     const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
     this.counts.calls += 1;
     const append = new PendingAppend(this.counts.calls, content, call);
+    this.own.track(ids, append.receipt);
     this.queue.push(append);
     call.watch((error) => {
       this.fail(append, error);

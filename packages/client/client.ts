@@ -13,10 +13,15 @@ import { basesOf } from './address';
 import type { BulkReceipt, Entry, Health, History, Member, Receipt, Replication } from './answers';
 import { Appender, type NewEntry } from './appender';
 import type { CallOptions } from './call';
-import { RefusedError, UnreachableError } from './errors';
-import { type Ask, Nodes } from './nodes';
+import { isRefusal, RefusedError } from './errors';
+import { holding } from './holding';
+import { type Ask, type Exchange, Nodes, type RequestOptions } from './nodes';
 import { checked, type Names } from './options';
+import { OwnEntries } from './own-entries';
 import type { AppendOptions } from './pending-append';
+import { type EntryRef, hasIdentity, type Position } from './position';
+import { RangeRead, type ReadOptions } from './read';
+import { ReadRouter } from './read-router';
 import { Session } from './session';
 import { type TailEvent, type TailOptions, tailOf } from './tail';
 
@@ -34,21 +39,6 @@ export interface ClientOptions {
 /** Appends with fail-stop order: see `RlogClient.writer`. */
 export interface Writer {
   append(message: string, options?: AppendOptions): Promise<Receipt>;
-}
-
-export interface ReadOptions extends CallOptions {
-  /** First seq; 1 when left out. */
-  readonly from?: number | undefined;
-  /** Maximum number of entries. */
-  readonly limit?: number | undefined;
-  /** Only entries that are known to be committed. */
-  readonly committed?: boolean | undefined;
-  /** Every entry that was acknowledged before the read, and only committed ones; asks the master. */
-  readonly linearizable?: boolean | undefined;
-  /** Wait until this seq is visible at the node. */
-  readonly minSeq?: number | undefined;
-  /** Limit of that wait, in ms. */
-  readonly timeoutMs?: number | undefined;
 }
 
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
@@ -74,12 +64,15 @@ type BulkOptions = Omit<AppendOptions, 'id'>;
 export class RlogClient {
   private readonly nodes: Nodes;
   private readonly appender: Appender;
+  private readonly router: ReadRouter;
+  private readonly own = new OwnEntries();
 
   /** @throws TypeError for an address that is none, and for an option that it does not know */
   constructor(options: ClientOptions) {
     const { urls, token = '', retryMs = RETRY_MS, fetch = globalThis.fetch } = checked('RlogClient', options, CLIENT);
     this.nodes = new Nodes({ urls: basesOf(urls), token: token === '' ? null : token, retryMs, fetch });
-    this.appender = new Appender(this.nodes);
+    this.appender = new Appender(this.nodes, this.own);
+    this.router = new ReadRouter(this.nodes);
   }
 
   /**
@@ -103,52 +96,67 @@ export class RlogClient {
    * lost in a failover, no later one is appended.
    */
   writer(): Writer {
-    const appender = new Appender(this.nodes, true);
+    const appender = new Appender(this.nodes, this.own, true);
     return { append: async (message, options = {}) => appender.append(message, checked('append', options, APPEND)) };
   }
 
   /**
-   * Yields the entries that are there, in order. A connection that is lost after the first entry ends
-   * it with an error: a later read could show another history. `tail` goes on by itself.
+   * Yields the entries that are there, in order: all of them and from one history, or it throws. After
+   * a lost connection it resumes at any node.
    */
-  async *read(options: ReadOptions = {}): AsyncGenerator<Entry, void> {
-    const { signal, timeoutMs, ...query } = checked('read', options, READ);
-    const headers = { Accept: 'application/x-ndjson' };
-    let hasBegun = false;
-    const ask = (): Ask => {
-      if (hasBegun) throw new UnreachableError('the connection was lost during the read', false);
-      return { path: '/messages', query, headers, isForMaster: query.linearizable === true };
-    };
-    for await (const entry of this.nodes.stream(ask, (reply) => reply.values<Entry>(), {
-      signal,
-      timeoutMs,
-      wait: 'bounded',
-    })) {
-      hasBegun = true;
-      yield entry;
-    }
+  read(options: ReadOptions = {}): AsyncGenerator<Entry, void> {
+    return this.readHolding(options, []);
   }
 
   /** Yields the entries that are there, then each new one, until the signal aborts. */
   tail(options: TailOptions = {}): AsyncGenerator<TailEvent, void> {
-    return tailOf(this.nodes, options);
+    return tailOf(this.router, options);
   }
 
-  /** The entry with this seq; null when the node shows none. */
-  async get(seq: number, options: CallOptions = {}): Promise<Entry | null> {
-    return this.orNull({ path: `/messages/${seq}` }, checked('get', options, CALL));
+  /**
+   * The entry with this seq; null when the node shows none. The entry of a receipt is waited for.
+   * @throws RefusedError `other-history` when the entry of the receipt was lost
+   */
+  async get(entry: EntryRef, options: CallOptions = {}): Promise<Entry | null> {
+    const { timeoutMs } = checked('get', options, CALL);
+    if (typeof entry === 'object') return this.session().get(entry, options);
+    // The 404 of a stale node is a reason to ask another one, so it is routed as an answer.
+    const routed = this.router.route((ask, hangUp) => this.nodes.exchange(ask, hangUp), timeoutMs);
+    const exchange: Exchange = async (ask, hangUp) => {
+      const reply = await routed({ ...ask, expectedStatus: 404 }, hangUp);
+      if (reply.status === 404) throw await reply.refusal();
+      return reply;
+    };
+    return this.orNull({ path: `/messages/${entry}` }, { ...options, exchange });
   }
 
-  /** Resolves once `w` nodes hold the entry. Without `timeoutMs` it waits as long as it takes. */
-  async waitFor(seq: number, options: WaitOptions = {}): Promise<Replication> {
+  /**
+   * Resolves once `w` nodes hold the entry. Without `timeoutMs` it waits as long as it takes.
+   * @throws RefusedError `other-history` when the entry was lost: append it again with the same id
+   */
+  async waitFor(entry: EntryRef, options: WaitOptions = {}): Promise<Replication> {
     const { w = 'majority', ...call } = checked('waitFor', options, WAIT);
-    const ask = { path: `/messages/${seq}/replication`, query: { w }, isForMaster: true };
-    return this.nodes.json(ask, { ...call, wait: 'unbounded' });
+    this.own.checkUnambiguous(entry);
+    const position = this.own.positionOf(entry);
+    const ask = { path: `/messages/${position.seq}/replication`, query: { w }, isForMaster: true };
+    const exchange = holding(this.nodes, [position].filter(hasIdentity));
+    try {
+      const replication = await this.nodes.json<Replication>(ask, { ...call, wait: 'unbounded', exchange });
+      if (replication.committed) this.own.markReported(position);
+      return replication;
+    } catch (error) {
+      // A master of an earlier release answers 404 for a lost entry whose seq is still free.
+      if (isRefusal(error, 'other-history') || isRefusal(error, 'not-found')) this.own.markReported(position);
+      throw error;
+    }
   }
 
   /** What happened to an entry, and when; null when there is no entry or its history is gone. */
-  async history(seq: number, options: CallOptions = {}): Promise<History | null> {
-    return this.orNull({ path: `/messages/${seq}/history`, isForMaster: true }, checked('history', options, CALL));
+  async history(entry: EntryRef, options: CallOptions = {}): Promise<History | null> {
+    checked('history', options, CALL);
+    const position = this.own.positionOf(entry);
+    const exchange = holding(this.nodes, [position].filter(hasIdentity));
+    return this.orNull({ path: `/messages/${position.seq}/history`, isForMaster: true }, { ...options, exchange });
   }
 
   /** The state of one node: the first that answers. */
@@ -185,10 +193,20 @@ export class RlogClient {
 
   /** Reads that show at least what was appended and read through the session, at any node. */
   session(): Session {
-    return new Session(this);
+    return new Session({
+      append: (message, options) => this.append(message, options),
+      read: (options, required) => this.readHolding(options, required),
+      positionOf: (ref) => this.own.positionOf(ref),
+    });
   }
 
-  private async orNull<Answer>(ask: Ask, options: CallOptions): Promise<Answer | null> {
+  private async *readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
+    const { minSeq } = checked('read', options, READ);
+    const asked = minSeq === undefined ? [] : [this.own.positionOf(minSeq)];
+    yield* new RangeRead(this.router, options, [...asked, ...required]).entries();
+  }
+
+  private async orNull<Answer>(ask: Ask, options: RequestOptions): Promise<Answer | null> {
     try {
       return await this.nodes.json<Answer>(ask, options);
     } catch (error) {

@@ -76,6 +76,11 @@ export class RefusedError extends RlogError {
   }
 }
 
+/** Whether a node refused with the problem of this name. */
+export function isRefusal(error: unknown, kind: string): error is RefusedError {
+  return error instanceof RefusedError && error.kind === kind;
+}
+
 /** The time of the call passed. With `stored: true` the entry goes on replicating. */
 export class TimeoutError extends RlogError {
   constructor(

@@ -10,7 +10,7 @@ export type {
   WriteConcern,
 } from './answers';
 export type { CallOptions } from './call';
-export { type ClientOptions, type ReadOptions, RlogClient, type Writer } from './client';
+export { type ClientOptions, RlogClient, type Writer } from './client';
 export {
   AbortedError,
   type Problem,
@@ -21,5 +21,7 @@ export {
   UnreachableError,
 } from './errors';
 export type { AppendOptions } from './pending-append';
+export type { EntryRef, Position } from './position';
+export type { ReadOptions } from './read';
 export type { Session } from './session';
 export type { TailEvent, TailOptions } from './tail';

@@ -23,14 +23,23 @@ interface NodesOptions {
 export interface Ask {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
-  /** Undefined values are left out. */
-  readonly query?: Readonly<Record<string, number | boolean | string | undefined>>;
+  /** Undefined values are left out; a list repeats the parameter. */
+  readonly query?: Readonly<Record<string, number | boolean | string | readonly string[] | undefined>>;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly isForMaster?: boolean;
+  /** Address of the node to ask. Left out: the current one, or the master. */
+  readonly base?: string;
+  /** A status that counts as an answer, as 2xx does. */
+  readonly expectedStatus?: number;
 }
 
+/** One attempt, as `Nodes.exchange` makes it. */
+export type Exchange = (ask: Ask, hangUp: AbortController) => Promise<Reply>;
+
 export interface RequestOptions extends CallOptions {
+  /** Replaces `Nodes.exchange` for the attempts of this call. */
+  readonly exchange?: Exchange;
   /**
    * The node waits for something, so each attempt gets the remaining time as `timeoutMs`. Without a
    * deadline the call ends at the node's own limit (`bounded`), or asks again (`unbounded`).
@@ -42,10 +51,24 @@ export class Nodes {
   /** How often a failure has made the calls turn to the next node. */
   turns = 0;
   private master: string | null = null;
+  /** Asked instead of the node whose turn it is, until the next failure. */
+  private preferred: string | null = null;
   private readonly liveness: Liveness;
 
   constructor(private readonly options: NodesOptions) {
     this.liveness = new Liveness(options.fetch);
+  }
+
+  /** Address of the node to ask. */
+  get current(): string {
+    const { urls } = this.options;
+    return this.preferred ?? urls[this.turns % urls.length] ?? '';
+  }
+
+  /** The configured addresses, and that of the master if a node has named it. */
+  get known(): readonly string[] {
+    const { urls } = this.options;
+    return this.master === null || urls.includes(this.master) ? urls : [...urls, this.master];
   }
 
   newCall(kind: CallKind, options: CallOptions): Call {
@@ -59,7 +82,15 @@ export class Nodes {
   turn(turns: number): void {
     if (turns !== this.turns) return;
     this.master = null;
+    this.preferred = null;
     this.turns += 1;
+  }
+
+  /** Turns to one of the known nodes. If it fails, the others follow in their order. */
+  turnTo(base: string): void {
+    const { urls } = this.options;
+    this.preferred = base;
+    while (urls.includes(base) && urls[this.turns % urls.length] !== base) this.turns += 1;
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -105,7 +136,8 @@ export class Nodes {
           call.sent();
           isSent = true;
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
-          for await (const item of read(await this.exchange(timed, hangUp))) {
+          const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
+          for await (const item of read(reply)) {
             signal.throwIfAborted();
             call.liftDeadline();
             call.retries.reset();
@@ -137,14 +169,14 @@ export class Nodes {
   async exchange(ask: Ask, hangUp: AbortController): Promise<Reply> {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
     const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost));
+    const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
-    if (!response.ok || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
+    if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
     return reply;
   }
 
   private async follow(ask: Ask, hangUp: AbortController): Promise<{ base: string; response: Response }> {
-    const { urls } = this.options;
-    let base = (ask.isForMaster ? this.master : null) ?? urls[this.turns % urls.length] ?? '';
+    let base = ask.base ?? (ask.isForMaster ? this.master : null) ?? this.current;
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       let response = await this.fetchFrom(base, ask, 'manual', hangUp);
       let next = baseOf(response.headers.get('Location'), ask.path);
@@ -208,8 +240,10 @@ function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions):
 }
 
 function queryOf({ query = {} }: Ask): string {
-  const given = Object.entries(query).filter(([, value]) => value !== undefined);
-  const text = new URLSearchParams(given.map(([name, value]): [string, string] => [name, String(value)])).toString();
+  const pairs = Object.entries(query).flatMap(([name, values = []]) =>
+    [values].flat().map((value): [string, string] => [name, String(value)]),
+  );
+  const text = new URLSearchParams(pairs).toString();
   return text === '' ? '' : `?${text}`;
 }
 

@@ -1,14 +1,16 @@
 /**
  * Follows the log over server-sent events. The id of an event is a resume token: after a lost
  * connection the tail goes on behind the last event that was handed over, at any node, so that no
- * entry is skipped or repeated.
+ * entry is skipped or repeated. A node that new entries do not reach says so in a comment, and the
+ * tail moves as soon as there is a better one.
  */
 
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from './answers';
 import { cutOffError, errorOf, type Problem } from './errors';
-import type { Ask, Nodes } from './nodes';
+import type { Ask } from './nodes';
 import { checked, type Names } from './options';
+import type { ReadRouter } from './read-router';
 import type { Reply } from './reply';
 
 /** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
@@ -43,7 +45,7 @@ const SILENT_MS_MAX = 45_000;
  * Goes on until the signal aborts or the iteration is ended.
  * @throws RlogError when a node refuses it, or none answers within the budget
  */
-export async function* tailOf(nodes: Nodes, options: TailOptions): AsyncGenerator<TailEvent, void> {
+export async function* tailOf(router: ReadRouter, options: TailOptions): AsyncGenerator<TailEvent, void> {
   const { from, after, committed = false, signal } = checked('tail', options, TAIL);
   let token = after === undefined ? null : String(after);
   const ask = (): Ask => ({
@@ -51,23 +53,30 @@ export async function* tailOf(nodes: Nodes, options: TailOptions): AsyncGenerato
     query: { from: token === null ? from : undefined, committed },
     headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
   });
+  const { nodes } = router;
+  const exchange = router.route((each, hangUp) => nodes.exchange(each, hangUp));
+  const read = (reply: Reply): AsyncIterable<TailEvent> => eventsOf(reply, () => router.leave(reply.base, { signal }));
   try {
-    for await (const event of nodes.stream(ask, eventsOf, { signal })) {
-      token = event.token;
-      yield event;
+    for (;;) {
+      for await (const event of nodes.stream(ask, read, { signal, exchange })) {
+        token = event.token;
+        yield event;
+      }
     }
   } catch (error) {
     if (!signal?.aborted) throw error;
   }
 }
 
-/** The events of one connection. */
-async function* eventsOf(reply: Reply): AsyncGenerator<TailEvent, void> {
+/** The events of one connection. Ends when the node is stale and `leave` has found another one. */
+async function* eventsOf(reply: Reply, leave: () => Promise<boolean>): AsyncGenerator<TailEvent, void> {
   const events: EventSourceMessage[] = [];
-  const parser = createParser({ onEvent: (event) => events.push(event) });
+  const comments: string[] = [];
+  const parser = createParser({ onEvent: (event) => events.push(event), onComment: (text) => comments.push(text) });
   for await (const text of reply.texts(SILENT_MS_MAX)) {
     parser.feed(text);
     for (const event of events.splice(0)) yield tailEventOf(event);
+    if (comments.splice(0).some((comment) => comment.startsWith('stale ')) && (await leave())) return;
   }
   throw cutOffError(reply.base, new Error('the stream ended'));
 }

@@ -4,7 +4,7 @@ import type { Context } from 'koa';
 import { invalidRequest, PROBLEM_KINDS, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
 import { HOLDS_QUERY } from '#http/reading/query';
-import { noSuchEntry, seqParameter } from '#http/reading/routes';
+import { noSuchEntry, seqParameter, setPosition } from '#http/reading/routes';
 import { entryOf } from '#protocol/record';
 import type { MasterPort } from '../ports';
 import { atLeader } from './at-leader';
@@ -25,6 +25,7 @@ export function addHistoryRoute(
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
     if (!isStillHeld()) return send(ctx);
     if (entry === undefined) throw noSuchEntry(seq, position);
+    setPosition(ctx, position);
     const biography = history(seq);
     if (biography === null) sendProblem(ctx, { kind: PROBLEM_KINDS.historyGone, detail: GONE, members: { seq } });
     else ctx.body = { seq, receivedAt: entryOf(entry).ts, ...biography };

@@ -8,7 +8,7 @@ import type { Context } from 'koa';
 import type { Places } from '#http/places';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
-import { noSuchEntry, seqParameter } from '#http/reading/routes';
+import { noSuchEntry, seqParameter, setPosition } from '#http/reading/routes';
 import { HttpClient, WAIT_MS_MAX } from '#http/wait-signal';
 import type { WriteConcern } from '#protocol/write-concern';
 import { committedAt, problemOfOutcome } from '../appends/answer';
@@ -60,5 +60,6 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
 function sendState(ctx: Context, master: MasterPort, seq: number, w: number | null): void {
   const state = master.replication(seq);
   if (state === null) throw noSuchEntry(seq, master.reader.position());
+  setPosition(ctx, master.reader.position());
   ctx.body = { seq, acks: state.acks, committed: state.committed, w: w ?? state.acks.length };
 }

@@ -22,6 +22,8 @@ export class FakeLogReader implements LogReader {
   readonly outline = new LogOutline();
   /** Text of every entry. */
   messageOf = (seq: number): string => `Msg${seq}`;
+  /** Ids by seq, where they are not `id-<seq>`. */
+  readonly ids = new Map<number, string>();
   readsBegun = 0;
   entriesRead = 0;
   /** Entries from this seq on have been lost. */
@@ -30,7 +32,7 @@ export class FakeLogReader implements LogReader {
 
   entry(seq: number): Entry {
     const ts = '2026-01-01T00:00:00.000Z';
-    return { seq, epoch: this.epoch, id: `id-${seq}`, ts, message: this.messageOf(seq) };
+    return { seq, epoch: this.epoch, id: this.ids.get(seq) ?? `id-${seq}`, ts, message: this.messageOf(seq) };
   }
 
   entries(from: number, to: number): readonly Entry[] {

@@ -53,6 +53,7 @@ export class FakeMaster implements MasterPort {
   /** The entry of a request at the next seq, held by the master alone. */
   acknowledge({ message, id }: AppendRequest, repeated = false): AppendOutcome {
     const seq = this.reader.head + 1;
+    this.reader.ids.set(seq, id ?? `id-${seq}`);
     this.reader.moveHead(seq);
     const entry = { ...this.reader.entry(seq), id: id ?? `id-${seq}`, message };
     const bytes = Buffer.from(JSON.stringify(entry));
@@ -69,6 +70,7 @@ export class FakeMaster implements MasterPort {
   async appendAll({ entries }: BulkRequest): Promise<BulkOutcome> {
     const first = this.reader.head + 1;
     const last = this.reader.head + entries.length;
+    for (const [at, { id }] of entries.entries()) this.reader.ids.set(first + at, id ?? `id-${first + at}`);
     this.reader.moveHead(last);
     return { outcome: 'acknowledged', repeated: false, first, last, count: entries.length, w: 1, acks: ['master'] };
   }

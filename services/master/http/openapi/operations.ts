@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';
 import { answersJson, type Operations } from '#http/openapi/operation';
-import { SEQ_PATH } from '#http/openapi/schemas';
+import { READ_HEADERS, SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
 import { HOLDS_QUERY } from '#http/reading/query';
@@ -102,7 +102,7 @@ const APPENDING: Operations = {
     description: 'With `w` or `timeoutMs` it waits, as an append does.',
     path: SEQ_PATH,
     query: REPLICATION_QUERY,
-    answers: { 200: answersJson('The nodes.', REPLICATION) },
+    answers: { 200: { ...answersJson('The nodes.', REPLICATION), headers: READ_HEADERS } },
     problems: [
       PROBLEM_KINDS.otherHistory,
       PROBLEM_KINDS.notFound,
@@ -118,7 +118,7 @@ const APPENDING: Operations = {
     description: 'Kept for the newest HISTORY_ENTRIES that this master received since it was elected.',
     path: SEQ_PATH,
     query: HOLDS_QUERY,
-    answers: { 200: answersJson('The history.', HISTORY) },
+    answers: { 200: { ...answersJson('The history.', HISTORY), headers: READ_HEADERS } },
     problems: [
       PROBLEM_KINDS.notFound,
       PROBLEM_KINDS.trimmed,

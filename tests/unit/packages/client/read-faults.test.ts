@@ -1,0 +1,241 @@
+/** Reads and waits of the client across failovers, cut answers and stale nodes. */
+import { RlogClient } from '#client/client';
+import { OwnEntries } from '#client/own-entries';
+import { FakeMaster } from '#tests/support/fakes/master';
+import type { HttpService } from '#tests/support/http/http-service';
+import { serveMaster } from '#tests/support/http/master-service';
+
+const LIMITS = { defaultWriteConcern: 'all', messageBytesMax: 2 ** 20, bodyBytesMax: 2 ** 20 } as const;
+const LOST = { name: 'RefusedError', kind: 'other-history', status: 409 };
+
+let a: FakeMaster;
+let b: FakeMaster;
+let services: HttpService[];
+
+beforeEach(async () => {
+  [a, b] = [new FakeMaster(), new FakeMaster()];
+  services = [await serveMaster(a, LIMITS), await serveMaster(b, LIMITS)];
+  moveHeads(1);
+});
+afterEach(async () => {
+  for (const service of services) await service.stop();
+});
+
+const connect = (through = fetch) =>
+  new RlogClient({ urls: services.map(({ url }) => url), fetch: through, retryMs: 0 });
+
+function moveHeads(head: number, commit = head) {
+  for (const { reader } of [a, b]) reader.moveHead(head, commit);
+}
+
+/** The next master keeps the entries up to `kept`, and appends others up to `head`. */
+function failOver(kept: number, head: number) {
+  for (const { reader } of [a, b]) {
+    reader.moveHead(kept);
+    for (const seq of reader.ids.keys()) if (seq > kept) reader.ids.delete(seq);
+    reader.beginReign('2b');
+    reader.moveHead(head);
+  }
+}
+
+async function seqsOf(entries: AsyncIterable<{ seq: number }>) {
+  const seqs: number[] = [];
+  for await (const { seq } of entries) seqs.push(seq);
+  return seqs;
+}
+
+function without(names: string[], { body, status, headers }: Response) {
+  return new Response(body, { status, headers: [...headers].filter(([name]) => !names.includes(name)) });
+}
+
+const refusingHolds: typeof fetch = async (url, init) => {
+  const { origin, searchParams } = new URL(String(url));
+  return without(['rlog-position'], await fetch(searchParams.has('holds') ? `${origin}/health?holds=1` : url, init));
+};
+
+const ignoringHolds: typeof fetch = async (url, init) =>
+  without(['rlog-position', 'rlog-first'], await fetch(String(url).replace(/&holds=[^&]*/g, ''), init));
+
+/** A proxy that passes on what `edit` leaves of a list of entries, as a complete body. */
+function proxy(through: typeof fetch, edit: (text: string) => string): typeof fetch {
+  return async (url, init) => {
+    const response = await through(url, init);
+    if (response.headers.get('Content-Type') !== 'application/x-ndjson') return response;
+    return new Response(edit(await response.text()), { headers: response.headers });
+  };
+}
+
+const firstLine = (text: string) => text.slice(0, text.indexOf('\n') + 1);
+
+describe.each([
+  ['this release', fetch],
+  ['a release that refuses holds', refusingHolds],
+  ['a release that ignores holds', ignoringHolds],
+])('with nodes of %s', (_, through) => {
+  it('no call takes another entry for a lost one', async () => {
+    const log = connect(through);
+    const session = log.session();
+    const receipt = await session.append('mine', { id: 'a:b &+ä' });
+    const { seq } = receipt;
+    expect(await log.waitFor(seq)).toMatchObject({ seq });
+    expect(await log.get(receipt)).toMatchObject({ id: receipt.id });
+    failOver(1, 3);
+    await expect(log.waitFor(seq)).rejects.toMatchObject(LOST);
+    await expect(connect(through).waitFor(receipt)).rejects.toMatchObject(LOST);
+    await expect(seqsOf(log.read({ minSeq: seq }))).rejects.toMatchObject(LOST);
+    await expect(log.get(receipt)).rejects.toMatchObject(LOST);
+    await expect(session.get(seq)).rejects.toMatchObject(LOST);
+    expect(await log.waitFor({ seq })).toMatchObject({ seq });
+    expect(await log.get(seq)).toMatchObject({ id: 'id-2' });
+  });
+
+  it('each line of a bulk append is checked on its own', async () => {
+    const log = connect(through);
+    const receipt = await log.appendMany(['x', 'y', 'z']);
+    failOver(2, 9);
+    expect(await log.waitFor(2)).toMatchObject({ committed: true });
+    for (const lost of [3, 4, receipt]) await expect(log.waitFor(lost)).rejects.toMatchObject(LOST);
+  });
+
+  it.each([
+    ['after a line', firstLine],
+    ['within a line', (text: string) => text.slice(0, firstLine(text).length + 9)],
+    ['in the middle', (text: string) => text.replace(/\n.*\n/, '\n')],
+  ])('a read whose answers are cut %s yields exactly the promised range', async (_, cut) => {
+    moveHeads(5, 4);
+    const log = connect(proxy(through, cut));
+    expect(await seqsOf(log.read({ from: 2, limit: 3 }))).toEqual([2, 3, 4]);
+    expect(await seqsOf(log.read({ committed: true }))).toEqual([1, 2, 3, 4]);
+    const read = log.read();
+    await read.next();
+    moveHeads(9);
+    expect(await seqsOf(read)).toEqual([2, 3, 4, 5]);
+  });
+
+  it('a read does not resume in another history', async () => {
+    moveHeads(5, 1);
+    const read = connect(proxy(through, firstLine)).read({ from: 2 });
+    await read.next();
+    failOver(1, 9);
+    await expect(read.next()).rejects.toMatchObject(LOST);
+  });
+});
+
+describe('a read fails', () => {
+  it('when every answer ends before its first entry', async () => {
+    await expect(seqsOf(connect(proxy(fetch, () => '')).read())).rejects.toThrow('lacks entry 1 of 1 to 1');
+  });
+
+  it('when the answer does not say where it ends', async () => {
+    await expect(seqsOf(connect(async () => new Response('')).read())).rejects.toThrow('no header Rlog-Head');
+  });
+
+  it('when the rest is trimmed, also in a session', async () => {
+    moveHeads(5);
+    const read = connect(proxy(fetch, firstLine)).session().read();
+    await read.next();
+    for (const { reader } of [a, b]) reader.first = 4;
+    await expect(read.next()).rejects.toMatchObject({ kind: 'trimmed' });
+  });
+});
+
+describe('a bare seq', () => {
+  it('of an append that timed out names that entry', async () => {
+    const late = { seq: 2, id: 'x', w: 3, acks: ['master'], stored: true } as const;
+    a.onAppend = async () => ({ outcome: 'unresolved', problem: 'write-concern-timeout', ...late });
+    const log = connect();
+    await expect(log.append('mine', { id: 'x', timeoutMs: 0 })).rejects.toMatchObject({ problem: { seq: 2 } });
+    failOver(1, 2);
+    await expect(log.waitFor(2)).rejects.toMatchObject(LOST);
+  });
+
+  it('of two appends is refused by waitFor', async () => {
+    const log = connect();
+    await log.append('lost');
+    failOver(1, 1);
+    const kept = await log.append('kept');
+    await expect(log.waitFor(2)).rejects.toThrow('two appends of this client were given seq 2');
+    expect(await log.waitFor(kept)).toMatchObject({ committed: true });
+  });
+
+  it('names the next append once the loss was reported', async () => {
+    const log = connect();
+    await log.append('lost');
+    failOver(1, 1);
+    await expect(log.waitFor(2)).rejects.toMatchObject(LOST);
+    await log.append('again');
+    expect(await log.waitFor(2)).toMatchObject({ committed: true });
+  });
+
+  it('is remembered for a bounded number of entries', async () => {
+    const own = new OwnEntries();
+    const count = 65_536;
+    for (const first of [1, count + 1, 2 * count + 1]) {
+      const receipt = Promise.resolve({ first, last: first + count - 1, count, id: 'x', acks: [], repeated: false });
+      own.track(Array(count).fill('x'), receipt);
+      await receipt;
+    }
+    expect([count, count + 1].map((seq) => own.positionOf(seq).id)).toEqual([undefined, 'x']);
+  });
+});
+
+describe('a session', () => {
+  it('reports a lost write, even behind a later one, until it appends again', async () => {
+    const session = connect().session();
+    await session.append('lost');
+    failOver(1, 3);
+    await session.append('kept');
+    await expect(session.get(2)).rejects.toMatchObject(LOST);
+    await expect(session.get(2)).rejects.toMatchObject(LOST);
+    const { id } = await session.append('again');
+    expect(await seqsOf(session.read())).toEqual([1, 2, 3, 4, 5]);
+    expect(session.position).toEqual({ seq: 5, epoch: 2, id });
+  });
+
+  it('reports once that an entry which it has read is lost', async () => {
+    moveHeads(3, 1);
+    const session = connect().session();
+    await session.get(3);
+    failOver(1, 2);
+    await expect(seqsOf(session.read())).rejects.toMatchObject(LOST);
+    expect(await seqsOf(session.read())).toEqual([1, 2]);
+  });
+
+  it('times out at a former master that has another entry with its seq', async () => {
+    a.reader.moveHead(2, 1);
+    for (const { reader } of [a, b]) reader.stale = 'no-quorum';
+    const session = connect().session();
+    session.saw({ seq: 2, epoch: 2, id: 'mine' });
+    await expect(session.get(2, { timeoutMs: 50 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  });
+});
+
+describe.each(['removed', 'no-master'] as const)('a stale node (%s)', (stale) => {
+  it('is left by reads', async () => {
+    a.reader.stale = stale;
+    b.reader.moveHead(2);
+    expect(await seqsOf(connect().read())).toEqual([1, 2]);
+    expect(await seqsOf(connect().read({ minSeq: 2 }))).toEqual([1, 2]);
+    expect(await connect().get(2)).toMatchObject({ seq: 2 });
+  });
+
+  it('is left by a tail that follows it', async () => {
+    const tail = connect().tail();
+    await tail.next();
+    a.reader.stale = stale;
+    b.reader.moveHead(2);
+    expect((await tail.next()).value).toMatchObject({ entry: { seq: 2 } });
+    await tail.return();
+  });
+
+  it('serves a plain read when no node has more', async () => {
+    a.reader.stale = stale;
+    b.reader.stale = 'no-master';
+    b.reader.moveHead(2);
+    const log = connect();
+    expect(await seqsOf(log.read())).toEqual([1, 2]);
+    await services[1]?.stop();
+    expect(await seqsOf(log.read())).toEqual([1]);
+    expect(await log.get(2)).toBeNull();
+  });
+});
