@@ -10,6 +10,7 @@
 
 import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
+import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
@@ -17,6 +18,7 @@ import type { HadText, SeqOfId } from './core/admission/idempotency';
 import type {
   AppendOutcome,
   AppendRequest,
+  AppendTerms,
   BulkOutcome,
   BulkRequest,
   ConcernOutcome,
@@ -24,7 +26,7 @@ import type {
   LineListener,
   Section,
 } from './core/append';
-import type { Answer, Append, Await, MasterEffect, MasterEvent, NewEntry } from './core/events';
+import type { Answer, Append, Await, MasterEffect, MasterEvent } from './core/events';
 import { entryMessageBytes } from './core/size-limit';
 import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
 import type { MasterTracing } from './tracing';
@@ -90,8 +92,7 @@ export class AppendRequests {
   }
 
   async append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome> {
-    const { message, id } = request;
-    return this.outcomeOf(await this.submitAppend([{ message, id }], request, client));
+    return this.outcomeOf(await this.submitAppend([request], request, client));
   }
 
   async appendAll(request: BulkRequest, client: WaitingClient): Promise<BulkOutcome> {
@@ -138,7 +139,7 @@ export class AppendRequests {
   readonly seqOfId: SeqOfId = (id) => this.orUnreadable(() => this.options.store.seqOfId(id));
 
   /** As `seqOfId`, for the text of an entry that was trimmed. */
-  readonly hadText: HadText = (id, message) => this.orUnreadable(() => this.options.store.hadText(id, message));
+  readonly hadText: HadText = (id, content) => this.orUnreadable(() => this.options.store.hadText(id, content));
 
   private orUnreadable<T>(look: () => T): T | 'unreadable' {
     try {
@@ -177,11 +178,7 @@ export class AppendRequests {
   }
 
   /** Returns before the wait begins: see `submit`. */
-  private submitAppend(
-    entries: readonly NewEntry[],
-    request: Omit<AppendRequest, 'message' | 'id'>,
-    client: WaitingClient,
-  ): Promise<Told> {
+  private submitAppend(entries: readonly NewEntry[], request: AppendTerms, client: WaitingClient): Promise<Told> {
     const submit = () => this.submit(this.appendOf(entries, request), request.timeoutMs, client);
     const largest = this.unknownSize(entries);
     return largest === null ? submit() : this.options.limit.learn(largest).then(submit);
@@ -198,7 +195,7 @@ export class AppendRequests {
 
   private appendOf(
     entries: readonly NewEntry[],
-    { writeConcern, expectedSeq = null, requestId, order }: Omit<AppendRequest, 'message' | 'id' | 'timeoutMs'>,
+    { writeConcern, expectedSeq = null, requestId, order }: AppendTerms,
   ): Append {
     return {
       type: 'append',

@@ -9,6 +9,7 @@ import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import type { MeasuredNode, NodeContext } from '#node/opening';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
+import type { EntryContent } from '#protocol/entry';
 import { isInMemory } from '#protocol/store-kind';
 import { topologyOf } from '#protocol/topology';
 import { BackupSource } from '#storage/backup/source';
@@ -61,7 +62,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
   const { opened: outline, promised, checksum, baseIndex } = store;
   const ids = {
     seqOfId: (id: string) => requests.seqOfId(id),
-    hadText: (id: string, message: string) => requests.hadText(id, message),
+    hadText: (id: string, content: EntryContent) => requests.hadText(id, content),
   };
   const history = new EntryHistory(Math.max(1, settings.historyEntries));
   const start = { outline, promised, checksum, baseIndex, ...ids };

@@ -1,6 +1,7 @@
 /**
  * Defines the entry, which is what clients see of the log, and the ids that make an append
- * idempotent.
+ * idempotent. This is the one place that lists an entry's fields: the edges, the core and the stores
+ * pass entries by reference, and use the functions below.
  *
  * An append without an id gets a generated one, `<reign>-<seq>`, which needs no index because it
  * says where to look. The reign is random, so no client can have used the id before. A client's id
@@ -8,8 +9,20 @@
  * tells); otherwise a later append could be given an id that is taken.
  */
 
-/** One entry of the log, as every reader on every node gets it. */
-export interface Entry {
+/** What a client gives an entry, besides its id. */
+export interface EntryContent {
+  /** The client's text: any string, also the empty one. */
+  readonly message: string;
+}
+
+/** An entry that a client wants to append. */
+export interface NewEntry extends EntryContent {
+  /** The client's id; null: the master makes one. */
+  readonly id: string | null;
+}
+
+/** What the master gives an entry. */
+export interface EntryStamp {
   /** 1, 2, 3 … without gaps (Kafka: offset). */
   readonly seq: number;
   /** The epoch of the master that appended it (Raft: term), 1 or more. */
@@ -18,8 +31,70 @@ export interface Entry {
   readonly id: string;
   /** The master's time of the append, ISO 8601 in UTC. */
   readonly ts: string;
-  /** The client's text: any string, also the empty one. */
-  readonly message: string;
+}
+
+/** One entry of the log, as every reader on every node gets it. */
+export interface Entry extends EntryStamp, EntryContent {}
+
+/** For `satisfies`: an object literal that omits a field, even an optional one, does not compile. */
+export type EveryField<Shape> = Readonly<Record<keyof Shape, unknown>>;
+
+interface FieldRule {
+  /** What is wrong with a client's value, to follow the field's name; null: nothing. */
+  fault(value: unknown): string | null;
+  /** A retry with the same id and another value is a conflict. */
+  readonly isCompared: boolean;
+}
+
+const STRING_RULE = 'must be a string';
+
+/** The rules for each field of a new entry, however it arrives. */
+export const FIELD_RULES: Readonly<Record<keyof NewEntry, FieldRule>> = {
+  id: {
+    fault: (value) => (typeof value === 'string' ? idFault(value) : value === undefined ? null : STRING_RULE),
+    isCompared: true,
+  },
+  message: {
+    fault: (value) => (typeof value === 'string' ? null : value === undefined ? 'must be given' : STRING_RULE),
+    isCompared: true,
+  },
+};
+
+export const NEW_ENTRY_FIELDS = Object.keys(FIELD_RULES) as readonly (keyof NewEntry)[];
+
+/** The fields of a new entry that are wrong in a client's object. Other members are not looked at. */
+export function fieldFaults(value: object): { readonly path: string; readonly message: string }[] {
+  const faults = [];
+  for (const path of NEW_ENTRY_FIELDS) {
+    const message = FIELD_RULES[path].fault((value as EveryField<NewEntry>)[path]);
+    if (message !== null) faults.push({ path, message });
+  }
+  return faults;
+}
+
+/** The content alone, of an entry or of an object without `fieldFaults`. */
+export function contentOf({ message }: EntryContent): EntryContent {
+  return { message } satisfies EveryField<EntryContent>;
+}
+
+/** A new entry with the content and nothing else of `content`. */
+export function newEntryOf(content: EntryContent, id: string | null): NewEntry {
+  return Object.assign(contentOf(content), { id });
+}
+
+/** The entry with its fields in the order of the stored line. `message` must stay last (text-hash.ts). */
+export function stampedEntry({ seq, epoch, id, ts }: EntryStamp, { message }: EntryContent): Entry {
+  return { seq, epoch, id, ts, message } satisfies EveryField<Entry>;
+}
+
+/** Whether `asked` repeats the append that stored `entry`. */
+export function isSameEntry(entry: Entry, asked: NewEntry): boolean {
+  return NEW_ENTRY_FIELDS.every((name) => !FIELD_RULES[name].isCompared || entry[name] === asked[name]);
+}
+
+/** UTF-16 units of the content's texts, for cheap upper bounds of its size. */
+export function contentLength({ message }: EntryContent): number {
+  return message.length;
 }
 
 /** Names the entries that a log keeps: `entries 5 to 9`, `entry 5`; `no entry` where `first` is above `last`. */

@@ -9,7 +9,7 @@
  * order to pass it on. JSON escapes line feeds and lone surrogates, so a line never contains a byte
  * 0x0A, and every string is read back equal.
  */
-import { type Entry, generatedId, parseGeneratedId } from './entry';
+import { type Entry, generatedId, parseGeneratedId, stampedEntry } from './entry';
 
 /**
  * A node with its store (KIP-853: id and directory id). A node that lost its store gets another
@@ -143,8 +143,8 @@ export function entryRecords(index: number, entries: readonly Entry[]): LogRecor
   });
 }
 
-function inOrder({ seq, epoch, id, ts, message }: Entry): Entry {
-  return { seq, epoch, id, ts, message };
+function inOrder(entry: Entry): Entry {
+  return stampedEntry(entry, entry);
 }
 
 /** The record of a control at `position`, whose `seq` is that of the last entry before it. */

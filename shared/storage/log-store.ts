@@ -9,6 +9,7 @@
 
 import type { Distribution } from '#process/distribution';
 import { EXIT } from '#process/exit-codes';
+import type { EntryContent } from '#protocol/entry';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
@@ -185,7 +186,7 @@ export interface LogStore {
    * Whether the entry with this id has this text, by a hash of it that outlives the entry. Null when
    * it cannot be told: the id was generated, or there is no such entry. Throws as `seqOfId`.
    */
-  hadText(id: string, message: string): boolean | null;
+  hadText(id: string, content: EntryContent): boolean | null;
 
   /**
    * Running CRC-32 of the records' bytes up to this durable index; 0 for index 0. Rejects like

@@ -6,6 +6,7 @@
  * Every change takes effect within the call; only the answer is a promise.
  */
 import { randomBytes } from 'node:crypto';
+import type { EntryContent } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
@@ -189,11 +190,11 @@ export class MemoryLogStore implements LogStore {
     return found === undefined ? null : seqOfNamed(this.outline, found.index, this.promised.commit);
   }
 
-  hadText(id: string, message: string): boolean | null {
+  hadText(id: string, content: EntryContent): boolean | null {
     this.checkOpen();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
     const found = this.named.get(id);
-    return found === undefined ? null : found.text === messageHashOf(message);
+    return found === undefined ? null : found.text === messageHashOf(content);
   }
 
   /** A store in memory begins with an empty log, so no node may have to begin in the middle. */

@@ -164,7 +164,7 @@ async function expectSame(store: LogStore, oracle: Oracle): Promise<void> {
   for (const { id, control, bytes } of oracle.records) {
     if (control !== null || id === null) continue;
     const { message } = entryOf(bytes);
-    const told = [store.hadText(id, message), store.hadText(id, `${message}!`)];
+    const told = [store.hadText(id, { message }), store.hadText(id, { message: `${message}!` })];
     // A generated id is not in the index, unless its epoch has no record that names the reign.
     if (id.startsWith('id-') || told[0] !== null) expect([id, ...told]).toEqual([id, true, false]);
     else expect([id, ...told]).toEqual([id, null, null]);

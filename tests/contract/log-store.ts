@@ -268,7 +268,10 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       expect(known()).toEqual([null, 3, 4, 1]);
       await store.append([source.entry({ id: 'id-2', message: 'another' })]);
       expect(known()).toEqual([5, 3, 4, 1]);
-      expect([store.hadText('id-2', 'another'), store.hadText('id-2', 'message 2')]).toEqual([true, false]);
+      expect([store.hadText('id-2', { message: 'another' }), store.hadText('id-2', { message: 'message 2' })]).toEqual([
+        true,
+        false,
+      ]);
     });
 
     test('a promise is there when it resolves; the last one stays', async () => {

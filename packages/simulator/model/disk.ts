@@ -7,7 +7,7 @@
  *     write ──▶ queued ──▶ on the platter, told ──▶ …
  *                 └──no room, or broken──▶ told so (broken: a part of it is there)        crash: the first queued may be there, or a part of it
  */
-import { parseGeneratedId } from '#protocol/entry';
+import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -118,9 +118,9 @@ export class DiskModel {
   }
 
   /** As `LogStore.hadText`. */
-  hadText(id: string, message: string): boolean | null {
+  hadText(id: string, content: EntryContent): boolean | null {
     const record = this.view[(this.indexOfId.get(id) ?? 0) - 1];
-    return record === undefined ? null : entryOf(record.bytes).message === message;
+    return record === undefined ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
   }
 
   write(records: readonly LogRecord[], done: (end: WriteEnd) => void): void {

@@ -3,9 +3,10 @@
  * the machine.
  */
 
-import type { Answer, MasterEffect, MasterEvent, NewEntry, ReadIndex, Trim } from '#master/core/events';
+import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
+import type { NewEntry } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BrokenInvariant } from '../checks/broken-invariant';
 import { REPLIES } from './broker';

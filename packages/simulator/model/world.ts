@@ -7,6 +7,7 @@ import type { ForcePlan } from '#master/core/election/force';
 import type { MasterEffect, Transfer } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings, MasterStart } from '#master/core/settings';
+import type { EntryContent } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
 import { secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
@@ -183,7 +184,7 @@ export class World {
     disk.checkAtStart();
     const ids = {
       seqOfId: (id: string) => disk.seqOfId(id),
-      hadText: (id: string, message: string) => disk.hadText(id, message),
+      hadText: (id: string, content: EntryContent) => disk.hadText(id, content),
     };
     const start = {
       outline: disk.outline,

@@ -12,31 +12,32 @@ import { idField, parseQuery, type Query } from '#http/query';
 import { requestFaults } from '#http/request-faults';
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { AppendRequest } from '#master/core/append';
-import { idFault } from '#protocol/entry';
+import { type EveryField, FIELD_RULES, idFault, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import { appendSchema, EXPECTED_SEQ_RULE, TIMEOUT_RULE, W_RULE } from './wait-query';
 
 /** The header that may give the id of an entry. */
 export const ID_HEADER = 'Idempotency-Key';
 
+/** The schema of a field of the entry that is a string. */
+function textField(name: keyof NewEntry): z.ZodString {
+  const { fault } = FIELD_RULES[name];
+  const rule = { error: ({ input }: { readonly input?: unknown }) => fault(input) };
+  return z.string(rule).refine((value) => fault(value) === null, rule);
+}
+
 /** The body of a single append, and a line of a bulk append with `atomic=false`. */
 export const APPEND_BODY = z
   .strictObject(
     {
-      message: z.string({ error: ({ input }) => (input === undefined ? 'must be given' : 'must be a string') }),
+      message: textField('message'),
       w: z
         .union([z.int({ error: W_RULE }).min(1, W_RULE), z.literal(['majority', 'all'])], { error: W_RULE })
         .optional(),
       timeoutMs: z.int({ error: TIMEOUT_RULE }).min(0, TIMEOUT_RULE).optional(),
       expectedSeq: z.int({ error: EXPECTED_SEQ_RULE }).min(0, EXPECTED_SEQ_RULE).optional(),
-      id: z
-        .string({ error: 'must be a string' })
-        .superRefine((id, context) => {
-          const message = idFault(id);
-          if (message !== null) context.addIssue({ code: 'custom', message });
-        })
-        .optional(),
-    },
+      id: textField('id').optional(),
+    } satisfies EveryField<NewEntry> & z.ZodRawShape,
     { error: 'the body must be a JSON object' },
   )
   .meta({ id: 'Append', description: 'Its members mean what the parameters with their names do.' });
@@ -65,7 +66,7 @@ export function parseAppendRequest(
     ...headerId.faults,
   ];
   if (!read.success || 'faults' in asked) return { faults };
-  const { message, w, timeoutMs, id, expectedSeq } = read.data;
+  const { w, timeoutMs, id, expectedSeq } = read.data;
   const { data: inQuery } = asked;
   const theId = agreed('id', [id, inQuery.id, headerId.id ?? undefined], faults);
   const writeConcern = agreed('w', [w, inQuery.w], faults);
@@ -73,13 +74,11 @@ export function parseAppendRequest(
   const expected = agreed('expectedSeq', [expectedSeq, inQuery.expectedSeq], faults);
   if (faults.length > 0) return { faults };
   return {
-    request: {
-      message,
-      id: theId ?? null,
+    request: Object.assign(newEntryOf(read.data, theId ?? null), {
       writeConcern: writeConcern ?? defaultWriteConcern,
       timeoutMs: waitMs === undefined ? null : Math.min(waitMs, WAIT_MS_MAX),
       expectedSeq: expected ?? null,
-    },
+    }),
   };
 }
 

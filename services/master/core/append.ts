@@ -2,14 +2,16 @@
  * Defines the requests of clients and every outcome they can have. Outcomes are values: none of
  * them is thrown.
  */
+
+import type { NewEntry } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { MemberStatus } from './members/failure-detector';
 
 /** A client asks for one new entry. */
-export interface AppendRequest {
-  readonly message: string;
-  /** The client's id; null: the master makes one. */
-  readonly id: string | null;
+export interface AppendRequest extends NewEntry, AppendTerms {}
+
+/** What an append asks for, besides its entries. */
+export interface AppendTerms {
   readonly writeConcern: WriteConcern;
   /** Null: the client waits without a bound. */
   readonly timeoutMs: number | null;
@@ -132,9 +134,9 @@ export type ConcernOutcome =
   | { readonly outcome: 'acknowledged'; readonly seq: number; readonly w: number; readonly acks: readonly string[] };
 
 /** A client asks for several new entries: all of them are appended, or none. */
-export interface BulkRequest extends Omit<AppendRequest, 'message' | 'id'> {
+export interface BulkRequest extends AppendTerms {
   /** At least one; no id twice. */
-  readonly entries: readonly { readonly message: string; readonly id: string | null }[];
+  readonly entries: readonly NewEntry[];
 }
 
 /** How a bulk append ends. */

@@ -2,6 +2,8 @@
  * Defines the events that go into the master's machine and the effects that come out. Completion is
  * an event: an effect counts as done only once its completion is reported.
  */
+
+import type { NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
 import type { BatchHeader, FetchEffect, LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
@@ -11,13 +13,6 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { AppendOutcome, RequestOrder } from './append';
 import type { ForcePlan } from './election/force';
 import type { Publish } from './leadership/publish-window';
-
-/** An entry that a client wants to append. */
-export interface NewEntry {
-  readonly message: string;
-  /** The client's id; null: the master makes one. */
-  readonly id: string | null;
-}
 
 /** A client appends entries. */
 export interface Append {

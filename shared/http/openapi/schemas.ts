@@ -1,5 +1,6 @@
 /** The schemas that answers of several routes have in common. They describe; nothing is parsed by them. */
 import { z } from 'zod';
+import type { Entry, EveryField } from '#protocol/entry';
 
 /** A seq, or a number of entries; 0 is "nothing yet". */
 export const WHOLE = z.int().min(0);
@@ -12,7 +13,7 @@ export const ENTRY = z
     id: z.string().describe("The client's id, or one that the master has made."),
     ts: z.string().meta({ format: 'date-time', description: 'When the master took it.' }),
     message: z.string(),
-  })
+  } satisfies EveryField<Entry>)
   .meta({ id: 'Entry', description: 'An entry of the log.' });
 
 /** The path of routes for one entry. */

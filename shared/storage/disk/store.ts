@@ -14,6 +14,7 @@
  */
 
 import type { Distribution } from '#process/distribution';
+import type { EntryContent } from '#protocol/entry';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
@@ -254,11 +255,11 @@ export class DiskLogStore implements LogStore {
     return found === null ? null : seqOfNamed(this.outline, found.index, this.promised.commit);
   }
 
-  hadText(id: string, message: string): boolean | null {
+  hadText(id: string, content: EntryContent): boolean | null {
     if (this.isClosed) throw closedFault();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
     const found = this.parts.ids.find(id);
-    return found === null ? null : found.text === messageHashOf(message);
+    return found === null ? null : found.text === messageHashOf(content);
   }
 
   settled(): Promise<void> {

@@ -6,8 +6,9 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { Answer, MasterEvent, NewEntry } from '#master/core/events';
+import type { Answer, MasterEvent } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
+import type { NewEntry } from '#protocol/entry';
 import { entryOf, type LogRecord } from '#protocol/record';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { SecondaryEvent } from '#secondary/core/events';

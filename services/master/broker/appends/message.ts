@@ -17,6 +17,7 @@ import { messageTooLarge } from '#master/appends/answer';
 import { parseAppendRequest } from '#master/appends/request';
 import type { AppendRequest } from '#master/core/append';
 import { nearestName } from '#process/nearest';
+import type { EveryField, NewEntry } from '#protocol/entry';
 
 /** Headers that are part of an append. */
 const NAMES = ['w', 'timeoutMs', 'expectedSeq'];
@@ -46,7 +47,7 @@ export function readAppend(
   if (!isUtf8(content)) faults.push({ path: '', message: 'the body is not UTF-8' });
   if (isQueueOf(logName, replyToOf({ properties }) ?? ''))
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
-  const body = { message: content.toString('utf8'), id };
+  const body = { message: content.toString('utf8'), id } satisfies EveryField<NewEntry>;
   const read = parseAppendRequest(body, askedOf(properties.headers), { id: null, faults: [] }, 'majority');
   if ('faults' in read) faults.push(...read.faults.map(inAmqpWords));
   if (faults.length > 0 || 'faults' in read) return { problem: invalidRequest(faults) };

@@ -24,9 +24,8 @@
  * An id in the generated form of a former reign may be new: its entry may have been truncated with
  * that reign, and the client sends it again.
  */
-import { type Entry, parseGeneratedId } from '#protocol/entry';
+import { type Entry, type EntryContent, isSameEntry, type NewEntry, parseGeneratedId } from '#protocol/entry';
 import { entryOf, type LogRecord } from '#protocol/record';
-import type { NewEntry } from '../events';
 
 /**
  * Seq of the entry with this id among all entries that the store was given; null: none.
@@ -36,7 +35,7 @@ import type { NewEntry } from '../events';
 export type SeqOfId = (id: string) => number | null | 'unreadable';
 
 /** Whether the entry with this id had this text; null: nothing was kept to tell by. */
-export type HadText = (id: string, message: string) => boolean | null | 'unreadable';
+export type HadText = (id: string, content: EntryContent) => boolean | null | 'unreadable';
 
 /** The places where ids are looked up, synchronously. */
 export interface KnownIds {
@@ -99,7 +98,7 @@ const NEW: Place = { at: 'new' };
  * @param read records of this log that were read for this append, by index
  */
 export function judge(entries: readonly NewEntry[], ids: KnownIds, read: ReadonlyMap<number, LogRecord>): Verdict {
-  const places = entries.map(({ id, message }) => (id === null ? NEW : placeOf(id, message, ids)));
+  const places = entries.map((entry) => (entry.id === null ? NEW : placeOf(entry.id, entry, ids)));
   if (places.every(({ at }) => at === 'new')) return { is: 'new' };
   if (places.some(({ at }) => at === 'unreadable')) return { is: 'unreadable' };
   const indexes = places.flatMap((place) => (place.at === 'stored' && !read.has(place.index) ? [place.index] : []));
@@ -110,13 +109,13 @@ export function judge(entries: readonly NewEntry[], ids: KnownIds, read: Readonl
   );
 }
 
-function placeOf(id: string, message: string, ids: KnownIds): Place {
+function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
   const record = ids.pendingRecord(id);
   if (record !== null) return { at: 'pending', record };
   const seq = ids.seqOfId(id);
   if (seq === 'unreadable') return { at: 'unreadable' };
   if (seq !== null && seq < ids.firstSeq) {
-    const isSame = ids.hadText(id, message);
+    const isSame = ids.hadText(id, content);
     return isSame === 'unreadable' ? { at: 'unreadable' } : { at: 'trimmed', entry: { seq, id, isSame } };
   }
   const index = seq === null ? null : ids.indexOf(seq);
@@ -140,15 +139,15 @@ function compare(entries: readonly NewEntry[], known: readonly Known[]): Verdict
   const sameLines: number[] = [];
   const clashLines: number[] = [];
   let seq: number | null = null;
-  for (const [at, { id, message }] of entries.entries()) {
+  for (const [at, asked] of entries.entries()) {
     const entry = known[at];
     if (entry === undefined || entry === 'new') continue;
-    if (entry !== 'reserved' && isSameAppend(entry, { id, message })) {
+    if (entry !== 'reserved' && isSameAppend(entry, asked)) {
       same.push(entry);
       sameLines.push(at + 1);
     } else {
       clashLines.push(at + 1);
-      if (entry !== 'reserved' && entry.id === id) seq ??= entry.seq;
+      if (entry !== 'reserved' && entry.id === asked.id) seq ??= entry.seq;
     }
   }
   if (seq !== null) return { is: 'id-conflict', lines: clashLines, seq };
@@ -168,5 +167,5 @@ function compare(entries: readonly NewEntry[], known: readonly Known[]): Verdict
 
 function isSameAppend(entry: Entry | TrimmedEntry, asked: NewEntry): boolean {
   if ('isSame' in entry) return entry.isSame !== false;
-  return entry.id === asked.id && entry.message === asked.message;
+  return isSameEntry(entry, asked);
 }

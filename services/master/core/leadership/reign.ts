@@ -10,7 +10,7 @@
  * configuration in the log, committed or not (thesis §4.1).
  */
 
-import { generatedId } from '#protocol/entry';
+import { generatedId, type NewEntry, stampedEntry } from '#protocol/entry';
 import type { BatchHeader, ReplicaLog } from '#protocol/log/replica-log';
 import { othersOf, withNodes } from '#protocol/nodes';
 import {
@@ -26,7 +26,7 @@ import { trace } from '#protocol/trace';
 import { majorityIndex, sameVoter } from '#protocol/voters';
 import type { EpochId, Sender } from '#protocol/wire/messages';
 import { majority, nodeCount, requiredAcks } from '#protocol/write-concern';
-import type { Answer, Append, ChangeMember, MasterEffect, NewEntry } from '../events';
+import type { Answer, Append, ChangeMember, MasterEffect } from '../events';
 import { AwaitedRecords } from './awaited-records';
 import { PendingChanges } from './pending-changes';
 import type { PendingIds } from './pending-ids';
@@ -348,9 +348,9 @@ export class Reign {
     const { outline } = this.parts.log;
     const { epoch, reign } = this.id;
     const first = outline.lastSeq + 1;
-    const numbered = entries.map(({ message, id }, at) => {
+    const numbered = entries.map((entry, at) => {
       const seq = first + at;
-      return { seq, epoch, id: id ?? generatedId(reign, seq), ts, message };
+      return stampedEntry({ seq, epoch, id: entry.id ?? generatedId(reign, seq), ts }, entry);
     });
     const records = entryRecords(outline.lastIndex + 1, numbered);
     for (const [at, record] of records.entries()) {

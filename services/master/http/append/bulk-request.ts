@@ -9,8 +9,7 @@ import { isUtf8 } from 'node:buffer';
 import { textOf } from '#http/body/json';
 import type { RequestFault } from '#http/problem';
 import { unknownRule } from '#http/request-faults';
-import type { BulkRequest } from '#master/core/append';
-import { idFault } from '#protocol/entry';
+import { FIELD_RULES, fieldFaults, NEW_ENTRY_FIELDS, type NewEntry, newEntryOf } from '#protocol/entry';
 
 /** Largest number of entries in one request. Other requests wait while it is parsed and stored. */
 export const BULK_LINES_MAX = 100_000;
@@ -24,11 +23,9 @@ export interface LineFault extends RequestFault {
 /** The fault of a body without a line. */
 export const NO_LINE: RequestFault = { path: '', message: 'the body is empty: it must have a line' };
 
-type BulkEntry = BulkRequest['entries'][number];
-
 /** The entries, and the line of each, from 1. Empty lines have no entry. */
 export interface BulkLines {
-  readonly entries: readonly BulkEntry[];
+  readonly entries: readonly NewEntry[];
   readonly lines: readonly number[];
 }
 
@@ -59,7 +56,7 @@ export function parseBulkBody(body: Buffer, messageBytesMax: number): BulkBody {
 }
 
 class LineReader implements BulkLines {
-  readonly entries: BulkEntry[] = [];
+  readonly entries: NewEntry[] = [];
   readonly lines: number[] = [];
   readonly faults: LineFault[] = [];
   hasIds = false;
@@ -74,7 +71,7 @@ class LineReader implements BulkLines {
       this.fault(line, '', `is not JSON: ${error instanceof Error ? error.message : String(error)}`);
       return this.hasRoom;
     }
-    if (typeof value === 'string') this.take(line, value, null);
+    if (typeof value === 'string') this.take(line, { message: value, id: null });
     else this.readObject(line, value);
     return this.hasRoom;
   }
@@ -88,38 +85,33 @@ class LineReader implements BulkLines {
       this.fault(line, '', 'must be a JSON object with a message, or a JSON string');
       return;
     }
-    const { message, id } = value as { readonly message?: unknown; readonly id?: unknown };
     const isKnown = this.knowsMembers(line, value);
-    const wrongId = id === undefined ? null : typeof id === 'string' ? idFault(id) : 'must be a string';
-    if (wrongId !== null) this.fault(line, 'id', wrongId);
-    if (typeof message !== 'string') this.fault(line, 'message', message === undefined ? 'must be given' : STRING_RULE);
-    else if (wrongId === null && isKnown) this.take(line, message, typeof id === 'string' ? id : null);
+    const faults = fieldFaults(value);
+    for (const { path, message } of faults) this.fault(line, path, message);
+    const given = value as NewEntry;
+    if (isKnown && faults.length === 0) this.take(line, newEntryOf(given, given.id ?? null));
   }
 
   private knowsMembers(line: number, value: object): boolean {
     let isKnown = true;
     for (const name in value) {
-      if (name === 'message' || name === 'id') continue;
+      if (Object.hasOwn(FIELD_RULES, name)) continue;
       isKnown = false;
-      this.fault(line, name, unknownRule(name, LINE_MEMBERS));
+      this.fault(line, name, unknownRule(name, NEW_ENTRY_FIELDS));
     }
     return isKnown;
   }
 
-  private take(line: number, message: string, id: string | null): void {
-    this.entries.push({ message, id });
+  private take(line: number, entry: NewEntry): void {
+    this.entries.push(entry);
     this.lines.push(line);
-    this.hasIds ||= id !== null;
+    this.hasIds ||= entry.id !== null;
   }
 
   private fault(line: number, path: string, message: string): void {
     this.faults.push({ path: path === '' ? `line ${line}` : `line ${line}: ${path}`, message, line });
   }
 }
-
-/** Of an object on a line; `w` and `timeoutMs` are those of all lines, and stand in the query. */
-const LINE_MEMBERS = ['message', 'id'];
-const STRING_RULE = 'must be a string';
 
 function repeatedIds({ entries, lines, hasIds }: BulkLines & { readonly hasIds: boolean }): LineFault[] {
   if (!hasIds) return [];

@@ -60,11 +60,10 @@ async function beginAppend(ctx: Context, options: AppendOptions, readBody: JsonB
   const { order, faults } = readOrderHeader(ctx.req);
   if ('faults' in parsed) return { problem: invalidRequest([...parsed.faults, ...faults]) };
   if (faults.length > 0) return { problem: invalidRequest(faults) };
-  const { message, id, writeConcern, timeoutMs, expectedSeq = null } = parsed.request;
-  const messageBytes = Buffer.byteLength(message);
+  const messageBytes = Buffer.byteLength(parsed.request.message);
   if (messageBytes > messageBytesMax) return { problem: messageTooLarge(messageBytes, messageBytesMax) };
-  // Each member by its name: a spread costs microseconds, here more than the parsing.
-  const request = { message, id, writeConcern, timeoutMs, expectedSeq, requestId: requestIdOf(ctx), order };
+  // Not a spread, which costs microseconds, here more than the parsing.
+  const request = Object.assign(parsed.request, { requestId: requestIdOf(ctx), order });
   return { outcome: master.append(request, new HttpClient(ctx.res)) };
 }
 

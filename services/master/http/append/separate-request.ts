@@ -16,7 +16,7 @@ import { WAIT_MS_MAX } from '#http/wait-signal';
 import { messageTooLarge } from '#master/appends/answer';
 import { parseAppendRequest } from '#master/appends/request';
 import type { AppendRequest, Section } from '#master/core/append';
-import { idFault } from '#protocol/entry';
+import { contentLength, fieldFaults, NEW_ENTRY_FIELDS, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BULK_LINES_MAX, isLarger } from './bulk-request';
 
@@ -72,7 +72,7 @@ function linesOf(body: Buffer): readonly (string | null)[] {
 }
 
 interface OpenSection extends Section {
-  readonly entries: { readonly message: string; readonly id: string | null }[];
+  readonly entries: NewEntry[];
   readonly expectedSeq: number | null;
   readonly seen: Set<string>;
   units: number;
@@ -115,10 +115,13 @@ class SeparateReader implements SeparateLines {
   /** The append, if its members are known to be good without a look at the schema; null: ask it. */
   private plainAppend(value: object): AppendRequest | null {
     for (const name in value) if (!MEMBERS.has(name)) return null;
-    const { message, id = null, w, timeoutMs } = value as Readonly<Record<string, unknown>>;
-    if (typeof message !== 'string' || !isId(id) || !isConcern(w) || !isTimeout(timeoutMs)) return null;
+    const given = value as NewEntry & Readonly<Record<string, unknown>>;
+    const { id, w, timeoutMs } = given;
+    // Here `"id": null` is no id.
+    const faults = fieldFaults(id === null ? { ...given, id: undefined } : given);
+    if (faults.length > 0 || !isConcern(w) || !isTimeout(timeoutMs)) return null;
     if (!agrees(w, this.defaults.writeConcern) || !agrees(timeoutMs, this.defaults.timeoutMs)) return null;
-    return { message, id, ...this.concern(w, timeoutMs) };
+    return Object.assign(newEntryOf(given, id ?? null), this.concern(w, timeoutMs));
   }
 
   private concern(w: WriteConcern | undefined, timeoutMs: number | undefined) {
@@ -134,8 +137,8 @@ class SeparateReader implements SeparateLines {
     if (isLarger(message, messageBytesMax))
       return this.refuse(messageTooLarge(Buffer.byteLength(message), messageBytesMax));
     const section = this.open !== null && fits(append, this.open) ? this.open : this.begin(append);
-    section.entries.push({ message, id });
-    section.units += message.length;
+    section.entries.push(newEntryOf(append, id));
+    section.units += contentLength(append);
     if (id !== null) {
       section.seen.add(id);
       this.ids[this.count] = id;
@@ -164,14 +167,14 @@ class SeparateReader implements SeparateLines {
  * with an `expectedSeq` is a section of its own.
  */
 function fits(append: AppendRequest, section: OpenSection): boolean {
-  const { message, id, writeConcern, timeoutMs, expectedSeq = null } = append;
+  const { id, writeConcern, timeoutMs, expectedSeq = null } = append;
   return (
     expectedSeq === null &&
     section.expectedSeq === null &&
     writeConcern === section.writeConcern &&
     timeoutMs === section.timeoutMs &&
     section.entries.length < SECTION_LINES_MAX &&
-    section.units + message.length <= SECTION_UNITS_MAX &&
+    section.units + contentLength(append) <= SECTION_UNITS_MAX &&
     (id === null ? section.seen.size === 0 : section.seen.size > 0 && !section.seen.has(id))
   );
 }
@@ -182,11 +185,7 @@ const AFTER_BAD_LINE: Problem = {
   members: MAYBE_STORED_BEFORE,
 };
 
-const MEMBERS: ReadonlySet<string> = new Set(['message', 'id', 'w', 'timeoutMs']);
-
-function isId(id: unknown): id is string | null {
-  return id === null || (typeof id === 'string' && idFault(id) === null);
-}
+const MEMBERS: ReadonlySet<string> = new Set([...NEW_ENTRY_FIELDS, 'w', 'timeoutMs']);
 
 function isConcern(w: unknown): w is WriteConcern | undefined {
   return w === undefined || w === 'majority' || w === 'all' || (Number.isSafeInteger(w) && (w as number) >= 1);

@@ -6,6 +6,8 @@
  * each such append, and a CRC takes a tenth of the time of a cryptographic hash. A client that
  * constructs two texts with one hash deceives itself alone: it is told that its second text is there.
  */
+
+import type { EntryContent } from '#protocol/entry';
 import { crcOf } from '../segments/crc';
 
 /** Begins the last field of an entry's line. A quote within a string is escaped. */
@@ -20,7 +22,7 @@ export function textHashOf(line: Uint8Array): number {
 }
 
 /** The same number, from the message alone. */
-export function messageHashOf(message: string): number {
+export function messageHashOf({ message }: EntryContent): number {
   const json = Buffer.from(JSON.stringify(message));
   return hashOf(json, 0, json.length);
 }

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
-import type { NewEntry } from '#master/core/events';
 import { entryMessageBytes, SizeLimit } from '#master/core/size-limit';
-import { ID_LENGTH_MAX } from '#protocol/entry';
+import { ID_LENGTH_MAX, type NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { entryRecord } from '#protocol/record';
 import { messageBytesOf } from '#protocol/wire/batch-size';

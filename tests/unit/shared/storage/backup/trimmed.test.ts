@@ -81,7 +81,10 @@ test('a new log begins where the backup does, and knows the ids of all entries b
     expect(store.opened.seqAt(store.baseIndex)).toBe(log.droppedSeq);
     expect(withoutEpoch(await readAll(store, store.baseIndex + 1))).toEqual(keptEntries());
     expect(seqsOfIds(store)).toEqual(allSeqs());
-    expect([store.hadText('id-2', 'text 2'), store.hadText('id-2', 'another')]).toEqual([true, false]);
+    expect([store.hadText('id-2', { message: 'text 2' }), store.hadText('id-2', { message: 'another' })]).toEqual([
+      true,
+      false,
+    ]);
     expect(store.opened.identity).toBe(restored.log);
     expect(store.promised).toMatchObject({ identity: restored.log, commit: store.durableIndex, epoch: 3 });
     const voters = [{ node: 'master', store: store.storeId }];

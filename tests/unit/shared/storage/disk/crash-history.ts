@@ -126,7 +126,8 @@ export class CrashHistory {
         if (store.seqOfId(id) !== expected && !/^[0-9a-f]{16}-/.test(id)) {
           throw new Error(`id ${id} is at ${store.seqOfId(id)}, not at ${expected}`);
         }
-        if (expected !== null && store.hadText(id, 'another') === true) throw new Error(`id ${id} has any text`);
+        if (expected !== null && store.hadText(id, { message: 'another' }) === true)
+          throw new Error(`id ${id} has any text`);
       }
     }
   }

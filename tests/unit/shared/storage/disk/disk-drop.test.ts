@@ -48,11 +48,11 @@ test('whole segments go, and the rest is read and known as before, also by the n
     expect([again.baseIndex, again.checksum]).toEqual([baseIndex, checksumOf(records)]);
     expect(plain(await readAll(again, baseIndex + 1))).toEqual(plain(records.slice(baseIndex)));
     for (const { id, seq } of records) if (id !== null) expect([id, again.seqOfId(id)]).toEqual([id, seq]);
-    expect([again.hadText('id-0-1', '0'), again.hadText('id-0-1', '1'), again.hadText(`${LOG}-1`, '0')]).toEqual([
-      true,
-      false,
-      null,
-    ]);
+    expect([
+      again.hadText('id-0-1', { message: '0' }),
+      again.hadText('id-0-1', { message: '1' }),
+      again.hadText(`${LOG}-1`, { message: '0' }),
+    ]).toEqual([true, false, null]);
     await expect(again.read(baseIndex, NO_LIMITS)).rejects.toBeInstanceOf(TrimmedError);
     await expect(again.readEntries(1, NO_LIMITS, 0x0a)).rejects.toBeInstanceOf(TrimmedError);
     await expect(again.checksumAt(baseIndex - 1)).rejects.toBeInstanceOf(TrimmedError);
@@ -221,7 +221,7 @@ describe('a store with a base that is damaged', () => {
     expect(replaced).toMatchObject({ why: 'damaged', keptIndex: records.length - 1 });
     expect([store.baseIndex, store.promised.commit]).toEqual([baseIndex, records.length - 1]);
     expect(plain(await readAll(store, baseIndex + 1))).toEqual(plain(records.slice(baseIndex, -1)));
-    expect([store.seqOfId('id-0-1'), store.hadText('id-0-1', '0')]).toEqual([2, true]);
+    expect([store.seqOfId('id-0-1'), store.hadText('id-0-1', { message: '0' })]).toEqual([2, true]);
   });
 
   test.each([

@@ -1,9 +1,9 @@
 import { Admission, type Admitting } from '#master/core/admission/admission';
-import type { Answer, Append, Await, MasterEffect, NewEntry } from '#master/core/events';
+import type { Answer, Append, Await, MasterEffect } from '#master/core/events';
 import type { Reign } from '#master/core/leadership/reign';
 import { refused } from '#master/core/refusals';
 import { SizeLimit } from '#master/core/size-limit';
-import { generatedId } from '#protocol/entry';
+import { generatedId, type NewEntry } from '#protocol/entry';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
 import type { WriteConcern } from '#protocol/write-concern';
 import { REIGN, ReignHarness } from '../reign-harness';
@@ -38,7 +38,7 @@ class Desk {
         if (this.isDamaged) return 'unreadable';
         return this.isCut ? null : (this.harness.stored.find((record) => record.id === id)?.seq ?? null);
       },
-      hadText: (id, message) => {
+      hadText: (id, { message }) => {
         const record = this.harness.stored.find((each) => each.id === id);
         return record === undefined ? null : entryOf(record.bytes).message === message;
       },

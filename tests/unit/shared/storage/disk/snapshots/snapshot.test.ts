@@ -65,7 +65,7 @@ test('the follower has the log from the base on, the ids before it, its store id
   await after.append(records.slice(baseIndex));
   expect(after.checksum).toBe(master.checksum);
   for (const { id, seq, control } of records) if (control === null) expect(after.seqOfId(id ?? '')).toBe(seq);
-  expect([after.hadText('id-1', '0'), after.hadText('id-1', '1')]).toEqual([true, false]);
+  expect([after.hadText('id-1', { message: '0' }), after.hadText('id-1', { message: '1' })]).toEqual([true, false]);
   await after.close();
   const again = (await openOrSalvage(belongingOptions(fileSystem))).opened.store;
   expect(plain(await readAll(again, baseIndex + 1))).toEqual(plain(records.slice(baseIndex)));
