@@ -6,6 +6,7 @@
  * browser, and however far the caller goes at once.
  */
 
+import type { MasterEffect } from '#master/core/events';
 import type { Entry } from '#protocol/entry';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { BrokenInvariant } from './checks/broken-invariant';
@@ -13,6 +14,7 @@ import { History } from './checks/history';
 import { LogChecker } from './checks/log-checker';
 import { PromiseLedger, type Standing } from './checks/promise-ledger';
 import { Readers } from './checks/readers';
+import { ReadinessChecker } from './checks/readiness';
 import { Violation } from './checks/violation';
 import { Clients } from './model/clients';
 import { MasterProcess } from './model/master-process';
@@ -128,6 +130,7 @@ export class Simulation {
     const cores = withBuffers(options.cores ?? REAL_CORES, bufferBytesMax);
     this.world = new World({ ...worldOptions, cores }, { ...this.profile.faults }, random);
     this.world.trace.isFull = options.isTraced ?? false;
+    const readiness = new ReadinessChecker(this.world);
     this.checker = new LogChecker(
       this.ledger,
       { inFlightBytes: inFlightBytesMax + IN_FLIGHT_SLACK, bufferedRecords: bufferBytesMax / 60 },
@@ -135,6 +138,10 @@ export class Simulation {
         appeared: (record) => this.appeared(record),
         halted: (node) => this.halted(node),
         changing: (process) => this.changing(process),
+        stepped: (process, effects) => {
+          if (process instanceof MasterProcess && this.ledger.isPromised)
+            readiness.stepped(process, effects as readonly MasterEffect[]);
+        },
       },
     );
     this.world.watcher = this.checker;
@@ -300,7 +307,7 @@ export class Simulation {
     if (holder === null) return false;
     const { machine, disk } = holder;
     if (
-      machine.view.refusal(this.world.now) !== null ||
+      machine.view.whyNotReady(this.world.now) !== null ||
       machine.view.commit !== machine.view.head ||
       machine.view.members.length !== this.members.length
     )

@@ -45,11 +45,11 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const warnings = [...warningsOf(view, settings), ...hindrances];
   const isWell =
     members.every((member) => member.status === 'Healthy') &&
-    unsurvivable === null &&
+    view.isConfigurationComplete &&
     foreign.length + outdated.length === 0 &&
     warnings.length === 0;
   const status = statusOf(phase, readOnly, isWell);
-  const { votersUp, voters } = view;
+  const { votersUp, committedVoters: voters } = view;
   return {
     node: settings.nodeId,
     role: 'master',
@@ -65,7 +65,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     quorum,
     readOnly,
     broker: { ...view.link, ...(policiesUnknown === null ? {} : { policies: `not known: ${policiesUnknown}` }) },
-    voters: { names: voters, up: votersUp === null ? null : votersUp.length },
+    voters: { names: voters, up: votersUp === null ? null : votersUp.filter((node) => voters.includes(node)).length },
     counters: { ...view.counters, ...counted },
     secondaries: members.map(({ voter: _, ...secondary }) => secondary),
     young,
@@ -83,8 +83,8 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
 
 export function masterReadiness(view: MasterView, shortage: Shortage | null, now: number): Readiness {
   if (shortage !== null) return { ready: false, reason: tooLittleRoom('no entry is taken', shortage).message };
-  const refusal = view.refusal(now);
-  return refusal === null ? { ready: true } : { ready: false, reason: refusal.detail };
+  const reason = view.whyNotReady(now);
+  return reason === null ? { ready: true } : { ready: false, reason };
 }
 
 export function memberHealth(view: MasterView, queues: QueueWatch | null, now: number): readonly MemberHealth[] {
@@ -110,12 +110,12 @@ export function memberHealth(view: MasterView, queues: QueueWatch | null, now: n
  * or other ones: a minority of the nodes may be a majority of the voters. Null: as many voters as
  * nodes.
  */
-function unsurvivableLosses({ voters, members }: MasterView): Unsurvivable | null {
+function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: MasterView): Unsurvivable | null {
   const nodes = nodeCount(members.length);
   if (voters.length >= nodes || voters.length === 0) return null;
   const disks = voters.length - majority(voters.length) + 1;
   const which = voters.length === disks ? voters.join(', ') : `${disks} of ${voters.join(', ')}`;
-  const missing = members.filter((id) => !voters.includes(id));
+  const missing = names.filter((id) => !voters.includes(id));
   const detail =
     `${voters.length} of ${nodes} nodes have a vote. To lose the ${disks === 1 ? 'disk' : 'disks'} of ${which} would need an operator's force, and could ` +
     `lose acknowledged entries. ${missing.join(', ')} ${missing.length === 1 ? 'gets' : 'get'} a vote once up and caught up.`;

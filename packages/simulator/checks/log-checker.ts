@@ -57,6 +57,8 @@ interface LogEvents {
   halted(node: string): void;
   /** The node changes its role: its clients lose their connection. */
   changing(process: SimProcess): void;
+  /** A process has taken a step that broke no rule of the log. */
+  stepped?(process: SimProcess, effects: readonly { readonly do: string }[]): void;
 }
 
 export class LogChecker implements Watcher {
@@ -210,6 +212,7 @@ export class LogChecker implements Watcher {
     if (machine instanceof MasterMachine) this.checkMaster(process, machine, effects as readonly MasterEffect[]);
     if (machine instanceof SecondaryView && machine.buffered > this.bounds.bufferedRecords)
       throw new Violation('bounds', `${node} buffers ${machine.buffered} records`);
+    this.events.stepped?.(process, effects);
   }
 
   private checkBeginning({ node, shown: { first }, disk }: SimProcess): void {

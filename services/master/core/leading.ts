@@ -4,7 +4,7 @@
  * does by itself is in leadership/reign.ts.
  */
 import { branchesBetween } from '#protocol/identity';
-import type { Voter } from '#protocol/record';
+import type { LogRecord, Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
@@ -27,9 +27,9 @@ export class Leading {
   becomeReigning({ epoch, reign: name, log: claimed }: Sender, step: Step): void {
     const { self, log, force, membership, pendingIds: pending, publisher, declaration } = this.state;
     const { tracker } = membership.table;
-    tracker.reset();
+    membership.forgetProgress();
     publisher.clear();
-    const parts = { log, window: publisher.window, positions: tracker, pending };
+    const parts = { log, window: publisher.window, positions: tracker, pending, membership };
     const { quorumAppend, promotable: namesNodes = false } = this.state.settings;
     const { isBranchForced: forced, restoredAt } = force;
     const held = log.outline.identity;
@@ -133,6 +133,23 @@ export class Leading {
       for (const node of this.view.members) step.out.push({ do: 'ensureMember', node });
     this.state.publisher.tick();
     this.changeConfiguration(reign, step);
+    this.tickPromotions(reign, step);
+  }
+
+  private tickPromotions(reign: Reign, step: Step): void {
+    const { membership } = this.state;
+    const { promotions } = membership;
+    if (reign.open) promotions.target.sample(step.now, reign.commitIndex);
+    // A change that is about to be committed may give the waiting members their votes.
+    if (!reign.canChangeConfiguration && membership.hasMajority) return;
+    if (promotions.updateLearners(reign.commitIndex)) this.announceToAll(reign, step);
+  }
+
+  /** Records are durable. A sole voter's reign opens by that, and adds its members in the same step. */
+  recordStored(records: readonly LogRecord[], reign: Reign, step: Step): void {
+    const wasOpen = reign.open;
+    reign.recordStored(records, step.out);
+    if (!wasOpen) this.changeConfiguration(reign, step);
   }
 
   /** Takes the next step towards the wanted configuration, if one is due. */

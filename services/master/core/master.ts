@@ -197,7 +197,7 @@ export class MasterMachine {
     this.state.log.flush(step.out);
     step.out.push({ do: 'visible' });
     this.state.claiming?.recordStored(step.now, step.out);
-    this.state.reigning?.recordStored(records, step.out);
+    if (this.state.reigning !== null) this.leading.recordStored(records, this.state.reigning, step);
   }
 
   private storeFailed(event: Extract<MasterEvent, { type: 'storeFailed' }>, step: Step): void {

@@ -218,14 +218,44 @@ export class MasterView extends ElectionView implements GateFacts {
   /** The resolved write concern if it exceeds the number of nodes; null: it can be met. */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null {
     if (this.phaseName !== 'reigning') return null;
-    const nodes = nodeCount(this.members.length);
+    const nodes = nodeCount(this.members.length + this.state.membership.unlistedCount);
     const w = requiredAcks(writeConcern, nodes);
     return w > nodes ? { w, nodes } : null;
   }
 
   member(now: number, id: string): MemberState & { readonly voter: boolean } {
     const state = this.state.membership.stateOf(now, id);
-    return { ...state, acked: Math.min(state.acked, this.head) };
+    return {
+      ...state,
+      voter: state.voter && this.committedVoters.includes(id),
+      acked: Math.min(state.acked, this.head),
+    };
+  }
+
+  /** The voters, without those whose promotion this master has yet to commit. */
+  get committedVoters(): readonly string[] {
+    if (this.phaseName !== 'reigning') return this.voters;
+    return this.outline.committedVoters(this.commitIndex).map(({ node }) => node);
+  }
+
+  /** Is the newest configuration committed, with every node as a voter? */
+  get isConfigurationComplete(): boolean {
+    const { promotions, unlistedCount } = this.state.membership;
+    const isCommitted = this.outline.newestConfiguration().index <= this.commitIndex;
+    return isCommitted && unlistedCount === 0 && promotions.withoutVote(this.commitIndex).length === 0;
+  }
+
+  /**
+   * Why this master is not ready, as a sentence; null: it is. While a node lacks its vote, some node
+   * must be unready (members/learners.ts). If no member is, the master is.
+   */
+  whyNotReady(now: number): string | null {
+    const refusal = this.refusal(now);
+    if (refusal !== null) return refusal.detail;
+    const { promotions } = this.state.membership;
+    if (!this.state.settings.quorumAppend || promotions.hasUnreadyMember(this.commitIndex)) return null;
+    const nodes = promotions.withoutVote(this.commitIndex);
+    return nodes.length === 0 ? null : `Waiting for a committed configuration in which ${nodes.join(', ')} can vote.`;
   }
 
   /** Seq up to which the member is known to hold this log; 0: nothing yet. */

@@ -19,6 +19,8 @@ type Event<Type extends SecondaryEvent['type']> = Extract<SecondaryEvent, { read
 export class Replication {
   /** Batches that the driver delays, as it said at the last tick. */
   inHand = 0;
+  /** The node has caught up, and `node.ready` is not traced yet. */
+  private isReadyDue = false;
 
   constructor(
     private readonly parts: SecondaryParts,
@@ -138,10 +140,13 @@ export class Replication {
     if (isSynced && master.isKnown && integrity.agrees && !isRemoved) session.consume(out);
   }
 
-  /** Becomes ready, if the head first announced is applied. */
+  /** Becomes ready, if the head first announced is applied and no promotion is awaited. */
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, isSynced } = this.view;
-    if (isSynced && this.parts.master.reaches(applied)) out.push(trace('info', 'node.ready', { applied }));
+    if (isSynced && this.parts.master.reaches(applied)) this.isReadyDue = true;
+    if (!this.isReadyDue || !this.view.ready) return;
+    this.isReadyDue = false;
+    out.push(trace('info', 'node.ready', { applied }));
   }
 
   heartbeat(out: SecondaryEffect[]): void {

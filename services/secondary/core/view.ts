@@ -5,6 +5,7 @@
 import type { Identity } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import type { SeqRange } from '#protocol/log/replica-log';
+import { includesVoter } from '#protocol/voters';
 import type { Counters } from './counters';
 import type { ForeignMaster } from './identity/foreign-watch';
 import type { SecondaryParts } from './parts';
@@ -23,7 +24,7 @@ export type SecondaryStatus =
   | 'disconnected'
   /** No master is known, or the logs are not compared yet. */
   | 'joining'
-  /** It has not reached the head first announced after connecting. */
+  /** It has not reached the head first announced after connecting, or awaits its promotion to voter. */
   | 'catching-up'
   | 'ok';
 
@@ -130,13 +131,24 @@ export class SecondaryView {
     if (session.lockedOut) return 'passive';
     if (!session.connected) return 'disconnected';
     if (!master.isKnown || !this.isSynced) return 'joining';
-    return master.isReached ? 'ok' : 'catching-up';
+    return master.isReached && !this.awaitsPromotion ? 'ok' : 'catching-up';
   }
 
-  /** Whether readers may be sent here: it has reached the head first announced after connecting. */
+  /** It has caught up, but is neither a voter of a committed configuration nor a learner. */
+  get awaitsPromotion(): boolean {
+    const { master, self } = this.parts;
+    if (!master.isReached || master.isLearner(self)) return false;
+    // A force replaces the voters, so a configuration of the former branch does not count.
+    return (
+      this.outline.identity !== this.identity || !includesVoter(this.outline.committedVoters(this.commitIndex), self)
+    );
+  }
+
+  /** Whether it has reached the head first announced after connecting, and awaits no promotion. */
   get ready(): boolean {
     const { integrity, foreign, master } = this.parts;
-    return master.isReached && this.isConnected && integrity.agrees && foreign.master === null && !this.isRemoved;
+    const isFollowing = this.isConnected && integrity.agrees && foreign.master === null && !this.isRemoved;
+    return isFollowing && master.isReached && !this.awaitsPromotion;
   }
 
   get isConnected(): boolean {

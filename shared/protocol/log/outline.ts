@@ -8,6 +8,7 @@
  */
 import { branchOf, extendsLog, type Identity } from '../identity';
 import type { Control, LogRecord, MembersControl, TrimControl, Voter } from '../record';
+import { includesVoter } from '../voters';
 
 /**
  * A position in a log: the record at `index` with its epoch and reign (0 and '' at index 0). Logs
@@ -183,12 +184,21 @@ export class LogOutline {
 
   /** The newest configuration in the log, committed or not. */
   newestConfiguration(): MembersPlace {
-    this.knownConfiguration ??= this.findConfiguration();
+    this.knownConfiguration ??= this.findConfiguration(this.lastIndex);
     return this.knownConfiguration;
   }
 
-  private findConfiguration(): MembersPlace {
-    for (let at = this.controls.length - 1; at >= 0; at -= 1) {
+  /** The voters of the newest configuration that are also voters of the last committed one. */
+  committedVoters(commitIndex: number): readonly Voter[] {
+    const { index, members } = this.newestConfiguration();
+    const voters = members?.voters ?? [];
+    if (index <= commitIndex) return voters;
+    const committed = this.findConfiguration(commitIndex).members?.voters ?? [];
+    return voters.filter((voter) => includesVoter(committed, voter));
+  }
+
+  private findConfiguration(upTo: number): MembersPlace {
+    for (let at = lastAtOrBelow(this.controls, upTo); at >= 0; at -= 1) {
       const place = this.controls[at];
       if (place?.control.control === 'members') {
         return { index: place.index, members: place.control };

@@ -158,6 +158,11 @@ export const wireSchemas = {
     httpUrl,
     /** Running CRC-32 of the records' bytes up to `headIndex`, where it is known. */
     checksum: position.optional(),
+    /**
+     * The members that may report ready without a vote. Left out: all may, because the master is of an
+     * earlier release or runs with QUORUM_APPEND=false.
+     */
+    learners: z.array(voter).max(1024).optional(),
     /** The master ends its reign now, and this node is to lead next (Raft thesis §3.10: TimeoutNow). */
     successor: node.optional(),
     /** Any node of this log may lead, so a master beside them never does. Left out: one of its masters leads. */

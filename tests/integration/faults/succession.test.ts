@@ -155,3 +155,22 @@ test(
   }),
   60_000,
 );
+
+test(
+  'a new log survives the loss of its master as soon as every node is ready',
+  onCluster(EQUAL, async (cluster) => {
+    const untilReady = (node: RealNode) =>
+      eventually(`${node.id} is ready`, async () => expect((await node.get('/readyz')).status).toBe(200));
+    const [master, first] = await Promise.all([cluster.startMaster(), cluster.startSecondary('secondary-1')]);
+    await Promise.all([master, first].map(untilReady));
+    // The delays keep the new configuration uncommitted for longer than a probe takes.
+    await first.setFaults({ delayMs: 700 });
+    const last = await cluster.startSecondary('secondary-2', { DELAY_MS: '700' });
+    await untilReady(last);
+    expect(await master.health()).toMatchObject({ voters: { names: ['master', 'secondary-1', 'secondary-2'] } });
+    await master.kill();
+    await Promise.all([first, last].map((node) => node.setFaults({ delayMs: 0 })));
+    expect(await appendAnywhere([first, last], 'after the failover')).toMatchObject({ seq: 1 });
+  }),
+  90_000,
+);

@@ -40,6 +40,7 @@ import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LIST_BUGS } from './lists';
 import { replace, secondariesThat } from './planting';
+import { PLANTED_READINESS_BUGS } from './readiness';
 import { PLANTED_READ_BUGS } from './reads';
 import { PLANTED_ROLE_BUGS } from './roles';
 import { PLANTED_TRIM_BUGS } from './trims';
@@ -255,4 +256,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_BORDER_BUGS,
   ...PLANTED_ROLE_BUGS,
   ...PLANTED_TRIM_BUGS,
+  ...PLANTED_READINESS_BUGS,
 ];

@@ -15,8 +15,8 @@ import type { Reign } from './reign';
 interface AnnouncerParts {
   readonly self: Voter;
   readonly log: ReplicaLog;
-  /** The nodes that an operator has removed. */
-  readonly members: { readonly removed: readonly string[] };
+  /** The nodes that an operator has removed, and the learners (null: none are announced). */
+  readonly members: { readonly removed: readonly string[]; readonly learners: readonly Voter[] | null };
   /** URL of this node's HTTP edge; '' until it listens. */
   readonly edge: { readonly httpUrl: string };
 }
@@ -63,7 +63,8 @@ export class Announcer {
     const { httpUrl } = edge;
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
-    const message = { type: 'announce', ...reign.sender, node, ...positions, removed, httpUrl, ...equal } as const;
+    const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
+    const message = { type: 'announce', ...reign.sender, node, ...positions, ...nodes, httpUrl } as const;
     const checksum = log.checksumAt(headIndex);
     return checksum === null ? message : { ...message, checksum };
   }

@@ -52,6 +52,8 @@ interface ReignParts {
   readonly positions: Positions;
   /** Receives the ids that clients chose. */
   readonly pending: PendingIds;
+  /** Counts the nodes that the configuration does not name yet. Left out: there are none. */
+  readonly membership?: { readonly unlistedCount: number };
 }
 
 /** A client that waits for its write concern, as people are shown it. */
@@ -132,7 +134,7 @@ export class Reign {
 
   /** Number of nodes: n. */
   get nodes(): number {
-    return nodeCount(this.members.length);
+    return nodeCount(this.members.length + (this.parts.membership?.unlistedCount ?? 0));
   }
 
   /**

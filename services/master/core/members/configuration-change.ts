@@ -23,6 +23,8 @@ export interface WantedConfiguration {
   readonly self: Voter;
   /** The wanted members. */
   readonly members: readonly string[];
+  /** Promoted before other members, because they already report ready (learners.ts). */
+  readonly learners?: readonly Voter[];
   /** The present store of a member that is up and caught up; null for any other. */
   caughtUp(node: string): string | null;
 }
@@ -52,7 +54,7 @@ export function nextConfiguration(
     const voters = list.voters.filter((voter) => voter !== obsolete);
     if (canCommit(voters)) return { ...list, voters };
   }
-  const voters = isOnlyVoter(list, wish.self) ? withoutEvenRest(list, missing) : nextVoter(list, missing);
+  const voters = isOnlyVoter(list, wish.self) ? withoutEvenRest(list, missing) : nextVoter(list, missing, wish);
   return voters.length === 0 ? null : { ...list, voters: [...list.voters, ...voters] };
 }
 
@@ -70,8 +72,10 @@ function withoutEvenRest(list: MembersControl, missing: readonly Voter[]): reado
   return restsAtEven(list, missing.length) ? missing.slice(0, -1) : missing;
 }
 
-function nextVoter(list: MembersControl, missing: readonly Voter[]): readonly Voter[] {
-  return missing.length === 1 && restsAtEven(list, 1) ? [] : missing.slice(0, 1);
+function nextVoter(list: MembersControl, missing: readonly Voter[], wish: WantedConfiguration): readonly Voter[] {
+  if (missing.length === 1 && restsAtEven(list, 1)) return [];
+  const preferred = missing.filter((each) => includesVoter([wish.self, ...(wish.learners ?? [])], each));
+  return [...preferred, ...missing].slice(0, 1);
 }
 
 /**

@@ -21,6 +21,7 @@ import type { Situation } from '../refusals';
 import type { MasterCoreSettings } from '../settings';
 import { nextConfiguration, type WantedConfiguration } from './configuration-change';
 import { type MemberState, MemberTable } from './member-table';
+import { Promotions } from './promotions';
 import { type Copy, type WhatIf, whatIf } from './what-if';
 
 /** The answer to an operator's change that needs no new configuration. */
@@ -29,6 +30,8 @@ type Unchanged = { readonly outcome: 'own-node' | 'unknown' } | { readonly outco
 /** The members of one master. */
 export class Membership {
   readonly table: MemberTable;
+  /** Replaced when a reign begins. */
+  promotions: Promotions;
   private readonly self: Voter;
   private names: readonly string[] = [];
   /** What `configuration` was last read from, and its value: every step asks for it. */
@@ -41,6 +44,7 @@ export class Membership {
     const { node, store } = settings;
     this.self = { node, store };
     this.table = new MemberTable(settings);
+    this.promotions = this.newPromotions();
     this.wantAll();
     this.followConfiguration();
   }
@@ -80,6 +84,22 @@ export class Membership {
     return named.filter((node) => !ever.has(node) || !members.includes(node) || !secondaries.includes(node));
   }
 
+  /**
+   * Number of nodes in SECONDARIES that the configuration does not name yet, as after a restore. They
+   * already count for the quorum and for write concerns.
+   */
+  get unlistedCount(): number {
+    const { members, removed } = this;
+    let count = 0;
+    for (const node of this.settings.secondaries) if (!members.includes(node) && !removed.includes(node)) count += 1;
+    return count;
+  }
+
+  /** The members that may report ready without a vote; null: all may. */
+  get learners(): readonly Voter[] | null {
+    return this.settings.quorumAppend ? this.promotions.learners : null;
+  }
+
   /** The wanted members. */
   get wanted(): readonly string[] {
     return this.names;
@@ -91,7 +111,7 @@ export class Membership {
   }
 
   get quorum(): Quorum {
-    return quorumOf(this.members.length, this.table.aliveCount, this.settings.quorumAppend);
+    return quorumOf(this.members.length + this.unlistedCount, this.table.aliveCount, this.settings.quorumAppend);
   }
 
   /** Are too few nodes alive to commit an entry or to elect a master? */
@@ -155,6 +175,12 @@ export class Membership {
     this.names = [...names].filter((node) => !removed.includes(node));
   }
 
+  /** A reign begins: the positions of the members are unknown. */
+  forgetProgress(): void {
+    this.table.tracker.reset();
+    this.promotions = this.newPromotions();
+  }
+
   /** The newest configuration may have changed: takes its members. */
   followConfiguration(): void {
     this.table.setMembers(this.members);
@@ -215,10 +241,15 @@ export class Membership {
     return next ?? (this.mustNameNodes ? this.configuration : null);
   }
 
-  /** The wanted configuration. A member has caught up if it holds the log up to `commitIndex`. */
+  /** The wanted configuration. */
   wantedConfiguration(commitIndex: number): WantedConfiguration {
-    const { self, names: members } = this;
-    return { self, members, caughtUp: (node) => this.caughtUpStore(node, commitIndex) };
+    const { self, names: members, promotions } = this;
+    return {
+      self,
+      members,
+      learners: promotions.learners,
+      caughtUp: (node) => promotions.caughtUpStore(node, commitIndex),
+    };
   }
 
   /**
@@ -264,12 +295,9 @@ export class Membership {
     return { node, isVoter: isVoter && table.agrees(node), isUp: table.isAlive(node), held };
   }
 
-  /** The member's store if the member is up and holds every committed record; else null. */
-  private caughtUpStore(node: string, commitIndex: number): string | null {
-    const { tracker } = this.table;
-    const store = tracker.storeOf(node);
-    if (store === '' || !this.table.isAlive(node)) return null;
-    return tracker.indexOf({ node, store }) >= commitIndex ? store : null;
+  private newPromotions(): Promotions {
+    const { self, outline, table } = this;
+    return new Promotions({ self, outline, table }, this.settings.heartbeatIntervalMs);
   }
 }
 

@@ -3,6 +3,8 @@
  * reached the master when it has applied, since it connected, everything that the first
  * announcement named. It stays so when it falls behind later.
  */
+import type { Voter } from '#protocol/record';
+import { includesVoter } from '#protocol/voters';
 import type { MessageOf } from '#protocol/wire/messages';
 
 interface Announcement {
@@ -25,6 +27,8 @@ export class MasterWatch {
   /** The seq to be reached; null until the first announcement after connecting. */
   private target: number | null = null;
   private removed: readonly string[] = [];
+  /** As last announced; null: the master does not tie readiness to a vote. */
+  private learners: readonly Voter[] | null = [];
   private heard: number | null = null;
   private leader = '';
   private named: string | null = null;
@@ -77,16 +81,22 @@ export class MasterWatch {
     return this.removed.includes(node);
   }
 
+  /** Whether the store may report ready without a vote, as last announced. */
+  isLearner(self: Voter): boolean {
+    return this.learners === null || includesVoter(this.learners, self);
+  }
+
   /** Whether some intervals have passed without an announcement, or no master is known. */
   isSilent(now: number): boolean {
     return this.last === null || now - this.last.at > SILENT_INTERVALS * this.heartbeatIntervalMs;
   }
 
   /** An announcement in the epoch followed. */
-  record(at: number, { node, head, headIndex, httpUrl, removed }: MessageOf<'announce'>): void {
+  record(at: number, { node, head, headIndex, httpUrl, removed, learners }: MessageOf<'announce'>): void {
     this.last = { at, node, head, headIndex, httpUrl };
     this.leader = node;
     this.removed = removed;
+    this.learners = learners ?? null;
     this.target ??= head;
   }
 

@@ -11,7 +11,7 @@ const TS = '2026-01-01T00:00:00.000Z';
 
 /** The announcer of a reign; left out: of one with two members that begins. */
 function announcing(harness = new ReignHarness(['s1', 's2'])) {
-  const members = { removed: [] as string[] };
+  const members = { removed: [] as string[], learners: null };
   const edge = { httpUrl: '' };
   const announcer = new Announcer({ self: SELF, log: harness.log, members, edge }, INTERVAL_MS);
   const announce = (now = 0): MasterEffect[] => {
@@ -109,7 +109,7 @@ test('the head is the durable one, not the appended one', () => {
 test('the commit is an index of records, control records included; the head is a seq', () => {
   const harness = reignOfThree();
   const announcer = new Announcer(
-    { self: SELF, log: harness.log, members: { removed: [] }, edge: { httpUrl: '' } },
+    { self: SELF, log: harness.log, members: { removed: [], learners: null }, edge: { httpUrl: '' } },
     500,
   );
   const founded = harness.log.durableIndex;
@@ -137,7 +137,10 @@ test('the checksum at the head is added where it is known, and left out where it
     outline.append(entryRecord(index, { seq: index - 1, epoch: 1, id: `i${index}`, ts: TS, message: '' }));
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
   const reign = { isFounded: true, sender: { epoch: 1, reign: REIGN, log: REIGN } } as unknown as Reign;
-  const announcer = new Announcer({ self: SELF, log, members: { removed: [] }, edge: { httpUrl: '' } }, INTERVAL_MS);
+  const announcer = new Announcer(
+    { self: SELF, log, members: { removed: [], learners: null }, edge: { httpUrl: '' } },
+    INTERVAL_MS,
+  );
   const out: MasterEffect[] = [];
   announcer.announceTo('q1', reign, out);
   // The end of the log is now within a group, of which only the last checksum was known.

@@ -1,0 +1,53 @@
+/**
+ * Checks that ready means safe: while a master and all its members report ready in one epoch, each
+ * of their stores has been a voter of a configuration that the master has committed.
+ *
+ * A former learner is exempt, because the announcement that revokes its readiness may be in flight.
+ */
+import type { MasterEffect } from '#master/core/events';
+import type { Voter } from '#protocol/record';
+import { includesVoter } from '#protocol/voters';
+import type { MasterProcess } from '../model/master-process';
+import type { World } from '../model/world';
+import { Violation } from './violation';
+
+/** The readiness check of one run. */
+export class ReadinessChecker {
+  /** Stores that any master has named as learners. */
+  private readonly everLearners = new Set<string>();
+
+  constructor(private readonly world: World) {}
+
+  /** Checks at each announcement of a master. Throws a `Violation`. */
+  stepped(master: MasterProcess, effects: readonly MasterEffect[]): void {
+    for (const effect of effects) {
+      if (effect.do !== 'broadcast' || effect.message.type !== 'announce') continue;
+      const { learners = [] } = effect.message;
+      for (const { store } of learners) this.everLearners.add(store);
+      if (this.areAllReady(master)) this.checkVoters(master, learners);
+    }
+  }
+
+  private areAllReady({ machine: { view } }: MasterProcess): boolean {
+    const { world } = this;
+    const isReady = (node: string): boolean => {
+      const secondary = world.secondaryOf(node)?.machine;
+      const isFollowing = secondary?.epoch === view.epoch.epoch && secondary.identity === view.identity;
+      return isFollowing && secondary.ready && view.member(world.now, node).status === 'Healthy';
+    };
+    return view.members.every(isReady) && view.whyNotReady(world.now) === null;
+  }
+
+  private checkVoters({ node: master, machine: { view } }: MasterProcess, learners: readonly Voter[]): void {
+    const { controls } = view.outline.factsUpTo(view.commitIndex);
+    const voters = controls.flatMap(({ control }) => (control.control === 'members' ? control.voters : []));
+    const stores = [master, ...view.members].map((node) => ({ node, store: this.world.diskOf(node).store }));
+    const without = stores.filter((store) => !includesVoter(voters, store));
+    const isRevoked = (each: Voter): boolean => this.everLearners.has(each.store) && !includesVoter(learners, each);
+    if (without.length > 0 && !without.some(isRevoked))
+      throw new Violation(
+        'ready',
+        `all nodes are ready, but ${without.map(({ node }) => node).join(', ')} cannot vote`,
+      );
+  }
+}
