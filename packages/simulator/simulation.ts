@@ -342,6 +342,7 @@ export class Simulation {
     this.checker.checkComplete(holder, log);
     for (const node of this.members) this.checkEqual(node, log);
     for (const process of this.world.processes.values()) this.checker.checkShown(process);
+    for (const node of [holder.node, ...this.members]) this.checkHidden(node, holder);
     this.readers.stop();
     this.readers.judge(holder);
     const entries: Entry[] = [];
@@ -349,6 +350,13 @@ export class Simulation {
     this.history.judge(entries);
     if (keepsAll(this.profile) && this.checker.cuts > 0)
       throw new Violation('S4', `${this.checker.cuts} entries were cut, and the one master has kept its disk`);
+  }
+
+  /** A node hides only entries that the final log has trimmed. */
+  private checkHidden(node: string, { shown: { outline, first } }: MasterProcess): void {
+    const retained = Math.max(first, outline.firstSeqAt(outline.lastIndex));
+    const shown = this.world.shown(node)?.firstVisible ?? 1;
+    if (shown > retained) throw new Violation('S8', `${node} begins at ${shown}, but the log retains ${retained}`);
   }
 
   private checkEqual(node: string, log: readonly LogRecord[]): void {

@@ -249,7 +249,7 @@ function nullIfUnreadable(error: unknown): null {
 
 function createReader(view: MasterView, { store, restart }: NodeContext<MasterSettings>): StoreReader {
   const position = () => {
-    const { first, head, commit, epoch, outline, phaseName } = view;
+    const { firstVisible: first, head, commit, epoch, outline, phaseName } = view;
     const logHead = phaseName === 'reigning' ? head : null;
     return { first, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
   };

@@ -37,7 +37,17 @@ interface HealthParts {
 
 export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const { view, settings, members, outdated, shortage, hindrances, policiesUnknown, counted } = parts;
-  const { first, idsFrom, head, commit, quorum, forcedEpoch, reigningElsewhere: holder, identity, young } = view;
+  const {
+    firstVisible: first,
+    idsFrom,
+    head,
+    commit,
+    quorum,
+    forcedEpoch,
+    reigningElsewhere: holder,
+    identity,
+    young,
+  } = view;
   const phase = view.isBeginning(now) && !quorum.ok ? 'reigning' : view.phaseName;
   const readOnly = view.refusal(now) !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;

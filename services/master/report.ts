@@ -54,7 +54,7 @@ export class MasterReporter {
       status: health.status,
       log: health.log,
       epoch: health.epoch,
-      first: view.first,
+      first: view.firstVisible,
       applied: head,
       commit,
       leader: this.leader(health),

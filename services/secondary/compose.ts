@@ -120,7 +120,7 @@ function createMachine({ settings, store }: NodeContext<SecondarySettings>): Sec
 
 function createReader(view: SecondaryView, { store, restart }: NodeContext<SecondarySettings>): StoreReader {
   const position = () => {
-    const { first, applied: head, head: logHead, commit, epoch, outline, masterUrl } = view;
+    const { firstVisible: first, applied: head, head: logHead, commit, epoch, outline, masterUrl } = view;
     return { first, head, commit, epoch, log: outline.identity, logHead: masterUrl === null ? null : logHead };
   };
   const foreign = () => {

@@ -28,7 +28,7 @@ interface HealthParts {
 
 /** The body of `GET /health`. */
 export function secondaryHealth({ node, view, broker, warnings, catchUp, shortage }: HealthParts): SecondaryHealth {
-  const { first, applied, head, epoch, status, identity, foreignMaster: met, differsAt } = view;
+  const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster: met, differsAt } = view;
   const { blocked, consuming, redelivered, dropped, malformed, trouble } = broker;
   const foreign =
     met === null ? {} : { foreign: { master: met.node, log: met.log === null ? null : logIdOf(met.log) } };

@@ -26,6 +26,8 @@ export interface Promised {
    * durable end of the log.
    */
   readonly commit: number;
+  /** The newest committed trim that is known (log/trim-point.ts); left out: none. */
+  readonly trimmed?: { readonly log: Identity; readonly first: number };
 }
 
 /** The promise of a new store. */

@@ -199,3 +199,33 @@ test('a master that was restarted keeps what a member still fetches, and so the 
   cluster.runUntil('all nodes have it', () => world.diskOf('master').base > 0);
   expect(cluster.messages('secondary-2')).toEqual(cluster.messages('master'));
 });
+
+describe.each(['master', 'secondary-2'])('%s with a new disk', (node) => {
+  test.each([
+    ['from a snapshot', 3],
+    ['from the first record', 1],
+  ])('never shows a trimmed entry while it is refilled %s, restarts included', (_how, freedBefore) => {
+    const cluster = ready();
+    trim(cluster, freedBefore);
+    cluster.run(6_000);
+    // The next trim ends within a segment, so no store frees anything for it.
+    for (const disk of cluster.world.disks.values()) disk.drop = () => undefined;
+    trim(cluster, 5);
+    cluster.run(100);
+    cluster.kill(node);
+    cluster.wipe(node);
+    cluster.start(node);
+    const seen = new Set<string>();
+    const look = () => {
+      const shown = cluster.shownBy(node);
+      if (shown !== null) for (const message of cluster.messages(node).slice(shown.firstVisible - 1)) seen.add(message);
+      return seen.has('m5');
+    };
+    cluster.runUntil('it is refilled', look);
+    cluster.kill(node);
+    cluster.start(node);
+    look();
+    expect([...seen]).toEqual(['m5']);
+    expect(cluster.world.diskOf(node).base > 0).toBe(freedBefore > 1);
+  });
+});

@@ -179,7 +179,7 @@ class Tail {
 }
 
 function placeAt({ shown }: SimProcess): ResumePlace & { readonly log: Identity | null } {
-  const { outline, durableIndex, first, commit } = shown;
+  const { outline, durableIndex, firstVisible: first, commit } = shown;
   return { log: outline.identity, first, head: outline.seqAt(durableIndex), commit, logHead: null };
 }
 

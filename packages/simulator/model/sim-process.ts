@@ -18,6 +18,8 @@ export interface Shown {
   readonly durableIndex: number;
   readonly commit: number;
   /** Seq of the first entry that readers see. */
+  readonly firstVisible: number;
+  /** Seq of the first entry that is retained by the records of this node. */
   readonly first: number;
   /** The log that it follows; null: it is blank. */
   readonly identity: Identity | null;

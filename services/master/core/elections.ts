@@ -67,8 +67,10 @@ export class Elections {
 
   /** Saves the vote, and with it the other facts that are on disk beside the log. */
   private promise({ epoch, reign, votedFor, identity }: Omit<Promised, 'log' | 'commit'>, step: Step): void {
-    const { durableCommitIndex: commit } = this.state.log;
-    this.state.promised = { epoch, reign, votedFor, log: identity, identity, commit };
+    const { durableCommitIndex: commit, trimPoint, outline } = this.state.log;
+    // Its own trims too: the repair of a damaged store may lose their records.
+    if (outline.identity === identity) trimPoint.learn(identity, outline.firstSeqAt(commit));
+    this.state.promised = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
     step.out.push({ do: 'savePromise', promised: this.state.promised });
   }
 
@@ -89,7 +91,8 @@ export class Elections {
   }
 
   promiseSaved(promised: Promised, step: Step): void {
-    const { claiming } = this.state;
+    const { claiming, log } = this.state;
+    if (log.trimPoint.recordSaved(promised)) step.out.push({ do: 'visible' });
     if (claiming === null || !isSameEpoch(claiming.claim, promised)) return;
     claiming.recordPromised(step.now, step.out);
     this.applyVerdict(claiming, step);
@@ -154,6 +157,9 @@ export class Elections {
   private recordVote(vote: MessageOf<'vote'>, replyTo: string | null, step: Step): void {
     const { claiming } = this.state;
     if (claiming === null) return;
+    const { identity } = this.view;
+    if (vote.lastLog === identity && this.state.log.trimPoint.learn(identity, vote.first))
+      this.promise({ ...this.state.promised, identity }, step);
     claiming.recordVote(step.now, vote, replyTo, step.out);
     step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
     this.applyVerdict(claiming, step);

@@ -59,7 +59,14 @@ export class MasterState {
   ) {
     const { node, store, heartbeatIntervalMs, unhealthyAfterMs } = settings;
     this.self = { node, store };
-    this.log = new ReplicaLog({ outline, checksum, commit: promised.commit, baseIndex, isInMemory: settings.inMemory });
+    this.log = new ReplicaLog({
+      outline,
+      checksum,
+      commit: promised.commit,
+      trimmed: promised.trimmed,
+      baseIndex,
+      isInMemory: settings.inMemory,
+    });
     this.promised = promised;
     this.publisher = new Publisher(this.broker, this.sizeLimit, this.counters, settings);
     this.listening = new Listening(unhealthyAfterMs);

@@ -85,6 +85,11 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   /** Seq of the first entry that readers see; above `head` when they see none. */
+  get firstVisible(): number {
+    return this.state.log.firstVisibleSeq;
+  }
+
+  /** As `ReplicaLog.firstSeq`. */
   get first(): number {
     return this.state.log.firstSeq;
   }

@@ -27,7 +27,7 @@ interface MasterParts {
 /** The metrics at this moment. A standby hears no member, and says nothing of them. */
 export function masterReadings(parts: MasterParts): RoleReadings {
   const { view, broker, appends, batches, fetches, now } = parts;
-  const { first, head, commit, counters, elections, link, phaseName, quorum, hasVoters, voters } = view;
+  const { firstVisible: first, head, commit, counters, elections, link, phaseName, quorum, hasVoters, voters } = view;
   const isStandby = phaseName === 'standby';
   const members = isStandby ? [] : parts.members;
   return {

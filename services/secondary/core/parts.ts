@@ -50,7 +50,14 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
   const { outline, promised, checksum, baseIndex = 0 } = start;
   const self = { node, store };
   const counters = noCounts();
-  const log = new ReplicaLog({ outline, checksum, commit: promised.commit, baseIndex, isInMemory: inMemory });
+  const log = new ReplicaLog({
+    outline,
+    checksum,
+    commit: promised.commit,
+    trimmed: promised.trimmed,
+    baseIndex,
+    isInMemory: inMemory,
+  });
   const ballot = new Ballot({ self, inMemory, logId, log }, promised);
   // A node that led this epoch itself has records in it that no other node may hold.
   const hasLed = promised.votedFor === `${node}/${store}`;

@@ -130,20 +130,21 @@ export class Replication {
     const hole = isFollowing && !session.paused && integrity.agrees && isIncomplete;
     const opened = gap.observe(now, { hole, urgent: !isSynced });
     if (opened && isSynced) counters.gaps += 1;
-    if (gap.isDue(now)) this.fetch(now, random ?? 0.5, out);
+    if (gap.isDue(now) && log.trimPoint.isSaved) this.fetch(now, random ?? 0.5, out);
   }
 
   /** Consumes the entries queue, once the log is checked and the master is known. */
   consume(out: SecondaryEffect[]): void {
-    const { master, integrity, session } = this.parts;
+    const { master, integrity, session, log } = this.parts;
     const { isSynced, isRemoved } = this.view;
-    if (isSynced && master.isKnown && integrity.agrees && !isRemoved) session.consume(out);
+    if (isSynced && master.isKnown && integrity.agrees && !isRemoved && log.trimPoint.isSaved) session.consume(out);
   }
 
   /** Becomes ready, if the head first announced is applied and no promotion is awaited. */
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, isSynced } = this.view;
-    if (isSynced && this.parts.master.reaches(applied)) this.isReadyDue = true;
+    const { log, master } = this.parts;
+    if (isSynced && log.trimPoint.isSaved && master.reaches(applied)) this.isReadyDue = true;
     if (!this.isReadyDue || !this.view.ready) return;
     this.isReadyDue = false;
     out.push(trace('info', 'node.ready', { applied }));

@@ -241,6 +241,7 @@ export class SecondaryMachine {
   private promiseSaved(now: number, promised: Promised, out: SecondaryEffect[]): void {
     const { ballot, log } = this.parts;
     log.recordCommitSaved(promised.commit, out);
+    if (log.trimPoint.recordSaved(promised)) this.proceed(out);
     if (!ballot.recordSaved(promised)) return;
     const { epoch, identity } = promised;
     out.push(trace('info', 'leader.followed', { epoch, log: `${log.outline}`, identity }));
@@ -264,7 +265,13 @@ export class SecondaryMachine {
     master.record(now, message);
     this.checkRemoval(out);
     if (placement.isSynced) log.recordCommit(message.commit);
+    if (log.trimPoint.learn(message.log, message.first)) ballot.saveCommit(out);
     this.replication.compare(now, message, out);
+    this.proceed(out);
+  }
+
+  /** Continues with the work that waits for an announcement and for its trim point to be saved. */
+  private proceed(out: SecondaryEffect[]): void {
     this.replication.becomeReady(out);
     this.replication.consume(out);
     out.push({ do: 'visible' });

@@ -68,6 +68,11 @@ export class SecondaryView {
   }
 
   /** Seq of the first entry that readers see; above `applied` when they see none. */
+  get firstVisible(): number {
+    return this.parts.log.firstVisibleSeq;
+  }
+
+  /** As `ReplicaLog.firstSeq`. */
   get first(): number {
     return this.parts.log.firstSeq;
   }

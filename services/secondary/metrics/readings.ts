@@ -14,7 +14,7 @@ interface SecondaryParts {
 
 /** The metrics at this moment. What only a master knows has no series. */
 export function secondaryReadings({ view, broker, batches }: SecondaryParts): RoleReadings {
-  const { first, applied, head, commit, counters, epoch, isConnected, outline } = view;
+  const { firstVisible: first, applied, head, commit, counters, epoch, isConnected, outline } = view;
   return {
     rlog_appends_total: [],
     rlog_append_duration_seconds: [],

@@ -22,12 +22,14 @@
  * Sources: Raft §5.3 (log matching, commitIndex); KIP-595 (`diverged`, and the truncation that
  * answers it).
  */
+import type { Promised } from '../promised';
 import type { LogRecord } from '../record';
 import { type Trace, trace } from '../trace';
 import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
 import { ChecksumTrail } from './checksum-trail';
 import { type Group, GroupCommit } from './group-commit';
 import { isAtLeastAsUpToDate, type LogOutline, type OutlineView } from './outline';
+import { TrimPoint } from './trim-point';
 
 /** An effect of a change of the log. */
 export type LogEffect =
@@ -93,6 +95,8 @@ interface ReplicaLogStart {
   readonly checksum: number;
   /** The saved commit index; a store that lost records may hold fewer. */
   readonly commit: number;
+  /** The saved trim point. */
+  readonly trimmed?: Promised['trimmed'];
   /** Last record that the store has dropped from the beginning of the log; left out: none. */
   readonly baseIndex?: number;
   /** The store drops nothing: it is lost with the process, and could not take a snapshot. */
@@ -101,6 +105,7 @@ interface ReplicaLogStart {
 
 /** One node's copy of the log. */
 export class ReplicaLog {
+  readonly trimPoint: TrimPoint;
   private readonly shape: LogOutline;
   private readonly groups: GroupCommit;
   private readonly trail: ChecksumTrail;
@@ -117,8 +122,9 @@ export class ReplicaLog {
   /** This node needs a snapshot, and cannot take one. */
   private isStuck = false;
 
-  constructor({ outline, checksum, commit, baseIndex = 0, isInMemory = false }: ReplicaLogStart) {
+  constructor({ outline, checksum, commit, trimmed, baseIndex = 0, isInMemory = false }: ReplicaLogStart) {
     this.shape = outline;
+    this.trimPoint = new TrimPoint(trimmed);
     this.groups = new GroupCommit(outline.lastIndex);
     this.trail = new ChecksumTrail({ index: outline.lastIndex, checksum });
     this.committed = Math.max(Math.min(commit, outline.lastIndex), baseIndex);
@@ -160,8 +166,19 @@ export class ReplicaLog {
   }
 
   /** Seq of the first entry that readers see; one above `durableSeq` when they see none. */
+  get firstVisibleSeq(): number {
+    return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
+  }
+
+  /** Seq of the first entry that is retained by the base and the trim records of this copy. */
   get firstSeq(): number {
     return this.first;
+  }
+
+  /** The field `first` of announcements and votes. */
+  get saidFirst(): { readonly first?: number } {
+    const first = Math.max(this.first, this.shape.firstSeqAt(this.durableCommitIndex));
+    return first > 1 ? { first } : {};
   }
 
   /** Last record that the store has dropped from the beginning of the log; 0: none. */

@@ -56,6 +56,8 @@ const canLead = z.literal(true).optional();
  * snapshot. Releases up to 0.2 do not say so.
  */
 const knowsTrims = z.literal(true).optional();
+/** Seq of the first entry after the sender's committed trims. Left out: 1, or an earlier release. */
+const first = position.optional();
 
 /**
  * The zod schema of each kind except `entries`. `head`, `applied`, `lastSeq` and `differsAt` are
@@ -153,6 +155,7 @@ export const wireSchemas = {
     headIndex: position,
     head: position,
     commit: position,
+    first,
     /** Nodes that an operator has removed; this message tells them. */
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,
@@ -187,6 +190,7 @@ export const wireSchemas = {
     storeKind,
     /** The voters of the newest configuration in the sender's log. */
     voters: z.array(voter).max(1024),
+    first,
     canLead,
   }),
   /**

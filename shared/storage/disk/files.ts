@@ -83,9 +83,8 @@ export async function readPromise({ fileSystem, directory }: StorePlace): Promis
   const value = await readSmallFile(fileSystem, { directory, name: PROMISE });
   if (value === null)
     throw damagedFault(`${join(directory, PROMISE)} is missing: what this node promised is not known`);
-  const { epoch, reign, votedFor, log, commit } = { ...NO_PROMISE, ...(value as Partial<Promised>) };
-  const promised = { epoch, reign, votedFor, log, identity: null, commit };
-  return promised;
+  const { epoch, reign, votedFor, log, commit, trimmed } = { ...NO_PROMISE, ...(value as Partial<Promised>) };
+  return { epoch, reign, votedFor, log, identity: null, commit, ...(trimmed && { trimmed }) };
 }
 
 /** Resolves with whether a renewal was asked for with `StoreFiles.askRenewal`. */

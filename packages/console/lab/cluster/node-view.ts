@@ -63,7 +63,7 @@ function ownView(id: string, context: NodeContext): Own {
 
 function masterView({ machine }: MasterProcess, now: number): Own {
   const { view } = machine;
-  const { first, head, commit, epoch, lastCut } = view;
+  const { firstVisible: first, head, commit, epoch, lastCut } = view;
   return {
     ...NOTHING,
     role: 'master',
@@ -86,7 +86,7 @@ function masterState(view: MasterProcess['machine']['view'], now: number): NodeS
 }
 
 function secondaryView({ machine, node }: SecondaryProcess, { master, world }: NodeContext): Own {
-  const { status, epoch, first, applied, commit, bufferedRanges, lastCut, identity, differsAt } = machine;
+  const { status, epoch, firstVisible: first, applied, commit, bufferedRanges, lastCut, identity, differsAt } = machine;
   const own = status === 'foreign' || status === 'differs' || status === 'removed' ? status : null;
   const isMember = master?.machine.view.members.includes(node) === true;
   return {

@@ -55,7 +55,7 @@ export class CatchUp {
 
   /** Fetches the next records, unless a fetch or a write is under way. */
   ask(now: number, out: MasterEffect[]): void {
-    if (now < this.askAt || this.isDone || !this.log.isIdle) return;
+    if (now < this.askAt || this.isDone || !this.log.isIdle || !this.log.trimPoint.isSaved) return;
     this.askAt = now + RETRY_MS;
     const { index, epoch: lastEpoch, reign: lastReign } = this.log.outline.last;
     const { store, last, lastSeq } = this.source;

@@ -59,7 +59,7 @@ export class Announcer {
     const { self, log, members, edge } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, commitIndex: commit } = log;
-    const positions = { headIndex, head, commit };
+    const positions = { headIndex, head, commit, ...log.saidFirst };
     const { httpUrl } = edge;
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);

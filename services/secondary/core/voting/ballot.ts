@@ -35,7 +35,7 @@ export interface BallotParts {
   readonly inMemory: boolean;
   /** The log that the settings name; null: any. */
   readonly logId: Identity | null;
-  readonly log: Pick<ReplicaLog, 'outline' | 'commitIndex' | 'durableCommitIndex'>;
+  readonly log: Pick<ReplicaLog, 'outline' | 'commitIndex' | 'durableCommitIndex' | 'trimPoint' | 'saidFirst'>;
 }
 
 /** `isDurable` is read from outside, and changes by the methods only. */
@@ -129,12 +129,13 @@ export class Ballot {
     return true;
   }
 
-  /** Saves the commit index, if it has moved and no promise is being saved. */
+  /** Saves the commit index and the trim point, if either has moved and no promise is being saved. */
   saveCommit(out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
-    if (!this.isDurable || commit <= this.savedCommit) return;
-    this.savedCommit = commit;
-    this.promised = { ...this.promised, commit };
+    const { toSave } = this.parts.log.trimPoint;
+    if (!this.isDurable || (commit <= this.savedCommit && toSave.trimmed === this.promised.trimmed)) return;
+    this.savedCommit = Math.max(commit, this.savedCommit);
+    this.promised = { ...this.promised, commit: this.savedCommit, ...toSave };
     out.push({ do: 'savePromise', promised: this.promised });
   }
 
@@ -169,7 +170,7 @@ export class Ballot {
     const voters = [...(outline.newestConfiguration().members?.voters ?? [])];
     const storeKind = inMemory ? 'memory' : 'disk';
     const { epoch: claimed } = claim;
-    const vote = { granted, claimed, ...end, storeKind, voters, ...ability } as const;
+    const vote = { granted, claimed, ...end, storeKind, voters, ...log.saidFirst, ...ability } as const;
     out.push({ do: 'send', to, message: { type: 'vote', ...this.id, ...self, ...vote } });
     out.push(trace('info', granted ? 'vote.granted' : 'vote.refused', { peer: claim.node, epoch: claimed }));
   }
@@ -187,7 +188,7 @@ export class Ballot {
 
   private promise(promised: Omit<Promised, 'commit'>, out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
-    this.promised = { ...promised, commit };
+    this.promised = { ...promised, commit, ...this.parts.log.trimPoint.toSave };
     this.savedCommit = commit;
     this.isDurable = false;
     this.waiting = null;

@@ -1,5 +1,6 @@
 import type { Identity } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
+import { TrimPoint } from '#protocol/log/trim-point';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord } from '#protocol/record';
 import type { MessageOf, Sender } from '#protocol/wire/messages';
@@ -32,7 +33,13 @@ interface Given extends Partial<Omit<BallotParts, 'log'>> {
 
 function ballotOf({ epochs = [], commit = 0, promised = {}, ...parts }: Given = {}): Ballot {
   const outline = outlineOf(epochs);
-  const log = { outline, commitIndex: commit, durableCommitIndex: commit };
+  const log = {
+    outline,
+    commitIndex: commit,
+    durableCommitIndex: commit,
+    trimPoint: new TrimPoint(undefined),
+    saidFirst: {},
+  };
   const given = { self: SELF, inMemory: false, logId: null, log, ...parts };
   return new Ballot(given, { ...NO_PROMISE, commit, ...promised });
 }
@@ -285,7 +292,13 @@ describe('when who was promised to is elected', () => {
 });
 
 test('the commit index is saved when it has risen, and nothing else is on its way', () => {
-  const log = { outline: outlineOf([1, 2]), commitIndex: 1, durableCommitIndex: 1 };
+  const log = {
+    outline: outlineOf([1, 2]),
+    commitIndex: 1,
+    durableCommitIndex: 1,
+    trimPoint: new TrimPoint(undefined),
+    saidFirst: {},
+  };
   const parts = { self: SELF, inMemory: false, logId: null, log };
   const ballot = new Ballot(parts, { ...NO_PROMISE, commit: 1 });
   const saved = (): number[] => {
