@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { AxeResults } from 'axe-core';
 import type { Browser, Page } from 'playwright-core';
 import type { Call, FromWorker } from '#console/lab/play/calls';
+import { serveConsole } from '#launcher/lab';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { ROOT } from '#tools/build';
-import { serveConsole } from '#tools/lab';
 
 // A test takes some seconds, and much more on a machine that does other things.
 jest.setTimeout(120_000);

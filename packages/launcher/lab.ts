@@ -12,7 +12,7 @@ import { ConsoleFiles } from '#http/pages/console-files';
 import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { textField, wholeNumberField } from '#process/setting-fields';
-import { build, ROOT } from './build';
+import { build, ROOT } from '#tools/build';
 
 /** Above those of `npm start`, so that both run at once. */
 const PORT = 8100;

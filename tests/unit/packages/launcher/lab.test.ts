@@ -1,4 +1,4 @@
-import { labPath } from '#tools/lab';
+import { labPath } from '#launcher/lab';
 
 const NOTHING = { '--seed': null, '--schedule': null, '--wild': false, '--tame': false, '--promotable': false };
 
