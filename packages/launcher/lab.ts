@@ -1,5 +1,5 @@
 /**
- * `npm run lab`: serves the console's lab, a cluster that runs in the browser. It needs no broker and
+ * `rlog lab`: serves the console's lab, a cluster that runs in the browser. It needs no broker and
  * no node; browsers load no scripts from files, which is all that the server is for.
  */
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { ConsoleFiles } from '#http/pages/console-files';
 import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { textField, wholeNumberField } from '#process/setting-fields';
-import { build, ROOT } from '#tools/build';
+import { ROOT } from './broker/private-node';
 
 /** Above those of `npm start`, so that both run at once. */
 const PORT = 8100;
@@ -20,7 +20,7 @@ const HOST = '127.0.0.1';
 
 const PROGRAM = defineProgram({
   does: 'Serves the lab: a cluster of the real cores that runs in your browser, in simulated time.',
-  synopsis: ['npm run lab -- [options]'],
+  synopsis: ['rlog lab [options]', 'npm run lab -- [options]'],
   options: {
     '--port': option(
       'N',
@@ -37,7 +37,7 @@ const PROGRAM = defineProgram({
     '--tame': flag('with --seed: as for npm run sim'),
     '--promotable': flag('with --seed: as for npm run sim'),
   },
-  notes: 'Ctrl-C ends it.',
+  notes: 'It needs no RabbitMQ. Ctrl-C stops it.',
 });
 
 type Values = ValuesOf<typeof PROGRAM>;
@@ -75,7 +75,6 @@ export async function serveConsole(folder: string, port: number): Promise<{ serv
 }
 
 async function main(values: Values): Promise<number> {
-  if (!(await build())) return 1;
   try {
     const { server, url } = await serveConsole(join(ROOT, 'dist', 'console'), values['--port']);
     process.stdout.write(`The lab is at ${url}${labPath(values)}\n`);
