@@ -9,7 +9,7 @@ export const NO_BROWSER = 'there is no Chromium here: apt-get install chromium, 
 
 /** Path of the program that CHROMIUM_PATH names, or of the first one that PATH has; null: there is none. */
 export function findBrowser(): string | null {
-  const { CHROMIUM_PATH, PATH = '' } = process.env;
+  const { CHROMIUM, CHROMIUM_PATH = CHROMIUM, PATH = '' } = process.env;
   const places = PATH.split(delimiter).flatMap((folder) => NAMES.map((name) => join(folder, name)));
   const all = CHROMIUM_PATH === undefined ? places : [CHROMIUM_PATH, ...places];
   return all.find((place) => isProgram(place)) ?? null;

@@ -50,11 +50,12 @@ export function environmentOf(
   settings: LauncherSettings,
   { broker, logId, controlUrl }: Surroundings,
 ): Environment {
-  const { environment, logLevel } = settings;
+  const { environment, logLevel, delaysMs } = settings;
   const [, ...secondaries] = planNodes(settings);
   return {
     ...(settings.isEqual && EQUAL_DEFAULTS),
     ...environment,
+    ...(delaysMs.has(node.name) && { DELAY_MS: `${delaysMs.get(node.name)}` }),
     NODE_ID: node.name,
     HTTP_PORT: `${node.port}`,
     PUBLIC_URL: undefined,

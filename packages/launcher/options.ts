@@ -5,16 +5,17 @@
 import { resolve } from 'node:path';
 import { accessTokens, TOKEN_RELATIONS, TOKEN_VARIABLES, tokenFields } from '#process/access-tokens';
 import { defineProgram, flag, option, readArguments } from '#process/cli/program';
-import { LOG_LEVELS } from '#process/node-settings';
-import { textField, wholeNumberField, wordField } from '#process/setting-fields';
-import { ConfigError, type Environment, readSettings } from '#process/settings';
+import { DURATION_MS_MAX, LOG_LEVELS } from '#process/node-settings';
+import { textField, wholeNumberField, wordField, wrong } from '#process/setting-fields';
+import { ConfigError, type Environment, type ReadText, readSettings, settingField } from '#process/settings';
 import { LaunchError } from './broker/launch-error';
 import { DATA_DIR } from './commands';
 
 /** Each is a process of some 60 MB; more on one machine is a mistake. */
 const SECONDARIES_MAX = 64;
 const secondariesField = wholeNumberField({ min: 0, max: SECONDARIES_MAX, fallback: 2 });
-const portField = wholeNumberField({ min: 1, max: 65_535 - SECONDARIES_MAX, fallback: 8000 });
+const PORT_MAX = 65_535;
+const portField = wholeNumberField({ min: 1, max: PORT_MAX, fallback: 8000 });
 /** EX_USAGE of sysexits.h. */
 const EXIT_USAGE = 64;
 
@@ -30,6 +31,12 @@ export const PROGRAM = defineProgram({
     '--port': option('N', "the master's port; secondary-1 has the next one, and so on (8000)", portField),
     '--data': option('DIR', "where the logs and RabbitMQ's data are kept (./data)", textField(null)),
     '--memory': flag('keep nothing: logs in memory, RabbitMQ in a temporary folder'),
+    '--delay': option(
+      'NAME=MS',
+      'delay a secondary before it stores entries (its DELAY_MS), as in secondary-2=5000; repeatable',
+      settingField(readDelays, new Map()),
+      { isList: true },
+    ),
     '--no-install': flag("do not download RabbitMQ into the user's cache when neither it nor Docker is available"),
     '--log-level': option(
       'LEVEL',
@@ -39,6 +46,25 @@ export const PROGRAM = defineProgram({
       { variable: 'LOG_LEVEL' },
     ),
   },
+  relations: [
+    {
+      variable: '--port',
+      needs: ['--secondaries'],
+      fault: (values) =>
+        values['--port'] + values['--secondaries'] > PORT_MAX ? 'leaves too few ports for the secondaries' : null,
+    },
+    {
+      variable: '--delay',
+      needs: ['--secondaries'],
+      fault: (values) => {
+        const names = Array.from({ length: values['--secondaries'] }, (_, at) => `secondary-${at + 1}`);
+        const unknown = [...values['--delay'].keys()].filter((name) => !names.includes(name));
+        return unknown.length === 0
+          ? null
+          : `names ${unknown.join(', ')}; the secondaries are: ${names.join(', ') || 'none'}`;
+      },
+    },
+  ],
   exitUsage: EXIT_USAGE,
   notes: `AMQP_URL names a RabbitMQ to use instead of one of our own. Other variables reach every node as they are: DEFAULT_W,
 QUORUM_APPEND, HEARTBEAT_INTERVAL_MS, DELAY_MS, FAIL_RATE, HTTP_HOST, API_TOKEN, LOG_NAME …
@@ -73,6 +99,7 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
     /** Absolute. The nodes' logs, RabbitMQ's data, log files and the lock are below it. */
     dataDir: resolve(values['--data'] ?? DATA_DIR),
     memory: values['--memory'],
+    delaysMs: values['--delay'],
     mayInstall: !values['--no-install'],
     logLevel: values['--log-level'],
     host: environment.HTTP_HOST || '127.0.0.1',
@@ -84,6 +111,17 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
     logName: environment.LOG_NAME || 'rlog',
     environment,
   };
+}
+
+function readDelays(text: string): ReadText<ReadonlyMap<string, number>> {
+  const delays = new Map<string, number>();
+  for (const part of text.split(',')) {
+    const [, name, ms] = /^\s*([\w-]+)=(\d+)\s*$/.exec(part) ?? [];
+    if (name === undefined || Number(ms) > DURATION_MS_MAX)
+      return wrong(part, `must be NAME=MILLISECONDS, at most ${DURATION_MS_MAX}`);
+    delays.set(name, Number(ms));
+  }
+  return { value: delays };
 }
 
 /** Of the nodes' tokens the one that permits most. */

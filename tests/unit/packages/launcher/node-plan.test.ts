@@ -167,3 +167,9 @@ describe('the settings of all nodes are read before anything is started', () => 
     expect(faultsOf({ MANAGEMENT_URL })).toEqual([]);
   });
 });
+
+it('--delay overrides DELAY_MS for the named secondaries only', () => {
+  const args = ['--secondaries=4', '--delay', 'secondary-1=0,secondary-2=5000', '--delay=secondary-4=7'];
+  const { nodes, environment } = plan(args, { DELAY_MS: '10' });
+  expect(nodes.slice(1).map((node) => environment(node)?.DELAY_MS)).toEqual(['0', '5000', '10', '7']);
+});

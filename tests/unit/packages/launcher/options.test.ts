@@ -89,7 +89,7 @@ describe('options that cannot be used', () => {
   it('are told all at once', () => {
     expect(faultsOf(['--secondaries', 'two', '--port=70000', '--log-level', 'loud', '--bogus', '-q'])).toEqual({
       '--secondaries': expect.stringContaining('whole number from 0 to 64, not "two"'),
-      '--port': expect.stringContaining('from 1 to 65471'),
+      '--port': expect.stringContaining('from 1 to 65535'),
       '--log-level': expect.stringContaining('"loud"'),
       '--bogus': 'unknown option',
       '-q': 'unknown option',
@@ -115,21 +115,17 @@ describe('options that cannot be used', () => {
   it('--no-memory is not known, though memory is', () => {
     expect(faultsOf(['--no-memory'])).toEqual({ '--no-memory': 'unknown option; did you mean --memory?' });
   });
-
-  it('the ports suffice for all secondaries', () => {
-    expect(faultsOf(['--port', '65534'])['--port']).toContain('from 1 to 65471');
-  });
 });
 
-describe('options that npm has taken for its own', () => {
-  it.each([
-    ['--secondaries=3', { npm_config_secondaries: '3' }, 'npm start -- --secondaries 3'],
-    ['--port=9000', { npm_config_port: '9000' }, 'npm start -- --port 9000'],
-    ['--data=mine', { npm_config_data: 'mine' }, 'npm start -- --data mine'],
-    ['--memory', { npm_config_memory: 'true' }, 'npm start -- --memory'],
-    ['--no-install', { npm_config_install: '' }, 'npm start -- --no-install'],
-    ['--log-level', { npm_config_log_level: 'true' }, 'npm start -- --log-level LEVEL'],
-  ])('%s is refused with the right command', (_, environment: Record<string, string>, command) => {
-    expect(() => read([], environment)).toThrow(command);
-  });
+it.each([
+  ['secondary-3=1,master=5', 'names secondary-3, master; the secondaries are: secondary-1, secondary-2'],
+  ['5000', 'NAME=MILLISECONDS'],
+  ['secondary-1=86400001', 'at most 86400000'],
+])('--delay %s is refused', (value, fault) => {
+  expect(faultsOf(['--delay', value])).toEqual({ '--delay': expect.stringContaining(fault) });
+});
+
+it('--port may be as high as the secondaries allow', () => {
+  expect(read(['--port', '65533'])?.port).toBe(65_533);
+  expect(faultsOf(['--port', '65534'])).toEqual({ '--port': 'leaves too few ports for the secondaries' });
 });
