@@ -14,7 +14,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { freePorts } from './broker/ports';
 import { removeControlFile, writeControlFile } from './control-file';
-import type { Node } from './node';
+import { canPause, type Node } from './node';
 
 /** What is asked of a node. */
 export type ControlledNode = Pick<Node, 'name' | 'url' | 'state' | 'pid' | 'start' | 'awaitAnswer' | 'halt' | 'pause'>;
@@ -137,6 +137,8 @@ export class Control {
 }
 
 function setPaused(node: ControlledNode, isPaused: boolean): void {
+  if (isPaused && !canPause())
+    throw new Refusal(409, 'Pausing is not supported', `Windows cannot pause a process: stop ${node.name} instead`);
   if (!node.pause(isPaused)) throw new Refusal(409, 'The node is stopped', `${node.name} is stopped: start it first`);
 }
 

@@ -1,6 +1,7 @@
 /** The process behind `npm start` and `rlog up`: reads what is wanted, launches it, and stops it when told to. */
 import { usageOf } from '#process/cli/program';
 import { type RunningService, runProcess } from '#process/lifecycle';
+import { raise } from '#process/raise';
 import { endWithNpm } from './end-with-npm';
 import { Launcher } from './launcher';
 import { LauncherHost } from './launcher-host';
@@ -9,7 +10,7 @@ import { PROGRAM, readLauncherSettings } from './options';
 const host = new LauncherHost();
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 // Whoever read this has gone, as in `npm start | head`: that is a closed terminal.
-const noteGone = () => host.interrupted.aborted || process.kill(process.pid, 'SIGHUP');
+const noteGone = () => host.interrupted.aborted || raise('SIGHUP');
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteGone);
 endWithNpm();
 void runProcess(start, host);

@@ -49,6 +49,9 @@ export function restartDelayMs(crashes: number, code: number | null): number {
   return Math.min(60_000, 10_000 * 2 ** (crashes - 1));
 }
 
+/** Windows has no SIGSTOP and no SIGCONT. */
+export const canPause = (): boolean => process.platform !== 'win32';
+
 interface NodeOptions {
   readonly plan: NodePlan;
   readonly environment: Environment;
@@ -134,6 +137,7 @@ export class Node {
   /** Freezes its process, as a machine that hangs, or lets it go on. Returns whether it runs at all. */
   pause(isPaused: boolean): boolean {
     if (this.child === null) return false;
+    if (!canPause()) return true;
     this.isPaused = isPaused;
     return this.child.kill(isPaused ? 'SIGSTOP' : 'SIGCONT');
   }
@@ -156,7 +160,8 @@ export class Node {
     const { child } = this;
     // A paused process takes no SIGTERM.
     this.pause(false);
-    child?.kill();
+    // A failed send means that the node is exiting already.
+    if (child?.connected) child.send('SIGTERM', () => undefined);
     const force = setTimeout(() => child?.kill('SIGKILL'), STOP_MS_MAX);
     await this.closed;
     clearTimeout(force);

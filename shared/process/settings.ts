@@ -97,8 +97,8 @@ export function readTogether<Read extends readonly unknown[]>(
   return values as unknown as Read;
 }
 
-/** Variables of shells, npm, proxies and orchestrators that are near to settings. */
-const OF_OTHERS = new Set(['LOGNAME', 'NODE', 'NODE_ENV', 'NODE_IP', 'NODE_NAME', 'POD_NAME', 'HTTP_PROXY']);
+/** Variables of shells, Windows, npm, proxies and orchestrators that are near to settings. */
+const OF_OTHERS = new Set(['LOGNAME', 'NODE', 'NODE_ENV', 'NODE_IP', 'NODE_NAME', 'POD_NAME', 'HTTP_PROXY', 'PUBLIC']);
 
 /** The variables that are set and are no settings, but were probably meant to be. */
 export function misspelt(environment: Environment, fields: SettingFields): readonly SettingFault[] {

@@ -59,6 +59,8 @@ const WIPE_MS = 20_000;
 const TAIL_LINES = 15;
 /** A freshly killed server's files can still appear while they are being deleted. */
 export const DELETE = { recursive: true, force: true, maxRetries: 5, retryDelay: 100 } as const;
+/** Windows has no `rm`. */
+const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(DELETE)})`;
 
 export class OwnBroker {
   readonly amqpUrl: string;
@@ -165,7 +167,8 @@ export class OwnBroker {
 
   private spawn(): ChildProcess {
     const { spec, dataDir, options } = this;
-    const orphaned: Command[] = options.dataDir === undefined ? [...spec.wipe, ['rm', '-rf', dataDir]] : [];
+    const orphaned: Command[] =
+      options.dataDir === undefined ? [...spec.wipe, [process.execPath, '-e', REMOVE_FOLDER, dataDir]] : [];
     const { files, prepare, command, halt, log, clear } = spec;
     const leash: Leash = { folder: dataDir, files, prepare, command, halt, log, clear, orphaned };
     const extension = extname(__filename);
@@ -186,7 +189,8 @@ export class OwnBroker {
     const { child } = this;
     this.child = undefined;
     child?.ref();
-    child?.kill(signal);
+    // A failed send means that the leash is exiting already.
+    if (child?.connected) child.send(signal, () => undefined);
     await this.ended;
   }
 }

@@ -73,7 +73,7 @@ async function run({ files, prepare, command: [file, ...args], log }: Leash): Pr
   for (const command of prepare) if (!ending.signal.aborted) await runCommand(command, { timeoutMs: COMMAND_MS });
   if (ending.signal.aborted) return 0;
   const output = openSync(log, 'a');
-  program = spawn(file, args, { stdio: ['ignore', output, output] });
+  program = spawn(file, args, { stdio: ['ignore', output, output], windowsHide: true });
   const [code, signal] = (await once(program, 'exit')) as [number | null, NodeJS.Signals | null];
   return code ?? 128 + constants.signals[signal ?? 'SIGKILL'];
 }

@@ -79,3 +79,11 @@ it('its file is for its user alone, names what is paused, and goes with it', asy
   control.close();
   expect(existsSync(file)).toBe(false);
 });
+
+it('refuses to pause a node on Windows, and names the alternative', async () => {
+  const { platform } = process;
+  const runOn = (value: string) => Object.defineProperty(process, 'platform', { value });
+  runOn('win32');
+  const answer = await ask('POST', '/nodes/master/pause').finally(() => runOn(platform));
+  expect(answer).toMatchObject({ status: 409, body: { detail: expect.stringContaining('stop master') } });
+});
