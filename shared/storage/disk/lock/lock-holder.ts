@@ -77,6 +77,11 @@ export function isAlive({ pid, started }: Holder): boolean {
   return now === '' || started === '' || now === started;
 }
 
+/** Whether a live pid is certainly the holder. Without /proc it may have been reused. */
+export function isIdentified({ pid, started }: Holder): boolean {
+  return started !== '' && statOf(pid).started === started;
+}
+
 /** Pid of the running process that holds the lock with this content; null when none is visible. */
 export function runningHolderOf(lock: string): number | null {
   const holder = parseHolder(lock);

@@ -7,7 +7,8 @@
  *     holder in this PID namespace, runs         refused at once
  *     holder in this PID namespace, has ended    taken over at once, as after a kill -9
  *     any other: another container or machine,   watched for five seconds: refused when the lock
- *     a boot before this one, a torn lock        changes, taken over when it does not
+ *     a boot before this one, a torn lock, a     changes, taken over when it does not
+ *     live pid whose start time is unknown
  *
  * No clocks are compared, and nothing but the creation of a file and a write is asked of the file
  * system. Rejected: flock(2), which Node does not have; link(2), which exFAT, SMB and the shared
@@ -31,7 +32,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { StorageError } from '#storage/log-store';
 import { storageFault } from '#storage/storage-fault';
 import { errorCode } from '../file-system';
-import { encodeHolder, type Holder, isAlive, isVisible, newHolder, parseHolder } from './lock-holder';
+import { encodeHolder, type Holder, isAlive, isIdentified, isVisible, newHolder, parseHolder } from './lock-holder';
 
 /** A lock that is held. */
 export interface StoreLock {
@@ -220,8 +221,8 @@ async function abandonedLock(path: string, { onWait, watchMs = WATCH_MS }: LockO
   if (found === null) return null;
   const holder = parseHolder(found);
   if (holder !== null && isVisible(holder)) {
-    if (isAlive(holder)) throw lockedBy(path, holder);
-    return found;
+    if (!isAlive(holder)) return found;
+    if (isIdentified(holder)) throw lockedBy(path, holder);
   }
   onWait?.({ holder: holder === null ? null : { pid: holder.pid, host: holder.host }, waitMs: watchMs });
   for (let look = 1; look <= LOOKS; look += 1) {

@@ -79,7 +79,6 @@ test('the lock of a process that was killed is taken over at once', async () => 
   const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], { stdio: 'ignore' });
   await once(child, 'spawn');
   await writeLock({ pid: child.pid ?? 0, started: '' });
-  await expect(takeStoreLock(directory)).rejects.toMatchObject({ code: 'locked' });
   const exited = once(child, 'exit');
   child.kill('SIGKILL');
   await exited;
@@ -202,4 +201,20 @@ test('an open store is locked, a closed one is not', async () => {
   const { store: again, report } = await openLogStore(options);
   expect(report).toMatchObject({ records: 0, tornBytes: 0, lockTakenFrom: null });
   await again.close();
+});
+
+describe('without a start time, as on macOS and Windows', () => {
+  test('a lock whose pid was reused is taken over', async () => {
+    await writeLock({ started: '' });
+    const lock = await takeStoreLock(directory, QUICK);
+    expect(lock.takenFrom).toBe(process.pid);
+    await lock.release();
+  });
+
+  test('a lock with a heartbeat is respected', async () => {
+    const holder = { ...newHolder(), started: '' };
+    await writeLock(holder);
+    const onWait = () => void writeFile(lockFile(), encodeHolder(holder, 1), { flag: 'r+' });
+    await expect(takeStoreLock(directory, { onWait })).rejects.toMatchObject({ code: 'locked' });
+  });
 });
