@@ -111,6 +111,7 @@ export class OwnBroker {
   /** Returns when AMQP is served. @throws LaunchError `start-failed` with the end of its log. */
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
+    const hasOldData = this.ended === undefined && existsSync(this.spec.log);
     const child = this.spawn();
     this.child = child;
     const death = new AbortController();
@@ -128,6 +129,7 @@ export class OwnBroker {
       await this.end('SIGUSR2');
       signal.throwIfAborted();
       logs.unshift(`RabbitMQ did not start: ${messageOf(cause)}`);
+      if (hasOldData) logs.push(resetAdvice(this.spec.wipe));
       throw new LaunchError(logs.join('\n'), { code: 'start-failed', cause });
     }
     // An owner that exits without a word is not held up, and its broker stops all the same.
@@ -193,6 +195,14 @@ export class OwnBroker {
     if (child?.connected) child.send(signal, () => undefined);
     await this.ended;
   }
+}
+
+function resetAdvice(wipe: readonly Command[]): string {
+  const quoted = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+  return `
+If the version of RabbitMQ has changed, it may be unable to open its old data. Deleting that data keeps
+the log, but loses AMQP appends that are still queued and everything else stored only in this broker:
+  ${wipe.map((command) => command.map(quoted).join(' ')).join('\n  ')}`;
 }
 
 function tail(path: string): string {

@@ -1,7 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findServer, foreignEnvironment, nodeEnvironment, renderConf } from '#launcher/broker/private-node';
+import {
+  findServer,
+  foreignEnvironment,
+  nodeEnvironment,
+  renderConf,
+  tryPrivateNode,
+} from '#launcher/broker/private-node';
 
 const environment = (epmd = 21_004) =>
   nodeEnvironment('/d', 'rlog@localhost', { amqp: 21_001, management: 21_002, distribution: 21_003, epmd });
@@ -69,6 +75,13 @@ describe('an installed server', () => {
     const found = { script: join(own, 'rabbitmq-server'), epmd: join(own, 'epmd') };
     expect(findServer({ PATH: own }, systemScript())).toEqual(found);
   });
+
+  it('that fails on existing data gets advice on resetting it', async () => {
+    const options = { name: 'old', dataDir: join(folder, 'my data'), env: process.env, log: () => undefined };
+    const start = () => tryPrivateNode(options, { script: 'false', epmd: 'true' }).catch(String);
+    expect(await start()).not.toContain('rm -rf');
+    expect(await start()).toContain(`rm -rf '${folder}/my data/mnesia'`);
+  }, 30_000);
 
   it('of the system is started by its own script, not by the wrapper', () => {
     expect(findServer({ PATH: '' }, systemScript())).toMatchObject({ script: systemScript() });
