@@ -3,6 +3,7 @@
 #   docker build -t replicated-log:local .
 #   docker run -e AMQP_URL=… -v log:/data replicated-log:local                                            the master
 #   docker run -e AMQP_URL=… -e NODE_ID=secondary-1 -v log-1:/data replicated-log:local secondary         a secondary
+#   docker exec CONTAINER rlog status                                                                     the command line
 #
 # Nothing but what runs is in it: no compiler, no development packages, no sources, no curl. There is no `# syntax` line, since
 # fetching another frontend would need a registry that the build otherwise does without.
@@ -24,8 +25,8 @@ COPY shared shared
 COPY services services
 COPY tools tools
 COPY packages packages
-# The maps would bring the sources into the image.
-RUN npm run build && find dist -name '*.map' -delete
+# The maps would bring the sources into the image. Copied assets have the modes of the clone.
+RUN npm run build && find dist -name '*.map' -delete && chmod -R a+rX dist
 
 # ---- what is shipped
 FROM ${NODE_IMAGE}
@@ -36,18 +37,11 @@ RUN command -v tini >/dev/null \
 RUN mkdir /data && chown 1000:1000 /data
 WORKDIR /app
 COPY --chmod=755 packages/image/docker-entrypoint.sh /usr/local/bin/replicated-log
-COPY package.json ./
+COPY --chmod=644 package.json ./
 COPY --from=packages /app/node_modules node_modules
-COPY --from=build /app/dist/package.json dist/package.json
+COPY --from=build /app/dist dist
 COPY --from=build /app/dist/packages/image/docker-healthcheck.js ./
-COPY --from=build /app/dist/shared dist/shared
-COPY --from=build /app/dist/services/node dist/services/node
-COPY --from=build /app/dist/services/master dist/services/master
-COPY --from=build /app/dist/services/secondary dist/services/secondary
-COPY --from=build /app/dist/services/promotable dist/services/promotable
-COPY --from=build /app/dist/services/inspect dist/services/inspect
-COPY --from=build /app/dist/services/begin dist/services/begin
-COPY --from=build /app/dist/console dist/console
+RUN ln -s /app/dist/packages/cli/main.js /usr/local/bin/rlog
 
 # Inside a container loopback reaches nobody; what is published, and to whom, is for whoever starts it to say.
 ENV NODE_ENV=production HTTP_HOST=0.0.0.0 DATA_DIR=/data

@@ -13,8 +13,9 @@ data=/var/lib/rabbitmq
 definitions=$data/definitions.json
 
 # base64(salt ‖ SHA-256(salt ‖ password)), see rabbitmq.com/docs/passwords. By the environment: arguments are seen in `ps`.
+# Erlang sizes its port table by the limit of open files: 2 GiB on hosts where that is a billion.
 hash_password() {
-  password=$1 erl -noinput -boot start_clean -eval '
+  password=$1 ERL_MAX_PORTS=1024 erl -noinput -boot start_clean -eval '
     Password = unicode:characters_to_binary(os:getenv("password")),
     Salt = crypto:strong_rand_bytes(4),
     io:format("~s", [base64:encode(<<Salt/binary, (crypto:hash(sha256, <<Salt/binary, Password/binary>>))/binary>>)]),

@@ -4,6 +4,7 @@
  * its own, which stays unless the broker is temporary.
  */
 import { createHash } from 'node:crypto';
+import { chmodSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCommand } from './command';
 import { messageOf } from './launch-error';
@@ -86,6 +87,10 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
     // Of this data folder: two checkouts must not take each other's container.
     const name = `replicated-log-${options.name}-${createHash('sha256').update(dataDir).digest('hex').slice(0, 8)}`;
     const log = join(dataDir, 'log', 'container.log');
+    // `docker cp` keeps the mode and makes root the owner, so a strict umask would lock the broker out.
+    const conf = join(dataDir, 'container.conf');
+    copyFileSync(SHARED_CONF, conf);
+    chmodSync(conf, 0o644);
     options.log(`starting the container ${name} of ${IMAGE}`);
     return {
       title: `container ${name}`,
@@ -98,7 +103,7 @@ function startContainer(options: StartOptions): Promise<OwnBroker> {
       prepare: [
         ['docker', ...createArguments({ name, amqp, management })],
         // Copied, not mounted: the engine need not see our folders, nor its user read them.
-        ['docker', 'cp', SHARED_CONF, `${name}:/etc/rabbitmq/conf.d/90-replicated-log.conf`],
+        ['docker', 'cp', conf, `${name}:/etc/rabbitmq/conf.d/90-replicated-log.conf`],
       ],
       command: ['docker', 'start', '--attach', name],
       halt: ['docker', 'stop', name],
