@@ -3,13 +3,8 @@ import { resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../..');
 
-it.each([
-  'packages/image/docker-entrypoint.sh',
-  'packages/image/docker-healthcheck.mjs',
-  'rabbitmq/rabbitmq.conf',
-  'Dockerfile',
-  'compose.yaml',
-])('%s keeps LF in every clone, since containers run it', (file) => {
-  const answer = execFileSync('git', ['check-attr', 'eol', '--', file], { cwd: ROOT, encoding: 'utf8' });
-  expect(answer.trim()).toBe(`${file}: eol: lf`);
+it('every file is checked out with LF, except recordings, which are never converted', () => {
+  const files = execFileSync('git', ['ls-files', '--eol'], { cwd: ROOT, encoding: 'utf8' }).trimEnd().split('\n');
+  const expected = (line: string) => (line.includes('/releases/recorded/') ? 'attr/-text' : 'attr/text=auto eol=lf');
+  expect(files.filter((line) => !line.includes(expected(line)))).toEqual([]);
 });
