@@ -3,6 +3,7 @@
  * (https://spec.openapis.org/oas/v3.1.1). zod converts the schemas.
  */
 import { z } from 'zod';
+import { VERSION } from '#process/version';
 import { PROBE_PATHS } from '../probe-routes';
 import { PROBLEM_MEDIA_TYPE } from '../problem';
 import { PROBLEM_KINDS, type ProblemRow } from '../problem-kinds';
@@ -20,9 +21,6 @@ export interface OpenApiDocument {
   readonly paths: Readonly<Record<string, Readonly<Record<string, Json>>>>;
   readonly components: { readonly schemas: Readonly<Record<string, Json>> };
 }
-
-/** Of the interface, not of the release: raised when a client would have to change. */
-const INTERFACE_VERSION = '1.0.0';
 
 const NDJSON = 'application/x-ndjson';
 /** Every route can answer these; the probes need no token. */
@@ -43,7 +41,7 @@ export function openApiDocument(role: string, operations: Operations): OpenApiDo
     openapi: '3.1.0',
     info: {
       title: `replicated-log: ${role}`,
-      version: INTERFACE_VERSION,
+      version: VERSION,
       description:
         'Every answer has the header `X-Request-Id`. Errors are problems (RFC 9457) whose `type` can be opened.',
       license: { name: 'MIT', identifier: 'MIT' },
