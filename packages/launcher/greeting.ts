@@ -1,6 +1,7 @@
 /** The text on the terminal once the cluster runs: nodes, notes, what to try. Pure. */
 import type { ProvidedBroker } from './broker/provide';
 import { RLOG, START } from './commands';
+import { curlExamples, type Examples, rlogExamples } from './examples';
 import type { NodePlan } from './node-plan';
 import type { NodeHealth } from './readiness';
 
@@ -26,18 +27,15 @@ export interface GreetingFacts {
   readonly token: string | null;
   /** Any node may lead. */
   readonly isEqual: boolean;
+  readonly isWindows: boolean;
   /** How a command of `rlog` is typed for this cluster. */
   readonly rlog: (words: string) => string;
 }
 
-/** The nodes' certificate may be of an authority that this machine does not know. */
-const TRUST = '\nWhere curl does not trust the certificate: --cacert FILE with its authority, or -k on this machine.';
-
 export function renderGreeting(facts: GreetingFacts): string {
-  const { nodes, broker, dataDir, logsDir, token, isEqual, rlog } = facts;
+  const { nodes, broker, dataDir, logsDir, isEqual, rlog } = facts;
   const [master, first] = nodes;
-  const curl = `curl${isEqual ? ' -L' : ''}${token === null ? '' : ` -H "Authorization: Bearer ${token}"`}`;
-  const json = `${curl} -H 'Content-Type: application/json'`;
+  const examples = facts.isWindows ? rlogExamples(facts.token) : curlExamples(facts.token, isEqual);
   const table = renderTable([
     ['node', 'URL', 'state'],
     ...nodes.map(nodeRow),
@@ -50,25 +48,25 @@ export function renderGreeting(facts: GreetingFacts): string {
   const leader = nodes.find(({ health }) => health?.role === 'master') ?? master;
   const succession = `
 Kill the node that leads, append at any other, and start it again:
-  kill -9 ${leader.pid ?? 'PID'}
+  ${examples.kill} ${leader.pid ?? 'PID'}
   ${rlog(`start ${leader.plan.name}`)}
 Hand the leadership over:
-  ${curl} -X POST ${leader.plan.url}/members/transfer`;
+  ${examples.transfer(leader.plan)}`;
   const faults =
     first &&
     `
 Make a secondary slow, lossy or deaf (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
-  ${json} -X PUT -d '{"delayMs": 5000}' ${first.plan.url}/faults
+  ${examples.delay(first.plan)}
 Stop one, and start it again:
   ${rlog(`stop ${first.plan.name}`)}
   ${rlog(`start ${first.plan.name}`)}`;
   return `
 ${table}
 
-${waitingNote(facts)}${absentNote(facts, curl)}Watch it in a browser:  ${master.plan.url}
+${waitingNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
 Try it:
-  ${json} -d '{"message": "hello"}' ${master.plan.url}/messages
-  ${curl} ${nodes.at(-1)?.plan.url}/messages${faults ?? ''}${isEqual ? succession : ''}${master.plan.certificate === null ? '' : TRUST}
+  ${examples.append(master.plan)}
+  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isEqual ? succession : ''}${master.plan.certificate === null ? '' : examples.trust}
 
 Ctrl-C stops everything.`;
 }
@@ -120,12 +118,12 @@ It goes on by itself once that comes. If it is lost for good, see what a force w
 `;
 }
 
-function absentNote({ nodes: [master, ...secondaries] }: GreetingFacts, curl: string): string {
+function absentNote({ nodes: [master, ...secondaries] }: GreetingFacts, examples: Examples): string {
   const names = secondaries.map(({ plan }) => plan.name);
   const absent = (master.health?.secondaries ?? []).map(({ id }) => id).filter((id) => !names.includes(id));
   if (absent.length === 0) return '';
   return `Members from an earlier start: ${absent.join(', ')}. A message that waits for all waits for them too;
 start as many secondaries as then (${START} --secondaries N), or remove each of them:
-${absent.map((id) => `  ${curl} -X DELETE ${master.plan.url}/members/${id}\n`).join('')}
+${absent.map((id) => `  ${examples.remove(master.plan, id)}\n`).join('')}
 `;
 }

@@ -87,7 +87,14 @@ export class Launcher {
     const nodes = await this.awaitNodes();
     const keeping = memory ? null : this.keepLogId(kept.id);
     if (nodes[0].notReady === null) await keeping;
-    const facts = { nodes, logName, token: token?.shell ?? null, isEqual, rlog };
+    const facts = {
+      nodes,
+      logName,
+      token: token?.shell ?? null,
+      isEqual,
+      isWindows: process.platform === 'win32',
+      rlog,
+    };
     const places = { dataDir: memory ? null : shownPath(dataDir), logsDir: shownPath(logsDir) };
     say(renderGreeting({ ...facts, ...places, broker, goneLog: kept.isGone ? kept.id : null }));
   }

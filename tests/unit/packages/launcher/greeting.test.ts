@@ -23,6 +23,7 @@ const facts: GreetingFacts = {
   logsDir: './data/logs',
   token: null,
   isEqual: false,
+  isWindows: false,
   rlog: (words) => `rlog ${words}`,
 };
 
@@ -120,4 +121,10 @@ describe('the greeting says', () => {
     expect(text).not.toContain('log in as');
     expect(text).toContain('gone when this stops');
   });
+});
+
+it('on Windows the lines to copy need no POSIX shell', () => {
+  const text = renderGreeting({ ...facts, isWindows: true, isEqual: true, token: '$API_TOKEN' });
+  expect(text).toContain('npx rlog append hello --url http://127.0.0.1:8000 --token TOKEN\n');
+  expect(text).not.toMatch(/curl|kill -9|['$]/);
 });
