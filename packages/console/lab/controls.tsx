@@ -32,7 +32,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
       </h2>
       {lab.problem !== null && (
         <p class="lab-problem" role="alert">
-          {sentence(lab.problem)} This is a new cluster instead.
+          {sentence(lab.problem)} A new cluster was started instead.
         </p>
       )}
       <TimeBar lab={lab} status={status} />
@@ -68,7 +68,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
 const OFFERED: Setup = { seed: 0, nodes: 3, leaders: 'master' };
 
 function rulesOf(failure: string | null, isFullyChecked: boolean): string {
-  if (failure !== null) return 'A rule of the log is broken. This should never happen: please report the link.';
-  if (isFullyChecked) return 'Every step is checked against the rules of the log. None is broken.';
-  return 'Data was lost. Every step is checked against the rules that hold after any loss. None is broken.';
+  if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';
+  if (isFullyChecked) return 'Every step is checked against the invariants of the log. None is violated.';
+  return 'Data was lost. Every step is checked against the invariants that hold after any loss. None is violated.';
 }

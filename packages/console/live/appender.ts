@@ -93,7 +93,7 @@ function outcomeOf(answer: Answer, elapsedMs: number): AppendOutcome {
 /** A request without an answer may have arrived. */
 function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): AppendOutcome {
   if (error instanceof Refusal && error.kind === 'token') throw error;
-  const gone = 'You have stopped waiting. The entry stays if the master has taken it.';
+  const gone = 'You have stopped waiting. The entry stays if the master has accepted it.';
   const detail = signal.aborted ? gone : error instanceof Error ? error.message : String(error);
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
 }

@@ -71,7 +71,7 @@ export class NodeRequests {
     const answer = { status: response.status, isOk: response.ok, body: parsed(text) };
     // As the login page of a proxy.
     if (answer.isOk && answer.body === null && text !== '')
-      throw new Refusal('What answers is no node: it sent no JSON.', 'unreachable');
+      throw new Refusal('The response is not JSON, so it did not come from a node.', 'unreachable');
     if (answer.status === 401 || answer.status === 403) throw new Refusal(detailOf(answer), 'token');
     return answer;
   }

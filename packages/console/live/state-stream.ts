@@ -79,7 +79,7 @@ export class StateStream {
         count += 1;
         this.take(event);
       }
-      return { refusal: count === 0 ? unreachable('The node ended the connection.') : null };
+      return { refusal: count === 0 ? unreachable('The node closed the connection.') : null };
     } finally {
       clearTimeout(timer);
       this.ending.signal.removeEventListener('abort', onEnd);

@@ -75,7 +75,7 @@ testInBrowser('a scene is played step by step to its end', async () => {
     await page.getByText(`Step ${step} of 5`).waitFor();
     await next.click();
   }
-  await page.getByText('It asks the master for what is missing.').waitFor();
+  await page.getByText('It fetches the missing entry from the master').waitFor();
   await page.getByText('Positions as a table').click();
   await page
     .getByRole('row', { name: /secondary-1/ })

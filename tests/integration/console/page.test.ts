@@ -187,7 +187,7 @@ testInBrowser('without a connection the page says since when, and links to the n
     expect(await links.evaluateAll((all) => all.map((link) => link.getAttribute('href')))).toEqual([
       'http://127.0.0.1:2',
     ]);
-    expect(await page.getByText(/accepts appends|appends are accepted\.$|heard within/i).allTextContents()).toEqual([
+    expect(await page.getByText(/accepts appends|appends are accepted\.$|seen within/i).allTextContents()).toEqual([
       'Without a connection it is not known whether appends are accepted.',
     ]);
     await page.evaluate(AXE);
@@ -266,7 +266,7 @@ testInBrowser('a refused page asks for a token once, and gives it to the source'
     await refuse();
     await page.getByRole('button', { name: 'Not now' }).click();
     await refuse();
-    await page.getByRole('button', { name: 'Give a token' }).click();
+    await page.getByRole('button', { name: 'Enter a token' }).click();
     await page.getByRole('textbox', { name: 'Token' }).fill('secret');
     await page.getByRole('textbox', { name: 'Token' }).press('Enter');
     expect(await script(page, (source) => source.asked.at(-1), null)).toEqual(['useToken', 'secret']);

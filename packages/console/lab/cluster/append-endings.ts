@@ -22,13 +22,13 @@ export function endingOf(answer: Answer, elapsedMs: number): AppendOutcome {
     case 'wrong-expected-seq':
       return refused(`The last entry is ${answer.head}, not the expected one.`, answer.stored ?? false);
     case 'id-conflict':
-      return refused(`Entry ${answer.seq} has this id and another message.`);
+      return refused(`Entry ${answer.seq} has this id and a different message.`);
     case 'trimmed':
       return refused(`Entry ${answer.seq} has this id, and was trimmed.`, true);
     case 'id-reserved':
-      return refused('This id has the form of those that masters give.');
+      return refused('This id has the format reserved for generated ids.');
     case 'too-large':
-      return refused(`The broker takes no message of more than ${answer.bytesMax} bytes.`);
+      return refused(`The broker rejects messages larger than ${answer.bytesMax} bytes.`);
     case 'ids-known':
     case 'split':
     case 'unreadable':
@@ -39,7 +39,7 @@ export function endingOf(answer: Answer, elapsedMs: number): AppendOutcome {
 
 /** The master's process has ended, and the connection with it. */
 export function lostConnection(node: string, elapsedMs: number): AppendOutcome {
-  const detail = `The connection to ${node} was lost. Ask again with the same id to find out.`;
+  const detail = `The connection to ${node} was lost. Retry with the same id to find out.`;
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
 }
 
@@ -52,5 +52,5 @@ function unresolved({
   if (problem === 'write-concern-timeout') return { status: 'timeout', detail: `${held} It stays in the log.` };
   if (problem === 'trimmed') return { status: 'timeout', detail: `${held} It was trimmed meanwhile.` };
   const end = problem === 'deposed' ? 'Another master was elected' : 'The master has stopped';
-  return { status: 'unknown', detail: `${end}, and may keep the entry or not. ${held}` };
+  return { status: 'unknown', detail: `${end}; the entry may or may not survive. ${held}` };
 }

@@ -56,7 +56,7 @@ export class Appends {
     const process = this.masterFor(append.to);
     const beganAt = this.world.now;
     if (process === null) {
-      const detail = append.to === undefined ? 'No master is up.' : `${append.to} is no master now.`;
+      const detail = append.to === undefined ? 'No master is up.' : `${append.to} is not the master.`;
       return this.end(append, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
     }
     const open: Open = { append, process, beganAt, request: null };

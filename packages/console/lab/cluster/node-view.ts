@@ -139,8 +139,8 @@ function troubleOf(id: string, world: World): string | null {
   const process: SimProcess | undefined = world.processes.get(id);
   const { full, extraMs } = diskAt(id, world);
   const troubles = [
-    ...(process?.isFrozen === true ? ['Its process stands still.'] : []),
-    ...(world.isBarred(id) ? ['It does not reach the broker.'] : []),
+    ...(process?.isFrozen === true ? ['Its process is frozen.'] : []),
+    ...(world.isBarred(id) ? ['It cannot reach the broker.'] : []),
     ...(full ? ['Its disk is full.'] : []),
     ...(extraMs > 0 ? [`Its disk takes ${extraMs / 1000} s longer.`] : []),
   ];

@@ -137,7 +137,7 @@ function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed
 
 /** Another log could begin beside this one. */
 function endPromise(losses: Losses, { world, ledger }: Performed): void {
-  if (mayBeginBeside(world, losses)) ledger.giveUp('another log may begin beside the one there is');
+  if (mayBeginBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 
 function heal(cluster: Performed): void {

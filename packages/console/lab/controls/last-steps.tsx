@@ -6,7 +6,9 @@ export function LastSteps({ steps }: { readonly steps: readonly string[] }) {
     <details class="lab-steps">
       <summary>Last steps</summary>
       {steps.length === 0 ? (
-        <p class="quiet">They are listed while time stands still: time in milliseconds, node, event → effects.</p>
+        <p class="quiet">
+          Steps are listed while the simulation is paused: time in milliseconds, node, event → effects.
+        </p>
       ) : (
         <ol class="scrolls">
           {steps.map((step, at) => (

@@ -65,7 +65,7 @@ export function NetworkMap({ lab, status: { nodes, broker } }: NetworkMapProps) 
           </text>
         </g>
       </svg>
-      <figcaption class="quiet">Draw across connections to cut them; click one to mend it.</figcaption>
+      <figcaption class="quiet">Draw across connections to cut them; click one to restore it.</figcaption>
     </figure>
   );
 }

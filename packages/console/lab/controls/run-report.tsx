@@ -8,7 +8,7 @@ export function RunReport({ status }: { readonly status: LabStatus }) {
       {run !== null && <pre class="lab-run scrolls">{run}</pre>}
       {failure !== null && <p class="lab-problem">{failure}</p>}
       {run !== null && isOver && failure === null && (
-        <p>The run has ended with the hash {hash}, and no rule was broken.</p>
+        <p>The run has ended with the hash {hash}, and no invariant was violated.</p>
       )}
     </>
   );

@@ -41,7 +41,7 @@ function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneS
       <div class="lab-scene-ends">
         <span class="quiet">
           Step {at + 1} of {count}
-          {isMet ? '' : isStuck ? ': it did not come to this' : ' …'}
+          {isMet ? '' : isStuck ? ': this state was not reached' : ' …'}
         </span>
         <span class="lab-line">
           <a href={`#lab?scene=${id}&step=${Math.max(at, 1)}`}>{at === 0 ? 'Again' : 'Back'}</a>

@@ -48,7 +48,7 @@ export function TimeBar({ lab, status }: TimeBarProps) {
         value={nowMs}
         onInput={({ currentTarget }) => act(() => lab.call('seek', currentTarget.valueAsNumber))}
       />
-      <output class="lab-time" title={`${Math.round(stepsPerSecond).toLocaleString('en')} steps a second`}>
+      <output class="lab-time" title={`${Math.round(stepsPerSecond).toLocaleString('en')} steps per second`}>
         {inSeconds(nowMs)}
       </output>
       <select

@@ -125,6 +125,6 @@ function unpack(text: string): unknown {
     const bytes = Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0));
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch (cause) {
-    throw new AddressError('This link to the lab is cut short or damaged.', { cause });
+    throw new AddressError('This link to the lab is truncated or damaged.', { cause });
   }
 }

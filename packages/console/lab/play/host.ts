@@ -20,7 +20,7 @@ const BUSY_MS = 26;
 /** Weight of the newest frame in the measured rate. */
 const RATE_WEIGHT = 0.1;
 
-const READ_ONLY = 'This is a run of the simulation: it goes its own way. Open a new cluster to act on the nodes.';
+const READ_ONLY = 'This is a replay of a simulation run and cannot be changed. Open a new cluster to act on the nodes.';
 
 export class LabHost {
   private readonly session: Session;

@@ -21,7 +21,7 @@ const SLICE_MS = 10;
 const UNDONE = {
   status: 'unknown',
   seq: null,
-  detail: 'Time went back to before this append.',
+  detail: 'The simulation was rewound to before this append.',
   stored: false,
   elapsedMs: 0,
 } as const;

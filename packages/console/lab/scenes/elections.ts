@@ -13,7 +13,7 @@ export const QUORUM: Scene = {
     beginning('A master and two secondaries: a majority is two nodes.'),
     {
       acts: [append('Msg1', 'majority'), { do: 'kill', node: 'secondary-1' }, { do: 'kill', node: 'secondary-2' }],
-      caption: 'Both secondaries crash. The master misses their heartbeats: first it suspects them, then it is sure.',
+      caption: 'Both secondaries crash. The master misses their heartbeats and marks them Suspected, then Unhealthy.',
       holds: ({ view }) => view.quorum?.ok === false,
     },
     {
@@ -29,7 +29,7 @@ export const QUORUM: Scene = {
     },
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
-      caption: 'One of them is back, which makes a majority: the master takes appends again, by itself.',
+      caption: 'One of them restarts, which restores the quorum: the master accepts appends again automatically.',
       holds: ({ view }) => view.closed === null,
     },
     {
@@ -43,33 +43,33 @@ export const QUORUM: Scene = {
 
 export const TAKEOVER: Scene = {
   id: 'takeover',
-  title: 'A takeover',
+  title: 'Failover',
   setup: { seed: 4, nodes: 3, leaders: 'any' },
   steps: [
-    beginning('Three nodes, each of which may lead. node-1 has begun the log, and leads it.'),
+    beginning('Three nodes, each of which may lead. node-1 has bootstrapped the log, and leads it.'),
     {
       acts: [append('Msg1', 'majority')],
-      caption: 'Msg1 is acknowledged with w=majority: from now on, no loss of a single node can take it away.',
+      caption: 'Msg1 is acknowledged with w=majority: from now on, it survives the loss of any single node.',
       pace: 0.02,
       holds: (seen) => seen.isAcknowledged('Msg1'),
     },
     {
       acts: [{ do: 'kill', node: 'node-1' }],
       caption:
-        'The master crashes. The others miss its announcements, one of them takes the lock at the broker, and asks for votes: a majority elects it.',
+        'The master crashes. The others miss its heartbeats, one of them takes the lock at the broker, and asks for votes: a majority elects it.',
       pace: 0.5,
       holds: ({ view }) => view.master !== null && view.master !== 'node-1' && view.closed === null,
     },
     {
       acts: [append('Msg2', 'majority')],
-      caption: 'The new master has Msg1, since who lacks a committed entry gets no majority. It goes on with Msg2.',
+      caption: 'The new master has Msg1, because a candidate that lacks a committed entry cannot win. It appends Msg2.',
       forMs: 200,
       holds: (seen) =>
         seen.isAcknowledged('Msg2') && isEqual(seen.messagesOf(seen.view.master ?? ''), ['Msg1', 'Msg2']),
     },
     {
       acts: [{ do: 'start', node: 'node-1' }],
-      caption: 'The former master is back, as a secondary. It gets what it missed, and nobody else is elected.',
+      caption: 'The former master rejoins as a secondary and catches up. No election is needed.',
       holds: (seen) => isWell(seen.view) && isEqual(seen.messagesOf('node-1'), ['Msg1', 'Msg2']),
     },
   ],
@@ -80,7 +80,7 @@ export const SPLIT_BRAIN: Scene = {
   title: 'A split-brain attempt',
   setup: { seed: 5, nodes: 3, leaders: 'any' },
   steps: [
-    beginning('Three nodes, each of which may lead. The lock at the broker keeps all but one from trying.'),
+    beginning('Three nodes, each of which may lead. The lock at the broker allows one candidate at a time.'),
     {
       acts: [append('Msg1', 'all')],
       caption: 'node-1 leads in epoch 1. Msg1 is on all nodes.',
@@ -89,7 +89,7 @@ export const SPLIT_BRAIN: Scene = {
     {
       acts: [{ do: 'freeze', node: 'node-1' }, { do: 'forget lock' }],
       caption:
-        'The machine of the master stands still for a while, and a broker that was parted forgets who has the lock. Another node takes it, and is elected in epoch 2.',
+        'The master freezes, and a partitioned broker loses track of its lock. Another node acquires the lock and is elected in epoch 2.',
       holds: ({ view }) => view.master !== 'node-1' && view.master !== null && view.closed === null,
     },
     {
@@ -102,7 +102,7 @@ export const SPLIT_BRAIN: Scene = {
     {
       acts: [{ do: 'thaw', node: 'node-1' }],
       caption:
-        'The old master goes on as if nothing had happened, and takes the append into its own log. Now two nodes lead. But no majority follows the old epoch any more, so the old master cannot commit, and its client waits.',
+        'The old master resumes, unaware of the election, and appends the entry to its own log. Now two nodes lead. But no majority follows the old epoch any more, so the old master cannot commit, and its client waits.',
       forMs: 500,
       holds: (seen) =>
         seen.outcomeOf('Late') === null &&
@@ -112,14 +112,14 @@ export const SPLIT_BRAIN: Scene = {
     {
       acts: [{ do: 'blink', node: 'node-1' }],
       caption:
-        'The broker agrees with itself again, and closes the connection of the old master. That one hears of the higher epoch and becomes a secondary. Its client is told that nobody knows what becomes of the entry.',
+        'The partition heals, and the broker closes the connection of the old master. It sees the higher epoch and steps down. Its client is told that the outcome of the append is unknown.',
       pace: 0.5,
       holds: (seen) => seen.outcomeOf('Late')?.status === 'unknown',
     },
     {
       acts: [],
       caption:
-        'It cuts what only it had, and gets what it missed. All nodes have one log again, with every entry that was acknowledged.',
+        'It truncates its uncommitted entry and catches up. All nodes have one log again, with every entry that was acknowledged.',
       holds: (seen) => isWell(seen.view) && NODES.every((id) => isEqual(seen.messagesOf(id), ['Msg1', 'Msg2'])),
     },
   ],

@@ -46,7 +46,7 @@ export const FIGURE_8: Scene = {
         ...join('node-3', 'node-4', 'node-5'),
       ],
       caption:
-        '(b) Now the other two are cut off, and the broker loses what it kept for the three. node-3 is elected in a higher epoch, and writes the first record of that epoch. The record gets lost on its way, so no other node has it.',
+        '(b) Now the other two are cut off, and the broker loses the backlog for the three. node-3 is elected in a higher epoch, and writes the first record of that epoch. The record gets lost on its way, so no other node has it.',
       holds: (seen) => {
         const { role, epoch } = seen.node('node-3');
         const isFirst = role === 'master' && epoch > 1 && seen.lastEpochOf('node-3') === epoch;
@@ -61,13 +61,13 @@ export const FIGURE_8: Scene = {
         ...join('node-1', 'node-2'),
       ],
       caption:
-        '(c) node-3 is cut off, and node-1 and node-2 are back. One of them is elected, and Old spreads: a majority has it. It is still not committed, because the new epoch has no record on a majority yet.',
+        '(c) node-3 is cut off, and node-1 and node-2 are back. One of them is elected, and Old is replicated: a majority has it. It is still not committed, because the new epoch has no record on a majority yet.',
       holds: (seen) => holdersOfOld(seen).length >= 3 && seen.view.commit === 0 && !seen.isAcknowledged('Old'),
     },
     {
       acts: [...cut('node-1', 'node-2'), ...join('node-3')],
       caption:
-        '(d) This is why: both are cut off again, and node-3 is elected. Its last record is of a higher epoch than Old, so the others vote for it. They replace Old by what node-3 has.',
+        '(d) This is why: both are cut off again, and node-3 is elected. Its last record is of a higher epoch than Old, so the others vote for it. They truncate Old and follow node-3.',
       holds: (seen) =>
         seen.view.master === 'node-3' &&
         seen.view.closed === null &&
@@ -77,7 +77,7 @@ export const FIGURE_8: Scene = {
     {
       acts: [append('New', 'majority')],
       caption:
-        'node-3 goes on with New, at the place that Old had. A majority has it, and it is of the present epoch: it is committed.',
+        'node-3 appends New at the seq that Old had. A majority has it, and it is of the current epoch: it is committed.',
       holds: (seen) => seen.isAcknowledged('New'),
     },
     {

@@ -20,14 +20,14 @@ export const REJOIN: Scene = {
     },
     {
       acts: [{ do: 'purge queue', node: 'secondary-2' }, append('Msg3', 2)],
-      caption: 'To make it harder, the broker loses what is in that queue. Then a third message follows.',
+      caption: 'To make it harder, the broker loses the contents of that queue. Then a third message follows.',
       forMs: 500,
       holds: (seen) => seen.isAcknowledged('Msg3'),
     },
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
       caption:
-        'secondary-2 is back. Its queue has only Msg3, which cannot follow on nothing: it fetches the first two from the master, and then has all three in order.',
+        'secondary-2 is back. Its queue has only Msg3, which leaves a gap: it fetches the first two from the master, and then has all three in order.',
       pace: 0.25,
       holds: (seen) => isEqual(seen.messagesOf('secondary-2'), FOUR.slice(0, 3)),
     },
@@ -59,7 +59,7 @@ export const GAP: Scene = {
     {
       acts: [{ do: 'faults', node: 'secondary-1', change: { dropRate: 0 } }, append('Msg4', 2)],
       caption:
-        'Msg4 arrives. secondary-1 has 1, 2 and 4 now, and puts 4 aside: a reader of it sees Msg1 and Msg2, and never a log with a hole.',
+        'Msg4 arrives. secondary-1 has 1, 2 and 4 now, and buffers 4: a reader of it sees Msg1 and Msg2, and never a log with a gap.',
       pace: 0.02,
       holds: (seen) => {
         const { applied, buffered } = seen.node('secondary-1');
@@ -69,7 +69,7 @@ export const GAP: Scene = {
     },
     {
       acts: [],
-      caption: 'It asks the master for what is missing. With 3 there, 4 follows from where it was put aside.',
+      caption: 'It fetches the missing entry from the master, appends 3, and then appends 4 from its buffer.',
       pace: 0.1,
       holds: (seen) => isEqual(seen.messagesOf('secondary-1'), FOUR),
     },
@@ -102,7 +102,7 @@ export const WIPED_DISK: Scene = {
     },
     {
       acts: [],
-      caption: 'Once it has caught up, the master gives the new disk a vote.',
+      caption: 'Once it has caught up, the master promotes it to voter with its new disk.',
       holds: ({ view }) => isWell(view),
     },
   ],

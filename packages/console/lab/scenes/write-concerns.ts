@@ -12,7 +12,7 @@ export const BLOCKING: Scene = {
   title: 'Blocking replication',
   setup: THREE,
   steps: [
-    beginning('A master and two secondaries. The master alone takes appends; each node keeps a log of its own.'),
+    beginning('A master and two secondaries. Only the master accepts appends; each node keeps a log of its own.'),
     {
       acts: [append('Msg1', 'all')],
       caption:
@@ -48,7 +48,7 @@ export const CONCERNS: Scene = {
     ),
     {
       acts: [{ do: 'stop', node: 'secondary-2' }],
-      caption: 'secondary-2 stops. Two of three nodes are a majority, so appends are still taken.',
+      caption: 'secondary-2 stops. Two of three nodes are a majority, so appends are still accepted.',
       forMs: 1_000,
       holds: ({ view }) => view.closed === null && view.quorum?.alive === 2,
     },
@@ -70,13 +70,13 @@ export const CONCERNS: Scene = {
     {
       acts: [append('Msg3', 3), append('Msg4', 1)],
       caption:
-        'w=3 needs the node that is away: the client of Msg3 waits. Nobody else does: Msg4 with w=1 is answered.',
+        'w=3 needs the node that is down: the client of Msg3 waits. Other clients are not blocked: Msg4 with w=1 is answered.',
       forMs: 2_000,
       holds: (seen) => seen.outcomeOf('Msg3') === null && seen.isAcknowledged('Msg4'),
     },
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
-      caption: 'secondary-2 is back. It gets all that it missed, in order, and Msg3 is answered.',
+      caption: 'secondary-2 is back. It catches up in order, and Msg3 is answered.',
       holds: (seen) =>
         seen.isAcknowledged('Msg3') && isEqual(seen.messagesOf('secondary-2'), ['Msg1', 'Msg2', 'Msg3', 'Msg4']),
     },

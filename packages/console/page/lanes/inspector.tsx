@@ -20,9 +20,9 @@ const WORDS: Readonly<Record<CellState, string>> = {
   committed: 'holds it, committed',
   held: 'holds it, not known to be committed',
   buffered: 'holds it out of order: entries before it are missing',
-  fetching: 'does not hold it yet, and catches up',
+  fetching: 'does not hold it yet, and is catching up',
   missing: 'does not hold it',
-  cut: 'held another entry here, which a new master cut',
+  cut: 'held another entry here, which a new master truncated',
   other: 'holds an entry here that is not in this log',
 };
 
@@ -69,7 +69,7 @@ function Message({ text }: { readonly text: string }) {
 function History({ seq, nodes }: { readonly seq: number; readonly nodes: number }) {
   const history = useHistory(seq, nodes);
   if (history === undefined) return <p class="history" />;
-  if (history === null) return <p class="history quiet">Its history is not kept any more.</p>;
+  if (history === null) return <p class="history quiet">Its history is no longer retained.</p>;
   if (typeof history === 'string') return <p class="history quiet">{history}</p>;
   return (
     <ol class="history" aria-label="Since the master received it">

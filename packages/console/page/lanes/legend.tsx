@@ -10,7 +10,7 @@ const WORDS: Readonly<Record<CellState, string>> = {
   buffered: 'Held out of order',
   fetching: 'Catching up',
   missing: 'Missing',
-  cut: 'Cut',
+  cut: 'Truncated',
   other: "Not this log's",
 };
 

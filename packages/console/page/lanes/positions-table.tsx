@@ -24,7 +24,7 @@ export function PositionsTable({ nodes, head }: PositionsTableProps) {
               <th class="number-cell">Committed up to</th>
               <th>Missing</th>
               <th>Out of order</th>
-              <th>Cut last</th>
+              <th>Last truncated</th>
             </tr>
           </thead>
           <tbody>

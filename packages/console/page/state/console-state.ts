@@ -181,7 +181,7 @@ export class ConsoleState {
   }
 }
 
-const STOPPED_WAITING = 'You stopped waiting. If the master took the entry, it stays in the log.';
+const STOPPED_WAITING = 'You stopped waiting. If the master accepted the entry, it stays in the log.';
 
 /** @throws what is no refusal: a fault of the page */
 function asRefusal(error: unknown): Refusal {

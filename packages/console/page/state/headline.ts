@@ -19,10 +19,10 @@ const PREDICATES: Readonly<Record<NodeState, string | null>> = {
   'read-only': null,
   recovering: 'is recovering',
   Suspected: 'is silent',
-  Unhealthy: 'is away',
-  Unknown: 'was never heard',
+  Unhealthy: 'is down',
+  Unknown: 'was never seen',
   foreign: 'holds another log',
-  differs: 'has a log that differs',
+  differs: 'has a divergent log',
   unreachable: 'is unreachable',
   stopped: 'is stopped',
 };
@@ -37,7 +37,7 @@ export function headline({ closed, nodes, master }: ClusterView): Headline {
     const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
     // A master without the broker hears no node, and they may all be up.
     if (isShort && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };
-    const why = isShort ? `Too few nodes are up without ${list(missing)}. Reads go on.` : detail;
+    const why = isShort ? `Too few nodes are up without ${list(missing)}. Reads still work.` : detail;
     return { tone: 'bad', text: 'No appends accepted', reason: why };
   }
   if (master === null) return { tone: 'busy', text: 'No master', reason: 'No node leads the log at the moment.' };

@@ -70,7 +70,7 @@ function AppendForm({ nodes }: { readonly nodes: number }) {
       </label>
       <label class="field">
         <span>Id</span>
-        <input name="id" maxLength={128} autocomplete="off" placeholder="made here" />
+        <input name="id" maxLength={128} autocomplete="off" placeholder="generated" />
       </label>
       <label class="field">
         <span>Expected head</span>
@@ -136,7 +136,7 @@ const ENDS: Readonly<Record<AppendOutcome['status'], { readonly tone: Tone; read
 const STORED = {
   true: 'The entry is in the log.',
   false: 'Nothing was stored.',
-  unknown: 'It may be in the log. Sent again with the same id, it is stored once.',
+  unknown: 'It may be in the log. A retry with the same id stores it only once.',
 } as const;
 
 function Flight({ append, wait }: { readonly append: SentAppend; readonly wait: string | null }) {

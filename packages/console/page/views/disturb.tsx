@@ -41,7 +41,7 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
     >
       {nodes.length === 0 ? (
         <p class="empty">
-          No node takes faults. Secondaries take them with <code>FAULT_INJECTION=true</code>.
+          Fault injection is disabled. Enable it on secondaries with <code>FAULT_INJECTION=true</code>.
         </p>
       ) : (
         <div class="disturb">
@@ -52,8 +52,7 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
       )}
       {servedBy !== undefined && (
         <p class="quiet">
-          <bdi>{servedBy}</bdi> serves this page, and could not be started again from it: another node's page can stop
-          it.
+          <bdi>{servedBy}</bdi> serves this page and could not be restarted from it. Stop it from another node's page.
         </p>
       )}
     </Panel>

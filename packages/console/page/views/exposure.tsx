@@ -9,7 +9,7 @@ export function Exposure({ view: { exposure, head } }: { readonly view: ClusterV
   return (
     <Panel title="Exposure" area="area-exposure">
       {exposure === null ? (
-        <p class="empty">Only a master knows it, and none leads the log.</p>
+        <p class="empty">Only the master knows this, and there is no master.</p>
       ) : (
         <>
           <dl class="exposed">

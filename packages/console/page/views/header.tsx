@@ -53,7 +53,7 @@ function Link({ state }: { readonly state: ConsoleState }) {
             state.tokenQuestion.value = link.message;
           }}
         >
-          Give a token
+          Enter a token
         </button>
       )}
     </span>

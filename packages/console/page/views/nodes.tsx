@@ -79,9 +79,9 @@ function noteOf(node: NodeView, { head, master }: ClusterView): string {
   if (node.trouble !== null) return node.trouble;
   if (node.foreignLog !== null) return `It holds the log ${node.foreignLog}.`;
   if (node.differsAt !== null && node.differsAt > 0) return `Its log differs from seq ${count(node.differsAt)} on.`;
-  if (node.isCatchingUp) return `Catches up: ${count(Math.max(0, head - node.applied))} entries to fetch.`;
+  if (node.isCatchingUp) return `Catching up: ${count(Math.max(0, head - node.applied))} entries to fetch.`;
   if (node.id === master) return node.holdsLock ? 'Leads the log and holds its lock.' : 'Leads the log.';
-  if (master === null) return 'No master hears it.';
-  if (node.lastSeenMs === null) return `Not heard by ${master} yet.`;
-  return node.lastSeenMs < 1000 ? 'Heard within the last second.' : `Last heard ${duration(node.lastSeenMs)} ago.`;
+  if (master === null) return 'No master is in contact with it.';
+  if (node.lastSeenMs === null) return `Not seen by ${master} yet.`;
+  return node.lastSeenMs < 1000 ? 'Seen within the last second.' : `Last seen ${duration(node.lastSeenMs)} ago.`;
 }

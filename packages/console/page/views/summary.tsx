@@ -24,7 +24,7 @@ export function Summary({ view }: { readonly view: ClusterView }) {
       <dl class="figures figures-large">
         <Figure name="Head" means="The newest entry" value={count(view.head)} />
         <Figure name="Commit" means="A majority holds every entry up to this one" value={count(view.commit)} />
-        <Figure name="Entries/s" means="New entries a second" value={perSecond === null ? '–' : rate(perSecond)} />
+        <Figure name="Entries/s" means="New entries per second" value={perSecond === null ? '–' : rate(perSecond)} />
         <Figure name="Epoch" means="Grows with every change of master" value={count(view.epoch)} />
         <Figure
           name="Nodes up"

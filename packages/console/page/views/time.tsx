@@ -29,7 +29,7 @@ function Charts({ samples, master }: { readonly samples: readonly Sample[]; read
   return (
     <div class="charts">
       <Chart
-        title="Entries a second"
+        title="Entries per second"
         times={seconds}
         lines={[{ name: 'appended', curve: throughput(samples) }]}
         write={rate}

@@ -28,7 +28,7 @@ export function TokenDialog() {
       }}
     >
       <form onSubmit={submit}>
-        <h2 id={title}>The node asks for a token</h2>
+        <h2 id={title}>The node requires a token</h2>
         <p class="quiet">{question}</p>
         <label class="field">
           <span>Token</span>

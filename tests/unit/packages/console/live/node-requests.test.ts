@@ -26,7 +26,7 @@ test('a page of a proxy is no answer of a node', async () => {
   const login: RequestListener = (_, response) => void response.end('<h1>Log in</h1>');
   await expect(asked(login)).rejects.toMatchObject({
     kind: 'unreachable',
-    message: expect.stringContaining('it sent no JSON'),
+    message: expect.stringContaining('is not JSON'),
   });
 });
 

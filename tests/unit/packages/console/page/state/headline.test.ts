@@ -22,7 +22,7 @@ test.each([
     'a majority is missing',
     { closed: { reason: 'no-quorum', detail: 'Long.', missing: ['secondary-1', 'secondary-2'] } },
     'No appends accepted',
-    'Too few nodes are up without secondary-1 and secondary-2. Reads go on.',
+    'Too few nodes are up without secondary-1 and secondary-2. Reads still work.',
   ],
   [
     'the master has lost the broker, and hears nobody',
