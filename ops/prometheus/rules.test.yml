@@ -17,7 +17,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
-              summary: No master reigns over the log orders, so it takes no appends.
+              summary: No master is elected for the log orders, so appends are refused.
               runbook: docs/operations/monitoring.md#no-master
 
   - name: no node answers at all
@@ -28,7 +28,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: No master reigns over the log , so it takes no appends.
+              summary: No master is elected for the log , so appends are refused.
               runbook: docs/operations/monitoring.md#no-master
 
   - name: a standby takes over within seconds
@@ -58,7 +58,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
-              summary: Too few nodes of the log orders are alive, so it takes no appends.
+              summary: Too few nodes of the log orders are alive, so appends are refused.
               runbook: docs/operations/monitoring.md#no-quorum
 
   - name: an entry stays uncommitted
@@ -74,7 +74,7 @@ tests:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
               summary: >-
-                An entry of the log orders has not been committed for 45s. A lost disk could take it.
+                An entry of the log orders has not been committed for 45s. A disk failure could lose it.
               runbook: docs/operations/monitoring.md#exposed-entries
 
   - name: one member lags for long, another one catches up
@@ -128,7 +128,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders, node: master, member: secondary-3, status: Differs }
             exp_annotations:
-              summary: secondary-3 holds other entries than the master of orders.
+              summary: secondary-3 has diverged from the master of orders.
               runbook: docs/operations/monitoring.md#a-member-differs
 
   - name: a disk fills up, also one without a minimum
@@ -150,12 +150,12 @@ tests:
           - exp_labels: { severity: page, log: orders, node: master }
             exp_annotations:
               summary: >-
-                The disk of master has 512MiB free. Below DISK_FREE_MIN the node takes no entries.
+                The disk of master has 512MiB free. Below DISK_FREE_MIN the node refuses writes.
               runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
           - exp_labels: { severity: page, log: orders, node: secondary-1 }
             exp_annotations:
               summary: >-
-                The disk of secondary-1 has 100MiB free. Below DISK_FREE_MIN the node takes no entries.
+                The disk of secondary-1 has 100MiB free. Below DISK_FREE_MIN the node refuses writes.
               runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
   - name: the broker has an alarm, then is gone
@@ -172,7 +172,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
-              summary: RabbitMQ takes no messages of the log orders, so it takes no appends.
+              summary: RabbitMQ blocks the publishers of the log orders, so appends are refused.
               runbook: docs/operations/monitoring.md#the-broker-is-blocked
       - { eval_time: 3m, alertname: RlogBrokerDisconnected, exp_alerts: [] }
       - eval_time: 5m
@@ -180,7 +180,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders, node: master }
             exp_annotations:
-              summary: master of the log orders has no session with RabbitMQ.
+              summary: master of the log orders is not connected to RabbitMQ.
               runbook: docs/operations/monitoring.md#no-session-with-the-broker
 
   - name: the queue of a member is full

@@ -9,7 +9,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
-          summary: No master reigns over the log {{ $labels.log }}, so it takes no appends.
+          summary: No master is elected for the log {{ $labels.log }}, so appends are refused.
           runbook: docs/operations/monitoring.md#no-master
 
       - alert: RlogNoQuorum
@@ -17,7 +17,7 @@ groups:
         for: 15s
         labels: { severity: page }
         annotations:
-          summary: Too few nodes of the log {{ $labels.log }} are alive, so it takes no appends.
+          summary: Too few nodes of the log {{ $labels.log }} are alive, so appends are refused.
           runbook: docs/operations/monitoring.md#no-quorum
 
       - alert: RlogExposed
@@ -26,7 +26,7 @@ groups:
         annotations:
           summary: >-
             An entry of the log {{ $labels.log }} has not been committed for
-            {{ $value | humanizeDuration }}. A lost disk could take it.
+            {{ $value | humanizeDuration }}. A disk failure could lose it.
           runbook: docs/operations/monitoring.md#exposed-entries
 
       - alert: RlogMemberLagging
@@ -57,7 +57,7 @@ groups:
         expr: rlog_member_status{status="Differs"} == 1
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.member }} holds other entries than the master of {{ $labels.log }}.'
+          summary: '{{ $labels.member }} has diverged from the master of {{ $labels.log }}.'
           runbook: docs/operations/monitoring.md#a-member-differs
 
       - alert: RlogDiskNearlyFull
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: >-
             The disk of {{ $labels.node }} has {{ $value | humanize1024 }}B free. Below DISK_FREE_MIN
-            the node takes no entries.
+            the node refuses writes.
           runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
       - alert: RlogBrokerBlocked
@@ -75,7 +75,7 @@ groups:
         for: 15s
         labels: { severity: page }
         annotations:
-          summary: RabbitMQ takes no messages of the log {{ $labels.log }}, so it takes no appends.
+          summary: RabbitMQ blocks the publishers of the log {{ $labels.log }}, so appends are refused.
           runbook: docs/operations/monitoring.md#the-broker-is-blocked
 
       - alert: RlogBrokerDisconnected
@@ -83,7 +83,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.node }} of the log {{ $labels.log }} has no session with RabbitMQ.'
+          summary: '{{ $labels.node }} of the log {{ $labels.log }} is not connected to RabbitMQ.'
           runbook: docs/operations/monitoring.md#no-session-with-the-broker
 
       - alert: RlogQueueOverflowed
