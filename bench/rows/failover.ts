@@ -91,7 +91,7 @@ async function handOver({ url }: BenchNode): Promise<number> {
     const answer = await fetch(`${url}/members/transfer`, { method: 'POST' });
     if (answer.ok) return askedAt;
     const refusal = await answer.text();
-    if (!refusal.includes('has not said yet') || askedAt > givenUpAt)
+    if (!refusal.includes('has not reported yet') || askedAt > givenUpAt)
       throw new Error(`the transfer was refused: ${refusal}`);
     await pause(RETRY_MS);
   }

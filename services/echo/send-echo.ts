@@ -58,6 +58,6 @@ function readAnswer(url: string, body: string): string {
   try {
     return answerSchema.parse(JSON.parse(body)).message;
   } catch (cause) {
-    throw new EchoError(`what answers at ${url} is no echo server`, { cause });
+    throw new EchoError(`the server at ${url} is not an echo server`, { cause });
   }
 }

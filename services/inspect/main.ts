@@ -43,7 +43,7 @@ async function run(asked: Wanted): Promise<number> {
 
 async function nothingIn(directory: string): Promise<string> {
   const isPermitted = await hasBeginPermission({ fileSystem: nodeFileSystem, directory });
-  const permission = isPermitted ? ' Its node may begin a new log, once.' : '';
+  const permission = isPermitted ? ' Its node may bootstrap a new log, once.' : '';
   return `There is no store in ${directory}: no store.json, and no segment of a log.${permission}`;
 }
 

@@ -24,7 +24,7 @@ export function summaryOf(found: Inspection): string {
     ...(found.checkpoint === null ? [] : [line('checkpoint', `of the records up to index ${found.checkpoint}`)]),
     ...(found.tornBytes === 0
       ? []
-      : [line('torn tail', `${counted(found.tornBytes, 'byte')}, which the next open cuts`)]),
+      : [line('torn tail', `${counted(found.tornBytes, 'byte')}, which the next start truncates`)]),
     ...found.damages.map((damage) => line('DAMAGE', damageOf(damage))),
     ...found.setAside.map((folder) => line('set aside', folder)),
   ].join('\n');
@@ -48,8 +48,8 @@ function stateLines({ runningPid, salvage, isRenewalAsked, hasBeginPermission }:
       line('being replaced', `since ${salvage.what} (${salvage.phase}); the old files are in ${salvage.folder}`),
     );
   }
-  if (isRenewalAsked) lines.push(line('renewal', 'the next open makes a new store of this one'));
-  if (hasBeginPermission) lines.push(line('permission', 'its node may begin a new log, once'));
+  if (isRenewalAsked) lines.push(line('renewal', 'the next start rebuilds this store under a new store id'));
+  if (hasBeginPermission) lines.push(line('permission', 'its node may bootstrap a new log, once'));
   return lines;
 }
 
@@ -62,7 +62,7 @@ function promiseOf({ promised }: Inspection): string {
 }
 
 function listLines({ list }: Inspection): string[] {
-  if (list === null) return [line('voters', 'the log has no list of members')];
+  if (list === null) return [line('voters', 'the log has no configuration')];
   const { index, voters, members, removed, forced } = list;
   return [
     line('voters', `${namesOf(voters.map(voterOf))} (record ${index}${forced ? ', forced by an operator' : ''})`),

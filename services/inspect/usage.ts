@@ -14,6 +14,6 @@ export const PROGRAM = defineProgram({
   },
   operands: { min: 1, max: 1, rule: 'Exactly one folder must be given.' },
   notes:
-    'Exit codes: 0 done, also when damage was found; 1 there is no store in the folder, or it cannot be read; 2 wrong use.\n\n' +
+    'Exit codes: 0 done, also when damage was found; 1 there is no store in the folder, or it cannot be read; 2 usage error.\n\n' +
     'Examples:\n  rlog inspect data/master\n  rlog inspect data/master --entries > log.ndjson',
 });

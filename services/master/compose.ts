@@ -55,7 +55,7 @@ export type MasterNode = MasterPort &
     storingMs(): number;
   };
 
-const FIXED_ROLE = 'This process is a master and nothing else: PROMOTABLE=true lets nodes change their roles.';
+const FIXED_ROLE = 'This process has a fixed role. Leadership transfer requires PROMOTABLE=true.';
 
 export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
   const { settings, store, logger } = context;

@@ -104,7 +104,7 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
     fault: (of) =>
       suspectAfterMs(of) > 2 * of.HEARTBEAT_INTERVAL_MS
         ? null
-        : `must be more than twice HEARTBEAT_INTERVAL_MS (${of.HEARTBEAT_INTERVAL_MS}), not ${suspectAfterMs(of)}: one late heartbeat is no reason to suspect`,
+        : `must be more than twice HEARTBEAT_INTERVAL_MS (${of.HEARTBEAT_INTERVAL_MS}), not ${suspectAfterMs(of)}: one late heartbeat must not mark a member as Suspected`,
   },
   {
     variable: 'UNHEALTHY_AFTER_MS',
@@ -145,17 +145,14 @@ const relations: readonly SettingRelation<typeof MASTER_FIELDS>[] = [
   {
     variable: 'LOG_NAME',
     needs: [],
-    fault: (of) =>
-      of.LOG_NAME === 'new'
-        ? 'must not be new: an operator who forces a log names it, and "new" asks for another one'
-        : null,
+    fault: (of) => (of.LOG_NAME === 'new' ? 'must not be new: that name is reserved for forcing a new log' : null),
   },
   {
     variable: 'LOG_ID',
     needs: ['LOG_STORE'],
     fault: (of) =>
       isInMemory(of.LOG_STORE) && of.LOG_ID !== 'auto'
-        ? `must be auto with LOG_STORE=${of.LOG_STORE}, not ${of.LOG_ID}: a log in memory ends when all its nodes have restarted, and another one begins`
+        ? `must be auto with LOG_STORE=${of.LOG_STORE}, not ${of.LOG_ID}: an in-memory log gets a new id when all its nodes restart`
         : null,
   },
   {
@@ -272,5 +269,5 @@ function readStreamBytes(text: string): { readonly value: number | null } | { re
   const value = /^[0-9]{1,16}$/.test(text) ? Number(text) : 0;
   return value >= MEBIBYTE && value <= Number.MAX_SAFE_INTEGER
     ? { value }
-    : wrong(text, `must be 0, for no bound, or a whole number of ${MEBIBYTE} or more`);
+    : wrong(text, `must be 0, for no limit, or a whole number of ${MEBIBYTE} or more`);
 }

@@ -15,7 +15,7 @@ import type { MasterView } from './core/view';
 import type { MasterHealth, MemberHealth, Unsurvivable } from './ports';
 
 const WITHOUT_QUORUM =
-  'QUORUM_APPEND=false: an acknowledged entry can be lost with a minority, and two masters can reign';
+  'QUORUM_APPEND=false: an acknowledged entry can be lost with a minority, and two masters can lead at once';
 
 const USELESS = 'any node of this log may lead, so this standby never does: set PROMOTABLE=true here, and not STANDBY';
 
@@ -92,7 +92,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
 }
 
 export function masterReadiness(view: MasterView, shortage: Shortage | null, now: number): Readiness {
-  if (shortage !== null) return { ready: false, reason: tooLittleRoom('no entry is taken', shortage).message };
+  if (shortage !== null) return { ready: false, reason: tooLittleRoom('appends are refused', shortage).message };
   const reason = view.whyNotReady(now);
   return reason === null ? { ready: true } : { ready: false, reason };
 }
@@ -127,8 +127,8 @@ function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: 
   const which = voters.length === disks ? voters.join(', ') : `${disks} of ${voters.join(', ')}`;
   const missing = names.filter((id) => !voters.includes(id));
   const detail =
-    `${voters.length} of ${nodes} nodes have a vote. To lose the ${disks === 1 ? 'disk' : 'disks'} of ${which} would need an operator's force, and could ` +
-    `lose acknowledged entries. ${missing.join(', ')} ${missing.length === 1 ? 'gets' : 'get'} a vote once up and caught up.`;
+    `${voters.length} of ${nodes} nodes are voters. Losing the ${disks === 1 ? 'disk' : 'disks'} of ${which} would need a forced reconfiguration, and could ` +
+    `lose acknowledged entries. ${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} promoted once up and caught up.`;
   return { disks, of: voters, detail };
 }
 
@@ -138,10 +138,12 @@ function warningsOf({ identity, outline, isUseless }: MasterView, settings: Mast
   const hasLog = outline.newestConfiguration().members !== null;
   const logId = identity === null ? '' : logIdOf(identity);
   if (hasLog && settings.logId === 'new')
-    warnings.push(`LOG_ID=new, and the log has begun: set LOG_ID=${logId}, or a lost disk could begin another log`);
+    warnings.push(
+      `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
+    );
   if (hasLog && settings.logId === 'auto' && settings.openMembership)
     warnings.push(
-      `OPEN_MEMBERSHIP=true with LOG_ID=auto: nobody knows all who hold this log; set LOG_ID=${logId}, or a lost disk could begin another one`,
+      `OPEN_MEMBERSHIP=true with LOG_ID=auto: the nodes that hold this log are not all known; set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
   return warnings;
 }

@@ -83,7 +83,7 @@ export class MasterReporter {
 
   private whyClosed(now: number, { storage }: MasterHealth): MasterReport['closed'] {
     if (storage !== undefined)
-      return { reason: 'storage', detail: tooLittleRoom('no entry is taken', storage).message, missing: [] };
+      return { reason: 'storage', detail: tooLittleRoom('appends are refused', storage).message, missing: [] };
     const refusal = this.parts.view.refusal(now);
     const former = this.closed;
     const missing = refusal?.missing.map(({ id }) => id) ?? [];
@@ -156,7 +156,7 @@ function counted({ masterOnly, belowMajority }: ReturnType<typeof exposure>) {
 
 /** The gravest of what `/health` says in sentences. */
 function troubleOf({ broker, waitingFor, unsurvivable, warning }: MasterHealth): string | null {
-  if (broker.trouble !== undefined) return `No session with the broker: ${broker.trouble}`;
+  if (broker.trouble !== undefined) return `No connection to the broker: ${broker.trouble}`;
   if (waitingFor !== undefined) return `Waiting for ${waitingFor}.`;
   return unsurvivable?.detail ?? warning ?? null;
 }

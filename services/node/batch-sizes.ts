@@ -68,8 +68,8 @@ export class BatchSizes {
     const [bytes, bytesMax] = [messageBytesOf(length), this.limit.bytesMax];
     const what = control === null ? `entry ${seq}` : `record ${index}`;
     const sentence =
-      `${what} makes a message of ${bytes} bytes, and the broker takes ${bytesMax}: set max_message_size in ` +
-      `rabbitmq.conf to ${bytes} or more. Until then ${what} and what follows reaches no further node`;
+      `${what} makes a message of ${bytes} bytes, and the broker accepts ${bytesMax}: set max_message_size in ` +
+      `rabbitmq.conf to ${bytes} or more. Until then ${what} and later records cannot be replicated`;
     if (this.tooLarge === sentence) return;
     this.tooLarge = sentence;
     this.events.trace('error', 'broker.record-too-large', { index, bytes, bytesMax });

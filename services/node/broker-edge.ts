@@ -278,7 +278,7 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
 }
 
 function unheard(silentMs: number): AmqpError {
-  const message = `no other node was heard through this broker for ${Math.round(silentMs / 1000)} s`;
+  const message = `no other node was reachable through this broker for ${Math.round(silentMs / 1000)} s`;
   return new AmqpError(message, { code: 'timeout', blastRadius: 'connection' });
 }
 

@@ -238,13 +238,13 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   /** Ends the process. The next start begins with the snapshot. */
   private async installSnapshot(): Promise<void> {
     await this.untilRoom(() => this.parts.store.installSnapshot());
-    this.parts.restart(new Error('the log ends before the first record that other nodes keep, and begins there anew'));
+    this.parts.restart(new Error('this node is behind the retained log and must restart to install a snapshot'));
   }
 
   /** Ends the process. The next start gives the store a new id and keeps its records. */
   private async renewStore(): Promise<void> {
     await this.untilRoom(() => this.parts.store.renew());
-    this.parts.restart(new Error('the store lacks what it has acknowledged, and becomes another one'));
+    this.parts.restart(new Error('the store has lost acknowledged records and must restart under a new store id'));
   }
 }
 

@@ -171,7 +171,7 @@ export class PromotableNode {
     former?.ending.abort();
     former?.node.release?.('deposed');
     if (former !== null && !(await isDoneWithin(CLOSE_MS, former.node.stop())))
-      return handle.restart(new Error(`the ${former.role}'s part was not closed within ${CLOSE_MS} ms`));
+      return handle.restart(new Error(`the ${former.role} role did not shut down within ${CLOSE_MS} ms`));
     this.tenure = null;
     this.tenure = await this.begin(role, former?.store);
     // Requests that came meanwhile are answered also when the node stops.
@@ -239,7 +239,7 @@ export class PromotableNode {
       if (leader !== null && leader.node !== this.parts.settings.master.nodeId) return { outcome: 'done', ...leader };
       await new Promise((resolve) => setTimeout(resolve, TICK_MS));
     }
-    const detail = `${transfer.to} was told to lead and does not yet; /health of the nodes says who does.`;
+    const detail = `The leadership transfer to ${transfer.to} has not completed; /health of each node shows its role.`;
     return { outcome: 'impossible', detail };
   }
 }

@@ -61,13 +61,13 @@ export function secondaryHealth({ node, view, broker, warnings, catchUp, shortag
 export function secondaryReadiness(view: SecondaryView, trouble: string | null): Readiness {
   if (view.ready) return { ready: true };
   const reason = whyNotReady(view);
-  return { ready: false, reason: trouble === null ? reason : `${reason}; no session with the broker (${trouble})` };
+  return { ready: false, reason: trouble === null ? reason : `${reason}; no connection to the broker (${trouble})` };
 }
 
 function whyNotReady({ status, foreignMaster: met, identity, applied, awaitsPromotion }: SecondaryView): string {
-  if (status === 'removed') return 'removed: an operator has taken this node out of the log';
+  if (status === 'removed') return 'removed: an operator has removed this node from the log';
   if (status === 'catching-up' && awaitsPromotion)
     return `${status}: this node is not yet a voter of a committed configuration`;
-  if (met === null) return `${status}: the head first announced is not reached yet`;
-  return `foreign: this node holds the log ${identity ?? 'of another master'}, ${applied === 0 ? 'and no entry of it' : `up to ${applied}`}; ${met.node} has the log ${met.log ?? 'of nobody'}`;
+  if (met === null) return `${status}: this node has not caught up with the master yet`;
+  return `foreign: this node holds the log ${identity ?? 'of another master'}, ${applied === 0 ? 'and no entry of it' : `up to ${applied}`}; ${met.node} has the log ${met.log ?? '(none)'}`;
 }

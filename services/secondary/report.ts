@@ -56,8 +56,8 @@ function nodesOf({ outline }: SecondaryView): readonly string[] {
 }
 
 function troubleOf({ broker, foreign, storage, warning }: SecondaryHealth): string | null {
-  if (broker.trouble !== undefined) return `No session with the broker: ${broker.trouble}`;
+  if (broker.trouble !== undefined) return `No connection to the broker: ${broker.trouble}`;
   if (foreign !== undefined) return `${foreign.master} leads another log (${foreign.log ?? 'unknown'}).`;
-  if (storage !== undefined) return 'The disk has less free than DISK_FREE_MIN: entries wait in the queue.';
+  if (storage !== undefined) return 'Free disk space is below DISK_FREE_MIN: entries wait in the queue.';
   return warning ?? null;
 }

@@ -95,7 +95,7 @@ export function mismatchOf(said: string): string | null {
   const [, setting, kind, name, vhost, difference] = match;
   const ctl = kind === 'queue' ? ` or with: rabbitmqctl delete_queue --vhost ${vhost} ${name}` : '';
   const detail = difference === undefined || difference === '' ? '' : ` (${difference.trim()})`;
-  return `${kind} ${name} exists with other settings: ${setting}${detail}. Delete it in the management UI${ctl}; it is then declared anew and no entry is lost`;
+  return `${kind} ${name} exists with other settings: ${setting}${detail}. Delete it in the management UI${ctl}; it is then redeclared and no entry is lost`;
 }
 
 /** A broker's URL without credentials, for logs: `amqps://host:port/vhost`. */

@@ -38,7 +38,7 @@ export async function takeExclusive(session: ExclusiveSession, name: string, opt
     }
     if ((await probeQueue(session, queue)) !== 'dead') throw refusal;
   }
-  throw lockedError(`${name} and all its places are locked by brokers that are down`);
+  throw lockedError(`${name} and all its fallback names are locked by brokers that are down`);
 }
 
 /**
@@ -85,7 +85,7 @@ async function leaveToOthers(session: ExclusiveSession, name: string, place: num
     if (holder === 'dead') continue;
     const queue = placeName(name, place);
     await session.onThrowAwayChannel('exclusive', (channel) => channel.deleteQueue(queue));
-    throw lockedError(`${placeName(name, later)} is locked by a living process`);
+    throw lockedError(`${placeName(name, later)} is locked by a running process`);
   }
 }
 

@@ -236,7 +236,7 @@ function answerError(logger: Logger, ctx: Context, error: unknown): void {
 
 const INTERNAL: Problem = {
   kind: PROBLEM_KINDS.internal,
-  detail: 'something went wrong here; the log of this node says more under the X-Request-Id of this answer',
+  detail: 'internal error; see the process log of this node for the X-Request-Id of this response',
 };
 
 /**

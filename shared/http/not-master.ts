@@ -13,10 +13,10 @@ import { PROBLEM_KINDS, type Problem } from './problem';
 export function onlyAtMaster(master: string, { url, req }: Pick<Context, 'url' | 'req'>): Problem {
   const { host } = req.headers;
   if (host !== undefined && isOnLoopback(new URL(master).host) && !isOnLoopback(host)) {
-    const detail = `only the master does this. It says that it is at ${master}, which only its own machine can reach: ask the master itself, and set PUBLIC_URL on every node`;
+    const detail = `only the master serves this request. It advertises ${master}, which only its own machine can reach: ask the master itself, and set PUBLIC_URL on every node`;
     return { kind: PROBLEM_KINDS.noMaster, detail, members: { stored: false } };
   }
-  const detail = `only the master does this: ${master}`;
+  const detail = `only the master serves this request: ${master}`;
   const headers = { Location: `${master.replace(/\/$/, '')}${url}` };
   return { kind: PROBLEM_KINDS.notMaster, detail, members: { master, stored: false }, headers };
 }

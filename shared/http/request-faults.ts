@@ -33,5 +33,5 @@ export function unknownNames(names: readonly string[], known: readonly string[])
 export function unknownRule(name: string, known: readonly string[]): string {
   const near = nearestName(name, known);
   if (near !== null) return `did you mean ${near}?`;
-  return known.length === 0 ? 'not known; nothing is taken here' : `not known; known here: ${known.join(', ')}`;
+  return known.length === 0 ? 'not known; none is accepted here' : `not known; known here: ${known.join(', ')}`;
 }

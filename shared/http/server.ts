@@ -214,7 +214,7 @@ export class HttpServer {
 
 function garbageProblem(code: string | undefined): Problem {
   if (code === 'HPE_HEADER_OVERFLOW') {
-    return { kind: PROBLEM_KINDS.headersTooLarge, detail: 'the headers are larger than this server takes' };
+    return { kind: PROBLEM_KINDS.headersTooLarge, detail: 'the headers exceed the size limit' };
   }
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {
     return { kind: PROBLEM_KINDS.requestTimeout, detail: 'the request did not arrive in time' };
@@ -238,13 +238,13 @@ function rawAnswer(problem: Problem): string {
 function whyNotListening(cause: unknown, { host, port }: { readonly host: string; readonly port: number }): string {
   const code = systemErrorCode(cause);
   if (code === 'EADDRINUSE') {
-    return `port ${port} on ${host} is in use: stop what listens there, or set HTTP_PORT to another port (0 picks a free one)`;
+    return `port ${port} on ${host} is in use: stop the process that uses it, or set HTTP_PORT to another port (0 picks a free one)`;
   }
   if (code === 'EACCES') {
-    return `port ${port} on ${host} needs more rights than this process has: set HTTP_PORT to one above 1023`;
+    return `port ${port} on ${host} needs more privileges than this process has: set HTTP_PORT to one above 1023`;
   }
   if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') {
-    return `${host} is no address of this machine: set HTTP_HOST to one (127.0.0.1, or 0.0.0.0 for all)`;
+    return `${host} is not an address of this machine: set HTTP_HOST to one (127.0.0.1, or 0.0.0.0 for all)`;
   }
   return `cannot listen on ${host}, port ${port}: ${cause instanceof Error ? cause.message : String(cause)}`;
 }

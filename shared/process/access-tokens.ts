@@ -46,7 +46,9 @@ export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = Object.v
     variable: `${variable}_FILE`,
     needs: [variable],
     fault: (of) =>
-      of[variable] === null || of[`${variable}_FILE`] === null ? null : `must not be set beside ${variable}: keep one`,
+      of[variable] === null || of[`${variable}_FILE`] === null
+        ? null
+        : `must not be set together with ${variable}: keep one`,
   }),
 );
 

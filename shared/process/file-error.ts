@@ -10,7 +10,7 @@ const FILE_REASONS: Readonly<Record<string, string>> = {
   EPERM: 'this user has no permission',
   EROFS: 'its file system is read-only',
   ENOSPC: 'the disk is full',
-  EDQUOT: 'the quota of the disk is used up',
+  EDQUOT: 'the disk quota is exceeded',
 };
 
 /** Why an operation on a file failed, in words; the message of an error that is not listed. */

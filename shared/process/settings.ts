@@ -106,7 +106,7 @@ export function misspelt(environment: Environment, fields: SettingFields): reado
   return Object.entries(environment).flatMap(([variable, text]) => {
     if (text === '' || variable in fields || OF_OTHERS.has(variable.toUpperCase())) return [];
     const near = nearestName(variable, known);
-    return near === null ? [] : [{ variable, message: `is no setting; did you mean ${near}?` }];
+    return near === null ? [] : [{ variable, message: `is not a setting; did you mean ${near}?` }];
   });
 }
 

@@ -204,7 +204,7 @@ export class MemoryLogStore implements LogStore {
   }
 
   async takeSnapshot(): Promise<SnapshotProgress> {
-    throw new Error('a store in memory takes no snapshot: it ends with the process');
+    throw new Error('a memory store cannot install a snapshot');
   }
 
   installSnapshot(): Promise<void> {

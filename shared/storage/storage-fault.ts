@@ -58,7 +58,7 @@ export function storageFault(what: string, cause: unknown): StorageError {
 
 function whyFull(code: string): string {
   if (OUT_OF_DESCRIPTORS.has(code)) return 'no file descriptor is free';
-  return code === 'EDQUOT' ? 'the quota of the disk is used up' : 'no room on the disk, or no inode';
+  return code === 'EDQUOT' ? 'the disk quota is exceeded' : 'no space or inode left on the disk';
 }
 
 function messageOf(error: unknown): string {

@@ -39,7 +39,7 @@ export class ForeignStoreError extends Error {
     const { directory, setting, found, configured } = facts;
     super(
       `${directory} holds the log with ${setting} ${found}, but ${setting} is set to ${configured}. Nothing was changed. ` +
-        `To go on with the log in this folder, set ${setting}=${found}; to take part in the other log, set DATA_DIR to another folder.`,
+        `To keep the log in this folder, set ${setting}=${found}; to join the other log, set DATA_DIR to another folder.`,
     );
     this.name = 'ForeignStoreError';
   }

@@ -32,7 +32,7 @@ export async function writeBeginPermission(directory: string): Promise<void> {
   if (damage !== undefined || (found?.salvage ?? null) !== null) {
     const what = damage === undefined ? 'its store is being replaced' : `${damage.file}: ${damage.what}`;
     throw new PermissionRefused(
-      `${directory} is damaged and may have held a log (${what}). Nothing was written. Start its node, which makes a new store of what ` +
+      `${directory} is damaged and may have held a log (${what}). Nothing was written. Start its node, which rebuilds the store from what ` +
         'is left, or use another folder.',
     );
   }

@@ -73,7 +73,10 @@ export class ChaosView {
 
   newStores(): number {
     const { cluster } = this.parts;
-    return cluster.cast.masters.reduce((sum, node) => sum + cluster.everLogged(node, 'joins with another store'), 0);
+    return cluster.cast.masters.reduce(
+      (sum, node) => sum + cluster.everLogged(node, 'member joined with a new store'),
+      0,
+    );
   }
 
   /** Looks until it is so, or time is up. */

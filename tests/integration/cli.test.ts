@@ -80,7 +80,7 @@ it('a paused node answers nothing and acks nothing, and goes on when it is resum
   const blocked = await rlog('append', 'three', '--w', 'all', '--timeout', '300');
   expect(blocked).toMatchObject({
     code: 3,
-    stderr: expect.stringContaining('Replication goes on; to retry with the id'),
+    stderr: expect.stringContaining('Replication continues; a retry with the id'),
   });
   expect((await rlog('resume')).stdout).toMatch(/^secondary-2\trunning\t/);
   expect((await rlog('await', '4', '--w', 'all', '--timeout', '30000')).code).toBe(0);

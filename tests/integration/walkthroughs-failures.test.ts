@@ -99,16 +99,16 @@ describe('heartbeats', () => {
       await cluster.untilStatus('secondary-1', 'Healthy');
       await eventually('its transitions are in the log', () => {
         const transitions = master.process.lines.filter(
-          ({ peer, msg }) => peer === 'secondary-1' && /^becomes/.test(msg),
+          ({ peer, msg }) => peer === 'secondary-1' && /^member is /.test(msg),
         );
         expect(transitions.map(({ msg }) => msg)).toEqual([
-          'becomes Healthy',
-          'becomes Suspected',
-          'becomes Unhealthy',
-          'becomes Healthy',
+          'member is Healthy',
+          'member is Suspected',
+          'member is Unhealthy',
+          'member is Healthy',
         ]);
       });
-      const healthyLine = master.process.linesOf('becomes Healthy').findLast(({ peer }) => peer === 'secondary-1');
+      const healthyLine = master.process.linesOf('member is Healthy').findLast(({ peer }) => peer === 'secondary-1');
       const healthyAt = Date.parse(String(healthyLine?.time));
       // Two seconds are promised on an idle machine; the tests' machine may be busy with something
       // else.
@@ -123,7 +123,7 @@ describe('heartbeats', () => {
       const master = await cluster.start();
       expect(await cluster.node('secondary-2').stop()).toEqual({ code: 0, signal: null });
       await cluster.untilStatus('secondary-2', 'Unhealthy');
-      expect(master.process.linesOf('becomes Suspected')).toEqual([]);
+      expect(master.process.linesOf('member is Suspected')).toEqual([]);
       expect(await statusOf(master, 'secondary-1')).toBe('Healthy');
     }),
   );

@@ -102,17 +102,17 @@ export function problemOfOutcome(
   }
 }
 
-const ID_RESERVED = 'must not have the form of the ids that masters make; this one was never given';
+const ID_RESERVED = 'must not have the format reserved for generated ids; no master generated this one';
 
 /** The problem for a message that is larger than this log takes. */
 export function messageTooLarge(bytes: number, bytesMax: number): Problem {
-  const detail = `the message has ${bytes} bytes in UTF-8; the most that this log takes is ${bytesMax}`;
+  const detail = `the message has ${bytes} bytes in UTF-8; the limit is ${bytesMax}`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { bytes, bytesMax } };
 }
 
 /** `what`: the entry, or its lines. */
 export function tooLargeForBroker(what: string, bytesMax: number): Problem {
-  const detail = `${what} would make a message of more than ${bytesMax} bytes, the most that the broker takes (max_message_size)`;
+  const detail = `${what} would make a message of more than ${bytesMax} bytes, the limit of the broker (max_message_size)`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { brokerBytesMax: bytesMax } };
 }
 
@@ -128,7 +128,7 @@ export function unsatisfiableAppend(outcome: OutcomeOf<'unsatisfiable'>): Proble
 
 /** The problem for an append that expected another head. */
 export function wrongExpectedSeq({ head, stored }: OutcomeOf<'wrong-expected-seq'>): Problem {
-  const detail = `the head is ${head}, not the expectedSeq; read what is new, and decide again whether to append`;
+  const detail = `the head is ${head}, not the expectedSeq; read the new entries, and decide again whether to append`;
   return {
     kind: PROBLEM_KINDS.wrongExpectedSeq,
     detail,
@@ -137,7 +137,7 @@ export function wrongExpectedSeq({ head, stored }: OutcomeOf<'wrong-expected-seq
 }
 
 function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
-  const detail = `entry ${seq} has this id and another message; to append a new message, give it a new id`;
+  const detail = `entry ${seq} has this id and a different message; to append a new message, give it a new id`;
   return { kind: PROBLEM_KINDS.idConflict, detail, members: { seq } };
 }
 
@@ -181,14 +181,14 @@ export function unresolvedProblem(
   if (problem === 'write-concern-timeout') {
     const { committed } = entry;
     const fate = committed ? COMMITTED : NOT_COMMITTED;
-    const detail = `${acks.length} of ${w} nodes are known to hold ${entry.what} (${fate}). Replication goes on; to retry with ${entry.ids} is safe.`;
+    const detail = `${acks.length} of ${w} nodes are known to hold ${entry.what} (${fate}). Replication continues; a retry with ${entry.ids} is safe.`;
     return { kind: PROBLEM_KINDS.writeConcernTimeout, detail, members: { ...members, committed } };
   }
   if (problem === 'trimmed') {
     const detail = `${entry.what}: trimmed while its client waited for ${w} nodes; ${acks.length} are known to have held it`;
     return { kind: PROBLEM_KINDS.trimmed, detail, members };
   }
-  const why = problem === 'deposed' ? 'this master lost its reign' : 'this master stops';
-  const detail = `${why} while ${entry.what} waited for ${w} nodes; retry with ${entry.ids}: it is appended once at most`;
+  const why = problem === 'deposed' ? 'this master lost its leadership' : 'this master began to shut down';
+  const detail = `${why} while ${entry.what} waited for ${w} nodes; retry with ${entry.ids}: it is appended at most once`;
   return { kind: REFUSALS[problem], detail, members, headers: { 'Retry-After': String(UNRESOLVED_RETRY_AFTER_S) } };
 }

@@ -40,11 +40,11 @@ export const APPEND_BODY = z
     } satisfies EveryField<NewEntry> & z.ZodRawShape,
     { error: 'the body must be a JSON object' },
   )
-  .meta({ id: 'Append', description: 'Its members mean what the parameters with their names do.' });
+  .meta({ id: 'Append', description: 'Its fields mean the same as the query parameters of the same names.' });
 
 /** The query of a single append. */
 export const APPEND_QUERY = appendSchema.extend({
-  id: idField.optional().describe('Makes the append idempotent, for ever.'),
+  id: idField.optional().describe('Idempotency key: a retry with the same id is not appended again.'),
   atomic: z.undefined({ error: 'is for a body of application/x-ndjson: a JSON body is one append' }).optional(),
 });
 

@@ -24,8 +24,10 @@ const writeConcern = once
 
 /** The parameters that say how long to wait, and for what. */
 const waitSchema = z.strictObject({
-  w: writeConcern.optional().describe('How many nodes must hold it before the answer.'),
-  timeoutMs: wholeNumber(0, TIMEOUT_RULE).optional().describe('Longest wait for them, in milliseconds.'),
+  w: writeConcern
+    .optional()
+    .describe('Write concern: the number of nodes that must store the entry before the response.'),
+  timeoutMs: wholeNumber(0, TIMEOUT_RULE).optional().describe('Timeout for the write concern, in milliseconds.'),
 });
 
 /** The parameters that an append has beside those of its wait. */
@@ -52,7 +54,7 @@ export const BULK_QUERY = appendSchema.extend({
   atomic: z
     .enum(['true', 'false'], { error: 'must be true or false' })
     .default('true')
-    .describe('Of an NDJSON body: all lines or none; with false each line is an append of its own.'),
+    .describe('For an NDJSON body: append all lines or none. With false, each line is a separate append.'),
 });
 
 const FOR_ONE_APPEND = 'is for one append: with atomic=false give it to the lines that need it';

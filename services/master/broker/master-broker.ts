@@ -231,7 +231,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   /** Ends the session and does not take the lock for a while, so that another process can. */
   yieldLock(isOutnumbered = false): void {
     this.restFor(isOutnumbered ? YIELD_TO_OTHERS_MS : YIELD_MS);
-    const reason = 'this master releases the lock for a while';
+    const reason = 'this master releases the lock temporarily';
     this.active?.session.end(new AmqpError(reason, { code: 'closed', blastRadius: 'connection' }));
   }
 

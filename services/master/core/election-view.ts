@@ -127,7 +127,7 @@ export class ElectionView {
       ({ id, log, lastSeq }) => `${id} (log ${log ?? 'unknown'}, up to ${lastSeq})`,
     );
     const own = this.identity === null ? 'none' : logIdOf(this.identity);
-    return `This master holds another log (${own}) than the members that were heard: ${held.join(', ')}. Nothing is appended, truncated or copied until the wrong disk is replaced, on this node or on theirs.`;
+    return `This master holds another log (${own}) than the reachable members: ${held.join(', ')}. Nothing is appended, truncated or copied until the wrong disk is replaced, on this node or on theirs.`;
   }
 
   /**
@@ -149,7 +149,7 @@ export class ElectionView {
     const { trouble } = this.state.broker;
     if (trouble !== null) return `the broker (${trouble})`;
     if (contradictedBy !== null) return contradiction(contradictedBy);
-    if (this.state.membership.isOutsider) return 'one of the nodes of the log: this one is not, or not any more';
+    if (this.state.membership.isOutsider) return 'another node to lead: this node is not a member of the log';
     if (claiming !== null) return claiming.waitingFor(this.birth(now));
     if (reigning === null) return this.state.broker.connected ? 'the lock of this log' : 'the broker';
     if (!reigning.open) return `a majority to hold the first record of epoch ${reigning.id.epoch}`;

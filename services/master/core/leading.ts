@@ -221,13 +221,16 @@ export class Leading {
     const { reigning, handover, membership, broker } = this.state;
     const refusal = this.view.refusal(step.now);
     if (reigning?.open !== true || !broker.hasLock) {
-      answer(refusal ?? { outcome: 'impossible', detail: 'This node does not lead.' });
+      answer(refusal ?? { outcome: 'impossible', detail: 'This node is not the master.' });
       return;
     }
     const successor = membership.successor(to);
     if ('detail' in successor) answer({ outcome: 'impossible', detail: successor.detail });
     else if (!handover.begin(step.now, { request, to: successor }))
-      answer({ outcome: 'impossible', detail: `The leadership is being handed over to ${handover.successor?.node}.` });
+      answer({
+        outcome: 'impossible',
+        detail: `Leadership is already being transferred to ${handover.successor?.node}.`,
+      });
     else {
       step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
       reigning.awaitOthers(this.state.log.outline.lastIndex);
@@ -247,7 +250,7 @@ export class Leading {
     if (decided === null) return;
     const { request, to } = decided;
     if (decided.isReady) this.state.announcer.announceSuccessor(to, reign, step.out);
-    const late = `${to} has not caught up within 5 s: this node goes on as the master.`;
+    const late = `${to} has not caught up within 5 s: this node remains the master.`;
     const transfer: Transfer = decided.isReady ? { outcome: 'ready', to } : { outcome: 'impossible', detail: late };
     step.out.push({ do: 'transfer', request, transfer });
   }

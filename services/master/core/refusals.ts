@@ -38,7 +38,7 @@ export function noQuorum(situation: Situation, nodes: number, trouble?: string):
   const detail =
     `An append needs a majority, ${quorum.required} of ${nodes} nodes, and ${quorum.alive} ` +
     `${quorum.alive === 1 ? 'is' : 'are'} alive. Missing: ${missing.map(describe).join(', ')}. ` +
-    `Appends are accepted again as soon as enough of them are heard.${trouble === undefined ? '' : ` The broker gives this master no lasting session: ${trouble}.`}`;
+    `Appends are accepted again as soon as enough of them are reachable.${trouble === undefined ? '' : ` This master has no stable connection to the broker: ${trouble}.`}`;
   return refused('no-quorum', detail, situation);
 }
 
@@ -48,9 +48,9 @@ export function withoutVoters(voters: readonly string[], situation: Situation): 
   const { missing } = situation;
   const end =
     missing.length === 0
-      ? 'No node is missing, but stores are. If the stores with a vote are lost for good, an operator has to force a new configuration (POST /members/force).'
-      : `Missing: ${missing.map(describe).join(', ')}. Appends are accepted again as soon as enough of them are heard.`;
-  const detail = `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with the store that has the vote. ${end}`;
+      ? 'All nodes are up, but some have lost the store that they voted with. If those stores are lost permanently, an operator has to force a new configuration (POST /members/force).'
+      : `Missing: ${missing.map(describe).join(', ')}. Appends are accepted again as soon as enough of them are reachable.`;
+  const detail = `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with their original store. ${end}`;
   return refused('no-quorum', detail, situation);
 }
 

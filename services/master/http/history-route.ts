@@ -34,4 +34,4 @@ export function addHistoryRoute(
 }
 
 const GONE =
-  'the entry is there, and its history is not: it is kept for the newest HISTORY_ENTRIES that this master received since it was elected';
+  'the entry exists, but history is retained only for the newest HISTORY_ENTRIES that this master received since it was elected';

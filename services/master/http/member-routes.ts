@@ -119,10 +119,9 @@ function sendUnchanged(ctx: Context, id: string, change: Exclude<MemberChange, {
   else if (change.outcome === 'superseded')
     sendProblem(ctx, {
       kind: PROBLEM_KINDS.superseded,
-      detail: `another request has asked for the opposite for ${id} meanwhile`,
+      detail: `a concurrent request asked for the opposite change for ${id}`,
     });
-  else
-    sendProblem(ctx, { kind: PROBLEM_KINDS.ownNode, detail: `${id} leads this log: hand the leadership over first` });
+  else sendProblem(ctx, { kind: PROBLEM_KINDS.ownNode, detail: `${id} leads this log: transfer the leadership first` });
 }
 
 function noMember(id: string): Problem {
@@ -165,7 +164,7 @@ function sendForced(ctx: Context, plan: ForcePlan, log: string): void {
   } else {
     const { state, detail, from } = plan;
     const headers = { 'Retry-After': String(FORCE_RETRY_AFTER_S) };
-    const said = `${detail} Nothing is forced yet: ask again.`;
+    const said = `${detail} Nothing is forced yet: retry.`;
     sendProblem(ctx, { kind: PROBLEM_KINDS.notYet, detail: said, members: { state, from }, headers });
   }
 }

@@ -44,7 +44,7 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
   if (trim.outcome === 'refused') return refusedProblem(trim);
   if (trim.outcome === 'not-committed') {
     const { commit } = trim;
-    const detail = `entry ${before - 1} is not committed: entries up to ${commit} can be given up`;
+    const detail = `entry ${before - 1} is not committed: entries up to ${commit} can be trimmed`;
     return { kind: PROBLEM_KINDS.notTrimmable, detail, members: { commit } };
   }
   if (trim.outcome === 'not-published') {
@@ -52,10 +52,10 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
     return { kind: PROBLEM_KINDS.notTrimmable, detail };
   }
   if (trim.outcome === 'without-quorum') {
-    const detail = 'with QUORUM_APPEND=false no entry is known to be safe, so none can be given up';
+    const detail = 'with QUORUM_APPEND=false no entry is known to be safe, so none can be trimmed';
     return { kind: PROBLEM_KINDS.notTrimmable, detail };
   }
   const { nodes } = trim;
-  const detail = `${nodes.join(', ')}: not known to follow a trimmed log. Each node has to run this release on a disk, and to be heard once`;
+  const detail = `${nodes.join(', ')}: not known to support trimming. Each node must run this release with a disk store, and must have connected once`;
   return { kind: PROBLEM_KINDS.notTrimmable, detail, members: { nodes } };
 }

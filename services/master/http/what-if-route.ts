@@ -37,6 +37,6 @@ function unknownNodes(names: readonly string[], nodes: readonly string[]): reado
   return unknown.map((name) => {
     const near = nearestName(name, nodes);
     const hint = near === null ? `its nodes are ${nodes.join(', ')}` : `did you mean ${near}?`;
-    return { path: 'lose', message: `"${name}" is no node of this log; ${hint}` };
+    return { path: 'lose', message: `"${name}" is not a node of this log; ${hint}` };
   });
 }

@@ -61,7 +61,7 @@ export class Retention {
     if (stepMs === null) return [];
     const step = `${Math.round(Math.abs(stepMs) / 1000)} s ${stepMs > 0 ? 'forward' : 'back'}`;
     return [
-      `the clocks of a majority were set ${step}, so RETENTION_AGE trims nothing until they are back: if they are right now, restart this node`,
+      `the clocks of a majority were set ${step}, so RETENTION_AGE trims nothing until they are corrected: if they are right now, restart this node`,
     ];
   }
 

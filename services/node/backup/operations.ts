@@ -8,15 +8,15 @@ import { BACKUP_QUERY } from './route';
 
 export const BACKUP_OPERATIONS: Operations = {
   'GET /backup': {
-    summary: 'A copy of the log, to restore it from',
+    summary: 'Download a backup',
     description:
-      'Every committed record, with checksums, for `rlog restore`. An answer that was cut off lacks its last line, which says so where the log was trimmed meanwhile: `rlog verify FILE` finds both. Whoever may read may ask for it.',
+      'Every committed record, with checksums, for `rlog restore`. An interrupted response lacks its trailer; a concurrent trim is reported in the trailer. `rlog verify FILE` detects both. Requires read access.',
     query: BACKUP_QUERY,
     answers: {
       200: {
         description: 'The backup.',
         content: { [BACKUP_MEDIA_TYPE]: z.string().meta({ format: 'binary' }) },
-        headers: { ...READ_HEADERS, [SIZE_HEADER]: 'About how many bytes will come.' },
+        headers: { ...READ_HEADERS, [SIZE_HEADER]: 'Approximate size in bytes.' },
       },
     },
     problems: [

@@ -28,13 +28,13 @@ export const BACKUP_QUERY = z.strictObject({
     .transform((text, context) => {
       const place = parseSince(text);
       if (place !== null) return place;
-      context.addIssue({ code: 'custom', message: 'must be the place at which a backup ends: index.epoch.reign' });
+      context.addIssue({ code: 'custom', message: 'must be the position at which a backup ends: index.epoch.reign' });
       return z.NEVER;
     })
     .meta({ type: 'string' })
     .nullable()
     .default(null)
-    .describe('Only the records after this place, `index.epoch.reign`, at which an earlier backup ends.'),
+    .describe('Only the records after this position, `index.epoch.reign`, at which an earlier backup ends.'),
 });
 
 interface BackupParts {
@@ -85,10 +85,10 @@ function refusalOf(refused: Refusal['refused'], reader: LogReader): ProblemError
   if (refused === 'behind') return notNow('this node does not hold the log up to "since" yet');
   if (refused === 'trimmed') {
     const { first } = reader.position();
-    const detail = 'the log was trimmed beyond the place that "since" names: ask for a backup without "since"';
+    const detail = 'the log was trimmed beyond the position that "since" names: ask for a backup without "since"';
     return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: { first } });
   }
-  const detail = 'this log has another record at the place that "since" names';
+  const detail = 'this log has a different record at the position that "since" names';
   return new ProblemError({ kind: PROBLEM_KINDS.otherHistory, detail });
 }
 

@@ -19,7 +19,7 @@ export const METRICS = {
   rlog_appends_total: {
     type: 'counter',
     labels: ['w', 'outcome'],
-    help: 'Appends by the write concern that was asked for and by outcome: acknowledged, repeated, client-left, or the name of the problem. The lines of an atomic request are one append.',
+    help: 'Appends by requested write concern and by outcome: acknowledged, repeated, client-left, or the name of the problem. The lines of an atomic request are one append.',
   },
   rlog_append_duration_seconds: {
     type: 'histogram',
@@ -29,16 +29,16 @@ export const METRICS = {
   rlog_head_seq: { type: 'gauge', help: 'Last entry of the log, as far as this node knows.' },
   rlog_applied_seq: { type: 'gauge', help: 'Last entry that this node holds durably.' },
   rlog_commit_seq: { type: 'gauge', help: 'Last entry that a majority of the voters is known to hold.' },
-  rlog_first_seq: { type: 'gauge', help: 'First entry that is kept; one above the head while there is none.' },
+  rlog_first_seq: { type: 'gauge', help: 'First retained entry; head + 1 if there is none.' },
   rlog_member_lag_entries: {
     type: 'gauge',
     labels: ['member'],
-    help: 'Entries that a member is behind the master.',
+    help: 'Replication lag of a member, in entries.',
   },
   rlog_member_status: {
     type: 'gauge',
     labels: ['member', 'status'],
-    help: 'One series for each status, 1 for the present one: Unknown, Healthy, Suspected, Unhealthy; Foreign (holds another log); Differs (an entry is not the one of the master).',
+    help: 'One series for each status, 1 for the current one: Unknown, Healthy, Suspected, Unhealthy; Foreign (holds another log); Differs (its log has diverged).',
   },
   rlog_member_queue_messages: {
     type: 'gauge',
@@ -58,7 +58,7 @@ export const METRICS = {
   rlog_exposed_entries: {
     type: 'gauge',
     labels: ['below'],
-    help: 'Entries in the log of the master that fewer nodes hold than these: 2 (the master alone holds them) or a majority.',
+    help: 'Under-replicated entries: those on fewer than 2 nodes, or on fewer than a majority.',
   },
   rlog_exposed_seconds: {
     type: 'gauge',
@@ -69,28 +69,28 @@ export const METRICS = {
     type: 'gauge',
     help: 'Bytes of entries that are not yet durable or not yet confirmed by the broker.',
   },
-  rlog_batches_total: { type: 'counter', help: 'Batches of records: published by a master, taken by a secondary.' },
+  rlog_batches_total: { type: 'counter', help: 'Batches of records: published by a master, received by a secondary.' },
   rlog_batch_entries: { type: 'histogram', help: 'Entries in a batch.' },
   rlog_resends_total: {
     type: 'counter',
     help: 'Batches that the broker refused, after which the unconfirmed records are published again.',
   },
-  rlog_broker_connected: { type: 'gauge', help: '1 while this node has a session with the broker.' },
+  rlog_broker_connected: { type: 'gauge', help: '1 while this node is connected to the broker.' },
   rlog_broker_blocked: {
     type: 'gauge',
-    help: '1 while the broker takes no publishes: its memory or disk alarm is on.',
+    help: '1 while the broker blocks publishers: its memory or disk alarm is on.',
   },
   rlog_redeliveries_total: { type: 'counter', help: 'Deliveries that the broker marked as delivered before.' },
-  rlog_duplicates_total: { type: 'counter', help: 'Records that came again and were ignored.' },
+  rlog_duplicates_total: { type: 'counter', help: 'Duplicate records that were ignored.' },
   rlog_gaps_total: { type: 'counter', help: 'Gaps that opened in the records received.' },
   rlog_fetches_total: { type: 'counter', help: 'Fetches sent for missing records.' },
   rlog_dropped_messages_total: {
     type: 'counter',
     labels: ['reason'],
-    help: 'Messages between nodes that were dropped: unsent (no session, blocked or full), malformed, stale-epoch. The protocol repeats what matters.',
+    help: 'Messages between nodes that were dropped: unsent (disconnected, blocked or full), malformed, stale-epoch. The protocol retries as needed.',
   },
   rlog_epoch: { type: 'gauge', help: 'Epoch that this node leads or follows.' },
-  rlog_is_master: { type: 'gauge', help: '1 while this node reigns.' },
+  rlog_is_master: { type: 'gauge', help: '1 while this node is the elected master.' },
   rlog_elections_total: {
     type: 'counter',
     labels: ['outcome'],
@@ -109,12 +109,12 @@ export const METRICS = {
   rlog_store_free_bytes: { type: 'gauge', help: 'Free bytes of the disk with the log.' },
   rlog_store_free_min_bytes: {
     type: 'gauge',
-    help: 'DISK_FREE_MIN: free bytes below which no entry is taken.',
+    help: 'DISK_FREE_MIN: free bytes below which writes are refused.',
   },
   rlog_http_requests_total: {
     type: 'counter',
     labels: ['method', 'route', 'code'],
-    help: 'HTTP requests by the pattern of their route (none: no such path, or refused before) and by status; 499: the client left before its answer.',
+    help: 'HTTP requests by the pattern of their route (none: no such path, or refused before) and by status; 499: the client disconnected before the response.',
   },
   rlog_build_info: { type: 'gauge', labels: ['version'], help: 'Always 1; the version is in the label.' },
 } as const satisfies Readonly<Record<`rlog_${string}`, Metric>>;

@@ -47,7 +47,7 @@ export function askNodesWith(certificate: ServerCertificateFiles | null): AskNod
     return new Promise((resolve, reject) => {
       const outgoing = isSecure ? askByHttps(url, { ...options, ...own() }) : askByHttp(url, options);
       let isConnected = false;
-      const timer = setTimeout(() => outgoing.destroy(new Error('it takes no connection')), CONNECT_MS_MAX);
+      const timer = setTimeout(() => outgoing.destroy(new Error('it does not accept connections')), CONNECT_MS_MAX);
       outgoing.once('socket', (socket) =>
         socket.once(isSecure ? 'secureConnect' : 'connect', () => {
           isConnected = true;

@@ -184,10 +184,10 @@ function placeOf(location: string, node: string, directory: NodeDirectory): stri
 
 function unknownNode(node: string, { self, nodes }: NodeDirectory): Problem {
   const known = [self, ...nodes].join(', ');
-  return { kind: PROBLEM_KINDS.notFound, detail: `no address of a node ${node} is known here; there is ${known}` };
+  return { kind: PROBLEM_KINDS.notFound, detail: `no address is known for node ${node}; known nodes: ${known}` };
 }
 
-const STOPPING = 'this node stops, and passes no answer on any more; ask another one';
+const STOPPING = 'this node is shutting down; retry at another node';
 
 function sendUnanswered(ctx: Context, { wasSent }: Unanswered, detail: string): void {
   const kind = detail === STOPPING ? PROBLEM_KINDS.shuttingDown : PROBLEM_KINDS.nodeUnreachable;

@@ -15,7 +15,7 @@ const NOTHING = z.strictObject({}, { error: 'must be {}' });
 
 const NO_LAUNCHER: Problem = {
   kind: PROBLEM_KINDS.notFound,
-  detail: 'nothing that could stop or start nodes is known here: CONTROL_URL is not set; npm start sets it',
+  detail: 'nodes cannot be stopped or started from here: CONTROL_URL is not set; npm start sets it',
 };
 
 interface LauncherParts {
@@ -51,4 +51,4 @@ async function turn(
   return undefined;
 }
 
-const ITSELF = { path: 'node', message: 'a node that stops could not answer: ask another one to stop this one' };
+const ITSELF = { path: 'node', message: 'a node cannot stop itself: send the request to another node' };

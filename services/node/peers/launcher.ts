@@ -45,7 +45,7 @@ export class Launcher {
       return { problem: { kind, detail: `the launcher did not ${to} ${node}: ${detail ?? status}` } };
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const detail = `the launcher of this cluster does not answer, so ${node} may be as it was: ${why}`;
+      const detail = `the launcher of this cluster does not answer, so ${node} may be unchanged: ${why}`;
       return { problem: { kind: PROBLEM_KINDS.nodeUnreachable, detail } };
     }
   }

@@ -15,12 +15,12 @@ const ANY = {
 function forwarded(path: string): Operation {
   return {
     summary: `${path} of another node`,
-    description: 'This node passes the request on, with its token, and the answer back.',
+    description: 'This node proxies the request, including its token.',
     path: path.includes(':seq') ? NODE_AND_SEQ : NODE,
     answers: {
       200: { description: 'The answer of that node.', ...ANY },
       201: { description: 'The answer of that node.', ...ANY },
-      304: { description: 'The client has it.' },
+      304: { description: 'Not modified.' },
     },
     problems: Object.values(PROBLEM_KINDS),
   };

@@ -35,7 +35,7 @@ export function addConsoleRoutes(router: Router, parts: ConsoleParts): void {
   const launcher = typeof controlUrl === 'string' ? new Launcher(controlUrl) : null;
   const { stalledMs, readersMax } = { ...CLIENT_LIMITS, ...http.limits };
   const ask = askNodesWith(http.certificate ?? null);
-  const places = new Places(readersMax, 'requests to other nodes are under way');
+  const places = new Places(readersMax, 'requests to other nodes are in flight');
   addStateRoute(router, { directory, report, launcher, ask, stalledMs, stopping });
   addForwardRoutes(router, { directory, report, ask, places, bodyBytesMax: http.bodyBytesMax, stalledMs, stopping });
   addLauncherRoutes(router, { launcher, self, stalledMs });

@@ -16,8 +16,8 @@ const COMMON = {
   log: z.string().nullable(),
   epoch: WHOLE,
   first: WHOLE.describe('The first entry that is kept.'),
-  applied: WHOLE.describe('Up to here its own store holds the log.'),
-  commit: WHOLE.describe('Up to here it knows entries to be committed.'),
+  applied: WHOLE.describe('The last seq that is durable on this node.'),
+  commit: WHOLE.describe('The last seq that this node knows to be committed.'),
   leader: z.strictObject({ node: z.string(), httpUrl: z.string() }).nullable(),
   nodes: NAMES.describe('The nodes of the log.'),
   cut: RUN.nullable().describe('The entries that were last truncated.'),
@@ -31,7 +31,7 @@ const SECONDARY = z
     ...COMMON,
     role: z.literal('secondary'),
     status: z.enum(['ok', 'catching-up', 'joining', 'disconnected', 'passive', 'removed', 'foreign', 'differs']),
-    buffered: z.array(RUN).describe('Entries that wait for others before them.'),
+    buffered: z.array(RUN).describe('Out-of-order entries in the reorder buffer.'),
     isCatchingUp: z.boolean(),
     differsAt: WHOLE.nullable(),
     faults: z
@@ -69,7 +69,7 @@ const MASTER = z
     closed: z
       .strictObject({ reason: z.string(), detail: z.string(), missing: NAMES })
       .nullable()
-      .describe('Why no append is taken.'),
+      .describe('Why appends are refused.'),
     exposure: z.strictObject({ masterOnly: WHOLE, belowMajority: WHOLE, oldestMs: TIME.nullable() }),
     members: z.array(MEMBER),
     foreign: z.array(z.strictObject({ id: z.string(), log: z.string().nullable() })),
@@ -79,7 +79,7 @@ const MASTER = z
     waitingCount: WHOLE,
     answered: z
       .array(z.strictObject({ w: z.string(), within: z.array(WHOLE) }))
-      .describe('Answered appends by write concern: how many took at most each bound of the histogram, then all.'),
+      .describe('Answered appends by write concern: cumulative latency buckets, then the total.'),
   })
   .meta({ id: 'MasterReport' }) satisfies z.ZodType<MasterReport>;
 
@@ -92,7 +92,7 @@ const STATE = z
 
 export const STATE_OPERATIONS: Operations = {
   'GET /state': {
-    summary: 'What this node says of itself; as events, what changes in the cluster',
+    summary: 'The state of this node, or an event stream of cluster changes',
     description:
       'The first event has the whole state, and each later one what has changed since, ten times a second at most. In an event a node that cannot be read is null, and a report with `role` replaces what was known of its node. `launched` are the nodes that the launcher can stop and start.',
     query: STATE_QUERY,

@@ -44,7 +44,8 @@ export function addStateRoute(router: Router, parts: FeedParts & { readonly stop
 }
 
 function sendEvents(ctx: Context, feeds: StateFeeds, others: boolean): void {
-  if (feeds.size >= STREAMS_MAX) return sendProblem(ctx, overloaded(`${STREAMS_MAX} clients watch this node already`));
+  if (feeds.size >= STREAMS_MAX)
+    return sendProblem(ctx, overloaded(`this node already has ${STREAMS_MAX} subscribers`));
   ctx.set({ 'Content-Type': EVENT_STREAM, 'Cache-Control': 'no-cache', 'X-Accel-Buffering': 'no' });
   setCommonHeaders(ctx);
   ctx.status = 200;

@@ -34,8 +34,8 @@ export const REDIRECTED_OPERATIONS: Operations = Object.fromEntries(
     paths.map((path) => {
       const name = /:(id|seq)/.exec(path)?.[1] as keyof typeof PLACES | undefined;
       const operation = {
-        summary: 'Done by the master alone',
-        description: 'Sends the client there.',
+        summary: 'Served by the master only',
+        description: 'Redirects to the master.',
         ...(name === undefined ? {} : { path: z.object({ [name]: PLACES[name] }) }),
         answers: {},
         problems: [PROBLEM_KINDS.notMaster, PROBLEM_KINDS.noMaster],
@@ -63,7 +63,7 @@ function sendElsewhere(ctx: Context, master: string | null): Promise<void> {
  */
 export function masterOrNone(master: string | null, request: Pick<Context, 'url' | 'req'>): Problem {
   if (master === null) {
-    const detail = 'this node is a secondary, and hears no master at the moment: ask again once one leads';
+    const detail = 'this node is a secondary and has no contact with a master: retry once one is elected';
     const headers = { 'Retry-After': String(RETRY_AFTER_S) };
     return { kind: PROBLEM_KINDS.noMaster, detail, members: { stored: false }, headers };
   }

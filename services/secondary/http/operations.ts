@@ -25,20 +25,20 @@ const HEALTH = z
     foreign: z
       .strictObject({ master: z.string(), log: z.string().nullable() })
       .exactOptional()
-      .describe('The master that it met, which has another log.'),
-    differsAt: WHOLE.exactOptional().describe("Seq of its first entry that is not the master's; 0: it is searched."),
+      .describe('The current master, if it holds a different log.'),
+    differsAt: WHOLE.exactOptional().describe('Seq of its first divergent entry; 0: not located yet.'),
     epoch: WHOLE,
     first: WHOLE.describe('The first entry that is kept.'),
     applied: WHOLE.describe('Highest seq in its log.'),
     head: WHOLE.describe("The master's head, as last announced."),
     lag: WHOLE,
-    buffered: WHOLE.describe('Records that wait for others before them.'),
+    buffered: WHOLE.describe('Out-of-order records in the reorder buffer.'),
     storage: SHORTAGE.exactOptional(),
     broker: z.strictObject({
       connected: z.boolean(),
       blocked: z.boolean(),
       consuming: z.boolean(),
-      trouble: z.string().exactOptional().describe('Why there is no session with it.'),
+      trouble: z.string().exactOptional().describe('Why the broker is not connected.'),
     }),
     counters: z
       .strictObject({
@@ -54,7 +54,7 @@ const HEALTH = z
     catchUp: z
       .strictObject({ remaining: WHOLE, perSecond: WHOLE.nullable(), secondsLeft: WHOLE.nullable() })
       .exactOptional()
-      .describe('While it is behind.'),
+      .describe('Progress while it catches up.'),
     warning: z.string().exactOptional(),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<SecondaryHealth>;
@@ -63,12 +63,12 @@ const RATE = z.number().min(0).max(1);
 
 const FAULTS = z
   .strictObject({
-    delayMs: WHOLE.describe('Wait before appending.'),
-    failRate: RATE.describe('How often an internal error follows the append.'),
-    dropRate: RATE.describe('How often a batch is lost on arrival.'),
-    duplicateRate: RATE.describe('How often a batch is taken twice.'),
-    reorderRate: RATE.describe('How often a batch is held back behind the next ones.'),
-    paused: z.boolean().describe('Consumes nothing, and still beats.'),
+    delayMs: WHOLE.describe('Delay before each batch is appended.'),
+    failRate: RATE.describe('Probability of an internal error after the append.'),
+    dropRate: RATE.describe('Probability that a batch is dropped.'),
+    duplicateRate: RATE.describe('Probability that a batch is duplicated.'),
+    reorderRate: RATE.describe('Probability that a batch is reordered.'),
+    paused: z.boolean().describe('Stops consuming, but still sends heartbeats.'),
   })
   .meta({ id: 'Faults' }) satisfies z.ZodType<FaultSettings>;
 
@@ -81,7 +81,7 @@ export const SECONDARY_OPERATIONS: Operations = {
   ...REDIRECTED_OPERATIONS,
   'GET /health': {
     summary: 'The state of this node',
-    answers: { 200: answersJson('In every state.', HEALTH) },
+    answers: { 200: answersJson('Returned in every state.', HEALTH) },
   },
   'GET /faults': {
     summary: 'The injected faults',
@@ -89,7 +89,7 @@ export const SECONDARY_OPERATIONS: Operations = {
   },
   'PUT /faults': {
     summary: 'Inject faults',
-    description: 'Changes what the body names, and keeps the rest.',
+    description: 'Updates only the fields in the body.',
     body: { 'application/json': faultChangeSchema },
     answers: { 200: answersJson('All settings.', FAULTS) },
     problems: [PROBLEM_KINDS.tooLarge, PROBLEM_KINDS.unsupportedMediaType, PROBLEM_KINDS.requestTimeout],

@@ -153,7 +153,7 @@ function decompressed(request: IncomingMessage, encoding: string): Readable | nu
 
 const NO_ROOM: Problem = {
   kind: PROBLEM_KINDS.overloaded,
-  detail: 'too many bytes of requests are arriving at once, which has a limit',
+  detail: 'too many request bytes are in flight',
   headers: { 'Retry-After': '1' },
 };
 
@@ -164,15 +164,15 @@ function stalled(ms: number): Problem {
 }
 
 function tooLarge(bytesMax: number): Problem {
-  const detail = `the body is larger than ${bytesMax} bytes, the most that this node takes`;
+  const detail = `the body is larger than ${bytesMax} bytes, the limit of this node`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { bytesMax } };
 }
 
 function broken(): Problem {
-  return invalidRequest([{ path: '', message: 'the body did not arrive whole, or is not what Content-Encoding says' }]);
+  return invalidRequest([{ path: '', message: 'the body is incomplete, or does not match its Content-Encoding' }]);
 }
 
 function unknownEncoding(encoding: string): Problem {
-  const detail = `the Content-Encoding ${encoding} is not known; gzip, deflate and br are`;
+  const detail = `the Content-Encoding ${encoding} is not supported; gzip, deflate and br are`;
   return { kind: PROBLEM_KINDS.unsupportedMediaType, detail, headers: { 'Accept-Encoding': 'gzip, deflate, br' } };
 }

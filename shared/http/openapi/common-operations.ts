@@ -24,22 +24,22 @@ const INDEX = z.strictObject({
 
 export const COMMON_OPERATIONS: Operations = {
   'GET /': {
-    summary: 'What there is at this node',
-    description: 'For a browser the console, which needs no token; what it shows does.',
+    summary: 'The endpoints of this node',
+    description: 'Browsers get the console. The page needs no token, but its data does.',
     answers: {
       200: { description: 'Links.', content: { 'application/json': INDEX, 'text/html': PAGE } },
-      304: { description: 'The client has the page.' },
+      304: { description: 'Not modified.' },
     },
   },
   'GET /assets/:name': {
-    summary: 'What the console loads',
+    summary: 'A static file of the console',
     path: z.strictObject({ name: z.string().describe('The name of the file.') }),
     answers: {
       200: {
         description: 'The file. It never changes.',
         content: { 'text/javascript': PAGE, 'text/css': PAGE, 'image/svg+xml': PAGE, 'text/html': PAGE },
       },
-      304: { description: 'The client has it.' },
+      304: { description: 'Not modified.' },
     },
     problems: [PROBLEM_KINDS.notFound],
   },
@@ -66,7 +66,7 @@ export const COMMON_OPERATIONS: Operations = {
     answers: { 200: answersJson('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
   },
   'GET /docs': {
-    summary: 'This document, to read',
+    summary: 'This document as HTML',
     answers: { 200: { description: 'A page that works offline.', content: { 'text/html': PAGE } } },
   },
   'GET /metrics': {
@@ -74,12 +74,13 @@ export const COMMON_OPERATIONS: Operations = {
     answers: { 200: { description: "Prometheus' text format, 0.0.4.", content: { 'text/plain': PAGE } } },
   },
   'GET /livez': {
-    summary: 'Does the process run?',
+    summary: 'Liveness probe',
     answers: { 200: answersJson('It does.', z.strictObject({ status: z.literal('ok') })) },
   },
   'GET /readyz': {
-    summary: 'Would the node do its work now?',
-    description: 'A master would take an append. A secondary has reached the head that it first heard of.',
+    summary: 'Readiness probe',
+    description:
+      'A master accepts appends; a secondary has caught up. Once all nodes are ready, all are voters of a committed configuration.',
     answers: { 200: answersJson('It would.', z.strictObject({ status: z.literal('ready') })) },
     problems: [PROBLEM_KINDS.notReady],
   },

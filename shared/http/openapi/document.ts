@@ -143,7 +143,7 @@ function contentOf(contents: Contents, io: 'input' | 'output', schemas: Record<s
   const entries = Object.entries(contents).map(([mediaType, schema]) => {
     const json = jsonOf(schema, io, schemas);
     if (mediaType !== NDJSON) return [mediaType, { schema: json }];
-    return [mediaType, { schema: { type: 'string', description: 'A JSON value a line.' }, 'x-itemSchema': json }];
+    return [mediaType, { schema: { type: 'string', description: 'One JSON value per line.' }, 'x-itemSchema': json }];
   });
   return Object.fromEntries(entries) as Json;
 }

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { PROBLEM_KINDS, PROBLEM_ROWS } from '../problem-kinds';
 import { ACKS, MISSING_NODE, WHOLE } from './schemas';
 
-const LINES = z.array(z.int().min(1)).optional().describe('Numbers of the lines that it is about, from 1.');
+const LINES = z.array(z.int().min(1)).optional().describe('The affected line numbers, from 1.');
 const FAULT = z.strictObject({ path: z.string(), message: z.string(), line: z.int().min(1).optional() });
 
 const REFUSED = {
@@ -30,7 +30,7 @@ const POSITION = { minSeq: WHOLE.optional(), head: WHOLE.optional() };
 
 /** The members of a problem beside the common ones, by its key in `PROBLEM_KINDS`. */
 const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } = {
-  invalidRequest: { errors: z.array(FAULT).describe('Every fault, with its place.'), lines: LINES },
+  invalidRequest: { errors: z.array(FAULT).describe('Every validation error, with its location.'), lines: LINES },
   unsatisfiable: { w: WHOLE, nodes: WHOLE },
   notFound: { log: z.string().nullable().optional() },
   historyGone: { seq: WHOLE },

@@ -9,9 +9,9 @@ const SEQ = z.int().min(1);
 export const ENTRY = z
   .strictObject({
     seq: SEQ.describe('Its number in the log: 1, 2, 3 … without gaps.'),
-    epoch: WHOLE.describe('The epoch of the master that took it.'),
-    id: z.string().describe("The client's id, or one that the master has made."),
-    ts: z.string().meta({ format: 'date-time', description: 'When the master took it.' }),
+    epoch: WHOLE.describe('The epoch of the master that accepted it.'),
+    id: z.string().describe("The client's id, or one that the master generated."),
+    ts: z.string().meta({ format: 'date-time', description: 'When the master accepted it.' }),
     message: z.string(),
   } satisfies EveryField<Entry>)
   .meta({ id: 'Entry', description: 'An entry of the log.' });
@@ -25,13 +25,13 @@ export const ACKS = z.array(z.string()).describe('Names of the nodes that are kn
 export const MISSING_NODE = z.strictObject({
   id: z.string(),
   status: z.enum(['Unknown', 'Healthy', 'Suspected', 'Unhealthy']),
-  lastSeenMs: WHOLE.nullable().describe('Milliseconds since its last message; null: it was never heard.'),
-  left: z.literal(true).exactOptional().describe('It has announced its stop.'),
+  lastSeenMs: WHOLE.nullable().describe('Milliseconds since its last message; null: it was never seen.'),
+  left: z.literal(true).exactOptional().describe('It shut down gracefully.'),
 });
 
 export const SHORTAGE = z
   .strictObject({ freeBytes: WHOLE, freeBytesMin: WHOLE.describe('DISK_FREE_MIN.') })
-  .describe('The disk has less free than it should: no entry is taken.');
+  .describe('Free disk space is below DISK_FREE_MIN: writes are refused.');
 
 /** What every read says of the log that it was made of. */
 export const READ_HEADERS = {

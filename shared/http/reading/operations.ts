@@ -14,9 +14,9 @@ export const READING_OPERATIONS: Operations = {
   'GET /messages': {
     summary: 'The entries of the log, in order',
     description:
-      'Streamed, whatever the size of the log. `text/event-stream` sends what there is, and then every new entry as it becomes visible; the id of an event resumes it at any node.',
+      'Streamed, whatever the size of the log. `text/event-stream` sends the existing entries, and then every new entry as it becomes visible; the id of an event resumes it at any node.',
     query: READING_QUERY,
-    headers: { 'Last-Event-ID': 'The id of the last event that was seen, or a seq: the events go on after it.' },
+    headers: { 'Last-Event-ID': 'The id of the last event that was seen, or a seq: the stream resumes after it.' },
     answers: {
       200: {
         description: 'The entries.',
@@ -52,14 +52,14 @@ export const READING_OPERATIONS: Operations = {
     summary: 'One entry',
     path: SEQ_PATH,
     query: LOG_QUERY,
-    headers: { 'If-None-Match': 'Tags of the entry that the client has.' },
+    headers: { 'If-None-Match': 'ETags that the client has cached.' },
     answers: {
       200: {
         description: 'The entry.',
         content: { 'application/json': ENTRY },
         headers: { ...HEADERS, ETag: 'The same at every node.' },
       },
-      304: { description: 'The client has it.' },
+      304: { description: 'Not modified.' },
     },
     problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.trimmed, PROBLEM_KINDS.foreignLog, PROBLEM_KINDS.storage],
   },

@@ -31,7 +31,7 @@ const positionsField = z.union([z.string(), z.array(z.string())]).transform((giv
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
 export const READING_QUERY = z.strictObject({
   /** Null: the first one that is kept. */
-  from: wholeNumber(1).nullable().default(null).describe('First seq; the first one that is kept, if left out.'),
+  from: wholeNumber(1).nullable().default(null).describe('First seq; defaults to the first retained entry.'),
   /** Null: all. */
   limit: wholeNumber(1).nullable().default(null).describe('Maximum number of entries.'),
   /** Null: every entry. */
@@ -43,7 +43,7 @@ export const READING_QUERY = z.strictObject({
     .default([])
     .describe('Answer only from a log that holds this entry: `SEQ:EPOCH:ID` of a receipt, or a resume token.'),
   /** Null: the limit of the node. */
-  timeoutMs: wholeNumber(0).nullable().default(null).describe('Limit of that wait in milliseconds.'),
+  timeoutMs: wholeNumber(0).nullable().default(null).describe('Timeout of that wait in milliseconds.'),
   linearizable: isTrue
     .default(false)
     .describe('At the master: every entry that was acknowledged before the request, and only committed ones.'),
@@ -72,7 +72,7 @@ const REFUSED_BY_TAILS = {
   minSeq: null,
   holds: null,
   timeoutMs: null,
-  linearizable: 'is for a read that ends; text/event-stream follows the log',
+  linearizable: 'is for a finite read; text/event-stream follows the log',
   log: null,
 } satisfies Readonly<Record<keyof ReadingQuery, string | null>>;
 

@@ -208,7 +208,7 @@ function formatFor(ctx: Context): EntryFormat | 'events' {
   if (accepted === EVENT_STREAM) return 'events';
   const format = FORMATS.find(({ mediaType }) => mediaType === accepted);
   if (format !== undefined) return format;
-  const detail = `entries come as ${MEDIA_TYPES.join(' or ')}, not as ${ctx.get('Accept')}`;
+  const detail = `entries are available as ${MEDIA_TYPES.join(' or ')}, not as ${ctx.get('Accept')}`;
   throw new ProblemError({ kind: PROBLEM_KINDS.notAcceptable, detail });
 }
 

@@ -352,16 +352,16 @@ class Tail {
 /** The problem (503) for a reader of a foreign node that did not name its log. */
 export function foreignLog({ log, lastSeq }: ForeignLog): Problem {
   const holds = lastSeq === 0 ? 'no entry' : `entries up to ${lastSeq}`;
-  const detail = `this node holds another log than its master: ${log}, with ${holds}; ?log=${log} reads it all the same`;
+  const detail = `this node holds another log than its master: ${log}, with ${holds}; ?log=${log} reads it anyway`;
   return { kind: PROBLEM_KINDS.foreignLog, detail, members: { log, lastSeq } };
 }
 
 const STOPPING: Problem = {
   kind: PROBLEM_KINDS.shuttingDown,
-  detail: 'this node stops; go on with Last-Event-ID, here later or at another node now',
+  detail: 'this node is shutting down; resume with Last-Event-ID, here later or at another node now',
 };
 
 function tooSlow(stalledMs: number): Problem {
-  const detail = `this connection took nothing for ${stalledMs} ms; go on with Last-Event-ID`;
+  const detail = `the client read nothing for ${stalledMs} ms; resume with Last-Event-ID`;
   return { kind: PROBLEM_KINDS.slowReader, detail };
 }

@@ -50,7 +50,7 @@ function notShown(minSeq: number, committed: boolean, { reader, stopping }: Wait
   const { head, commit } = reader.position();
   const members = { minSeq, head };
   if (stopping.aborted) {
-    const detail = `entry ${minSeq} is not visible here yet, and this node stops; ask another one`;
+    const detail = `entry ${minSeq} is not visible here yet, and this node is shutting down; retry at another node`;
     return { kind: PROBLEM_KINDS.shuttingDown, detail, members };
   }
   const seen = committed

@@ -231,7 +231,7 @@ function faultOf(program: Outline, name: string, { rawName, value, inlineValue }
 
 function operandFaults(operands: Operands | undefined, given: readonly string[]): SettingFault[] {
   if (operands === undefined)
-    return given.map((text) => ({ variable: text, message: 'is no option; with npm, options come after a "--"' }));
+    return given.map((text) => ({ variable: text, message: 'is not an option; with npm, options come after a "--"' }));
   const isRight = given.length >= operands.min && given.length <= operands.max;
   return isRight ? [] : [{ variable: '', message: operands.rule }];
 }

@@ -35,15 +35,15 @@ export function readBackup(fileSystem: FileSystem, path: string): Promise<Backup
   return withFile(fileSystem, path, async (file) => {
     const size = await file.size();
     const start = decodeHeader(await bytesOf(file, 0, Math.min(size, LINE_BYTES_MAX)));
-    if (start === null) throw new BackupError(path, 'is no backup of a log, or its beginning is damaged');
+    if (start === null) throw new BackupError(path, 'is not a backup of a log, or its header is damaged');
     if ('version' in start) throw new BackupError(path, `has format ${start.version}, which a later version wrote`);
     const from = Math.max(start.size, size - LINE_BYTES_MAX);
     const read = decodeEnd(await bytesOf(file, from, size - from));
-    if (read === null) throw new BackupError(path, 'has no end: it was cut, or its last bytes are damaged');
+    if (read === null) throw new BackupError(path, 'has no trailer: it was truncated, or its last bytes are damaged');
     const { header } = start;
     const { end } = read;
     if ('stopped' in end)
-      throw new BackupError(path, 'was not finished: the log was trimmed while it was copied. Make it again');
+      throw new BackupError(path, 'was not finished: the log was trimmed while it was copied. Take a new backup');
     const framesFrom = start.size + (header.snapshotBytes ?? 0);
     return { path, header, ...end, framesFrom, framesTo: size - read.size };
   });
@@ -102,7 +102,7 @@ export function scanBackup(
     }
     const isWhole = scanned.index === end.index && scanned.running === end.checksum;
     if (!isWhole || end.index - header.after.index !== records || entriesSeen !== entries)
-      throw new BackupError(path, `has not the records that its end names: it ends with record ${scanned.index}`);
+      throw new BackupError(path, `does not match its trailer: it ends with record ${scanned.index}`);
   });
 }
 
@@ -154,7 +154,7 @@ async function withFile<T>(fileSystem: FileSystem, path: string, use: (file: Ope
   try {
     return await use(file);
   } catch (error) {
-    throw errorCode(error) === 'EISDIR' ? new BackupError(path, 'is a folder, and no backup of a log') : error;
+    throw errorCode(error) === 'EISDIR' ? new BackupError(path, 'is a folder, not a backup of a log') : error;
   } finally {
     await file.close();
   }

@@ -131,9 +131,7 @@ async function checkEmpty(directory: string): Promise<void> {
   if (names.every((name) => name.startsWith(RESTORE_NOTE))) return;
   const note = await readRestoreNote({ fileSystem: nodeFileSystem, directory });
   if (note?.log === null) return;
-  throw new RestoreRefused(
-    `${directory} is not empty (${names[0]} …): move what is there away, or name another folder`,
-  );
+  throw new RestoreRefused(`${directory} is not empty (${names[0]} …): move its contents away, or name another folder`);
 }
 
 /** The note goes last, so that no node opens what is left if this is interrupted. */

@@ -82,7 +82,7 @@ export async function readManifest({ fileSystem, directory }: StorePlace): Promi
 export async function readPromise({ fileSystem, directory }: StorePlace): Promise<Promised> {
   const value = await readSmallFile(fileSystem, { directory, name: PROMISE });
   if (value === null)
-    throw damagedFault(`${join(directory, PROMISE)} is missing: what this node promised is not known`);
+    throw damagedFault(`${join(directory, PROMISE)} is missing: the epoch and vote of this node are unknown`);
   const { epoch, reign, votedFor, log, commit, trimmed } = { ...NO_PROMISE, ...(value as Partial<Promised>) };
   return { epoch, reign, votedFor, log, identity: null, commit, ...(trimmed && { trimmed }) };
 }
@@ -112,7 +112,7 @@ export async function createStore(
   }
   const left = await readSmallFile(fileSystem, { directory, name: PROMISE });
   if (left !== null && (left as Promised).epoch !== 0)
-    throw damagedFault(`${directory} holds a promise but no ${MANIFEST}`);
+    throw damagedFault(`${directory} holds hard state (promise.json) but no ${MANIFEST}`);
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();
   await writePromise({ fileSystem, directory }, NO_PROMISE);

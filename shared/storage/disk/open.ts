@@ -183,7 +183,7 @@ function checkLog(
   if (outline.lastIndex < commit) {
     throw new StorageError(
       `${directory}: the log ends at record ${outline.lastIndex}, but this store knew record ${commit} to be committed: ` +
-        'it has lost its end, as when older files are put in the place of its own',
+        'its tail is lost, for example because older files were restored over it',
       { code: 'rolled-back', fatal: true },
     );
   }

@@ -114,7 +114,7 @@ export async function beginInstallation(place: StorePlace, now: number): Promise
   const manifest = await readManifest(place);
   if (manifest === null) throw new Error(`${place.directory} holds no store`);
   const { storeId, logName, log } = manifest;
-  const what = 'the log ended before the first record that other nodes keep';
+  const what = 'this node was behind the retained log';
   const kept = { logName, log, promised: await readPromise(place) };
   await note(place, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
 }

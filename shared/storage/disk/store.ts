@@ -147,7 +147,7 @@ export class DiskLogStore implements LogStore {
 
   async savePromise(promised: Promised): Promise<void> {
     const check = () => checkExtends(this.promised.identity, promised.identity);
-    return this.keep('the promise could not be made durable', (files) => files.save(promised), check);
+    return this.keep('the hard state could not be made durable', (files) => files.save(promised), check);
   }
 
   renew(): Promise<void> {
@@ -155,7 +155,7 @@ export class DiskLogStore implements LogStore {
   }
 
   async consumePermission(): Promise<void> {
-    await this.keep('the permission to begin a log could not be removed', (files) => files.removePermission());
+    await this.keep('the permission to bootstrap a log could not be removed', (files) => files.removePermission());
     this.mayBegin = false;
   }
 
@@ -207,7 +207,7 @@ export class DiskLogStore implements LogStore {
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.checkWritable();
-    return this.orFault('the snapshot could not be kept', () => this.snapshots.take(piece));
+    return this.orFault('the snapshot could not be stored', () => this.snapshots.take(piece));
   }
 
   installSnapshot(): Promise<void> {

@@ -167,7 +167,7 @@ export class GroupWriter {
       await this.target.truncateAfter(task.after);
     } catch (cause) {
       if (isPassing(cause)) return pause(CUT_RETRY_MS);
-      this.fail(fatalFault(`the log could not be cut after record ${task.after}`, cause));
+      this.fail(fatalFault(`the log could not be truncated after record ${task.after}`, cause));
       return;
     }
     this.queue.shift();

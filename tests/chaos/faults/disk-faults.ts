@@ -162,7 +162,7 @@ export class DiskFaults {
   }
 
   private noticed(): number {
-    const sentence = 'a store came back with less than it had acknowledged';
+    const sentence = 'a member has lost acknowledged records';
     const { cluster } = this.parts;
     return cluster.cast.masters.reduce((sum, master) => sum + cluster.everLogged(master, sentence), 0);
   }

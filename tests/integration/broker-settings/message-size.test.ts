@@ -60,7 +60,7 @@ it(
     const { broker: link, head } = await cluster.master.health<{ broker: object; head: number }>();
     expect([link, head]).toEqual([expect.objectContaining({ connected: true, blocked: false }), 2]);
     // Nobody was thrown out for it.
-    expect(cluster.master.process.linesOf('the session with the broker ended')).toEqual([]);
+    expect(cluster.master.process.linesOf('broker session ended')).toEqual([]);
   }),
   TEST_MS,
 );

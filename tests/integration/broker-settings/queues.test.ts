@@ -9,7 +9,7 @@ import { launchStrictBroker, type StrictBroker } from '#tests/support/real/stric
 
 const TEST_MS = 90_000;
 const VICTIM = 'secondary-1';
-const RENEWED = 'the queue of a member has other settings: it is deleted and declared anew, the member fetches';
+const RENEWED = 'the queue of a member has other settings: it is recreated, and the member fetches its backlog';
 
 let broker: StrictBroker;
 

@@ -168,7 +168,7 @@ it(
     await play(as(broker, name, 'secret'), async (cluster) => {
       await startAll(cluster);
       await expectAtWork(cluster);
-      const sentence = 'the broker allows one connection, which does the work of two';
+      const sentence = 'the broker allows one connection: sharing it for publishing and consuming';
       const lines = cluster.processes.flatMap((each) => each.linesOf(sentence));
       expect(lines.length).toBeGreaterThan(0);
     });

@@ -168,7 +168,7 @@ it(
     'no answer, 503 recovering',
     'a silent queue is bound again',
     async (watch) => {
-      const sessions = () => cluster.master.process.linesOf('the session with the broker is set up').length;
+      const sessions = () => cluster.master.process.linesOf('broker session established').length;
       const before = sessions();
       await onBroker((channel) => channel.deleteExchange(controlExchange));
       await eventually('the master has declared it again', () => expect(sessions()).toBeGreaterThan(before));

@@ -21,7 +21,7 @@ import { expectPromised } from './promised';
 const TEST_MS = 120_000;
 const LATE_MS = 10_000;
 const DOWN_MS = 20_000;
-const SESSION = 'the session with the broker is set up';
+const SESSION = 'broker session established';
 const WAITS = 'w>1 waits; 503 no-quorum once the secondaries are silent';
 
 let broker: OwnBroker;

@@ -143,7 +143,7 @@ onSmallDisk(
 
     ofSecondary.disk.leave(DISK_FREE_MIN / 2);
     const secondary = cluster.node(SECONDARY);
-    await secondary.process.line('that it lacks room', ({ msg }) => String(msg).startsWith('the disk has less than'));
+    await secondary.process.line('that it lacks room', ({ msg }) => String(msg).startsWith('free disk space is below'));
     expect(await secondary.health()).toMatchObject({ storage: { freeBytesMin: DISK_FREE_MIN } });
     const { applied } = await secondary.health<SecondaryHealth>();
     await clients.append('majority', PADDING);

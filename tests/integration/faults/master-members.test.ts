@@ -141,7 +141,7 @@ it(
       broughtBackBy: "the operator's force; the log of the master, fetched by the others",
     });
     const forced = again.process.linesOf(
-      'an operator forces a new configuration: entries that only the lost voters had are lost',
+      'an operator forced a new configuration: entries that only the lost voters had are lost',
     );
     expect(forced).toMatchObject([{ level: 50 }]);
     await eventually('all are voters again', async () =>

@@ -151,10 +151,7 @@ it(
 
     await standby.kill();
     await eventually('the old one reigns', async () => expect((await holder.get('/readyz')).status).toBe(200));
-    const cut = await holder.process.line(
-      'its cut',
-      ({ msg }) => msg === 'truncates records that were never committed',
-    );
+    const cut = await holder.process.line('its cut', ({ msg }) => msg === 'truncating uncommitted records');
     expect(cut).toMatchObject({ afterSeq: 20, lastSeq: 22 });
     await expectConverged(reignOf(cluster, holder), books);
   }),
@@ -164,7 +161,8 @@ it(
 /** Until both secondaries have voted for this master in an epoch after that one. */
 async function untilFollowed(cluster: RealCluster, { id: master }: RealNode, after: number): Promise<void> {
   for (const id of cluster.secondaryIds) {
-    const isVote = ({ msg, peer, epoch }: LogLine) => msg === 'votes' && peer === master && Number(epoch) > after;
+    const isVote = ({ msg, peer, epoch }: LogLine) =>
+      msg === 'vote granted' && peer === master && Number(epoch) > after;
     await cluster.node(id).process.line(`its vote for ${master}`, isVote);
   }
 }

@@ -45,8 +45,10 @@ async function expectRecovered(cluster: RealCluster, clients: Clients, toldBefor
  * log says.
  */
 async function readyAfterVoteMs(process: RealProcess): Promise<number> {
-  const reigns = await process.line('that it reigns', ({ msg }) => msg === 'reigns');
-  const vote = process.lines.find(({ msg, granted, epoch }) => msg === 'a vote' && granted && epoch === reigns.epoch);
+  const reigns = await process.line('that it reigns', ({ msg }) => msg === 'elected master');
+  const vote = process.lines.find(
+    ({ msg, granted, epoch }) => msg === 'vote received' && granted && epoch === reigns.epoch,
+  );
   const at = (line: LogLine | undefined) => Date.parse(String(line?.time));
   return at(reigns) - at(vote);
 }

@@ -18,7 +18,7 @@ import { TcpProxy } from '#tests/support/real/tcp-proxy';
 const TEST_MS = 60_000;
 const SECONDARY = 'secondary-1';
 const SETTINGS = { AMQP_HEARTBEAT_S: '2' };
-const SESSION = 'the session with the broker is set up';
+const SESSION = 'broker session established';
 const GOES_ON = 'only w=all waits';
 
 const cluster = new RealCluster({ env: SETTINGS });

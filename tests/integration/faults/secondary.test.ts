@@ -206,7 +206,7 @@ it(
     await expectUnharmed(cluster, clients);
     watch.converged({ clientSees: GOES_ON, broughtBackBy: 'a new session with the broker, its queue' });
     await eventually('the new session is logged', () =>
-      expect(process.linesOf('the session with the broker is set up').length).toBeGreaterThanOrEqual(2),
+      expect(process.linesOf('broker session established').length).toBeGreaterThanOrEqual(2),
     );
     await cluster.untilStatus(VICTIM, 'Healthy');
   }),
@@ -232,7 +232,7 @@ it(
     watch.lifted();
     await cluster.node(VICTIM).setFaults({ delayMs: 0 });
     await expectUnharmed(cluster, clients);
-    const changes = cluster.master.process.lines.slice(from).filter(({ msg }) => msg.startsWith('becomes '));
+    const changes = cluster.master.process.lines.slice(from).filter(({ msg }) => msg.startsWith('member is '));
     expect(changes).toEqual([]);
     watch.converged({ clientSees: 'w=all waits as long as it takes', broughtBackBy: 'nothing' });
   }),

@@ -62,7 +62,7 @@ test.each([
       expect(await rlog(before, 'backup', file)).toMatchObject({ code: 0, complaints: '' });
       expect(await rlog(before, 'verify', file)).toMatchObject({ code: 0 });
       const late = await rlog(before, 'backup', join(folder, 'late.backup'), '--since', early);
-      expect(late).toMatchObject({ code: 1, complaints: expect.stringContaining('trimmed beyond the place') });
+      expect(late).toMatchObject({ code: 1, complaints: expect.stringContaining('trimmed beyond the position') });
       expect(await rlog(before, 'export')).toMatchObject({
         code: 0,
         complaints: `The log was trimmed: the export begins with entry ${MESSAGES - 1}.\n`,

@@ -148,11 +148,8 @@ it(
   'an operator misspells a setting and pastes a token with its line end: the one is named, the other works',
   onCluster({}, async (cluster) => {
     const master = await cluster.startMaster({ SECONDARYS: 'secondary-1', API_TOKEN: 'secret\n' });
-    const warned = await master.process.line(
-      'names it',
-      ({ msg }) => msg === 'a variable of the environment is ignored',
-    );
-    expect(warned).toMatchObject({ variable: 'SECONDARYS', message: 'is no setting; did you mean SECONDARIES?' });
+    const warned = await master.process.line('names it', ({ msg }) => msg === 'ignoring an environment variable');
+    expect(warned).toMatchObject({ variable: 'SECONDARYS', message: 'is not a setting; did you mean SECONDARIES?' });
     expect((await master.get('/health')).status).toBe(401);
     expect((await master.ask({ path: '/health', headers: { Authorization: 'Bearer secret' } })).status).toBe(200);
   }),

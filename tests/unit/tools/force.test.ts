@@ -16,7 +16,7 @@ interface Answer {
   readonly body: unknown;
 }
 
-const NOT_YET = { type: '/problems/not-yet', title: 'The force is being prepared' };
+const NOT_YET = { type: '/problems/not-yet', title: 'The forced reconfiguration is being prepared' };
 const DETAIL =
   'It would begin with the log of secondary-2, entries 1 to 7. What only secondary-1 may have held is given up.';
 const READY = { state: 'ready', from: 'secondary-2', lastSeq: 7, detail: DETAIL };

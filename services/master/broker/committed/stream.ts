@@ -73,7 +73,7 @@ export class CommittedStream implements SessionWork {
   }
 
   get warnings(): readonly string[] {
-    return this.trouble === null ? [] : [`the stream ${this.stream} stands still: ${this.trouble}`];
+    return this.trouble === null ? [] : [`the stream ${this.stream} is stalled: ${this.trouble}`];
   }
 
   attach(session: AmqpSession): void {
@@ -158,12 +158,12 @@ export class CommittedStream implements SessionWork {
     try {
       const isShown = await end.hasShown(EMPTY_AFTER_MS, signal);
       if (!isShown && (await this.publishFirst(run)) && !(await end.hasShown(SHOWN_WITHIN_MS, signal)))
-        throw new AmqpError('the stream does not show what it has', { code: 'timeout', blastRadius: 'channel' });
+        throw new AmqpError('the end of the stream cannot be read', { code: 'timeout', blastRadius: 'channel' });
       await end.readAll();
       for (;;) {
         const next = nextSeq(end.tokens, reader.position(), reader.outline);
         if (next !== null || !this.isCurrent(run)) return next ?? reader.position().first;
-        this.noteTrouble('it ends with entries that this node knows nothing of');
+        this.noteTrouble('it ends with entries that are unknown to this node');
         await pause(LOOK_MS, signal);
       }
     } finally {

@@ -46,10 +46,10 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
     refused(problem, detail, master.situation(now));
   const { phaseName, quorum } = master;
   const withoutQuorum = () => noQuorum(master.situation(now), nodeCount(master.members.length), master.link.trouble);
-  if (master.isStopping) return refuse('shutting-down', 'This master is stopping.');
+  if (master.isStopping) return refuse('shutting-down', 'This master is shutting down.');
   if (phaseName === 'standby') {
     const holder = master.reigningElsewhere?.node ?? 'Another process';
-    return refuse('standby', `${holder} is the reigning master: it has the lock of this log.`);
+    return refuse('standby', `${holder} is the current master: it holds the lock of this log.`);
   }
   const anotherLog = master.anotherLog(now);
   if (anotherLog !== null) return refuse('another-log', anotherLog);
@@ -58,9 +58,9 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
     return refuse('recovering', `Waiting for ${master.waitingFor(now)}.`);
   }
   if (master.isCutOff)
-    return refuse('recovering', 'The link to the broker is lost, and another node may be elected meanwhile.');
+    return refuse('recovering', 'The connection to the broker is lost, and another node may be elected meanwhile.');
   if (master.successor !== null)
-    return refuse('recovering', `${master.successor} takes over as the master. Ask again in a moment.`);
+    return refuse('recovering', `Leadership is being transferred to ${master.successor}. Retry shortly.`);
   // A broker that blocks publishers silences the secondaries too, so name the broker first.
   if (master.link.blocked)
     return refuse('overloaded', 'The broker has blocked its publishers: its memory or disk alarm is on.');

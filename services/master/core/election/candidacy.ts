@@ -239,7 +239,7 @@ export class Candidacy {
     if (this.claim.log !== null)
       return `the log ${this.claim.log}, which this node belongs to and does not hold${from}`;
     if (someoneHoldsALog) return `a majority of the voters of a log that another node holds${from}`;
-    if (mode === 'never') return `a master that may begin the log: this one may not${from}`;
+    if (mode === 'never') return `a master that may bootstrap the log: this one may not${from}`;
     if (silent.length > 0) return `answers from ${silent.join(', ')}, which may hold the log`;
     return freshBroker ? 'answers from its secondaries' : NOWHERE;
   }
@@ -255,4 +255,4 @@ export class Candidacy {
 }
 
 const NOWHERE =
-  'an operator: a log of this name exists or existed, and no node that was heard holds it. Give a node its disk back; or, if the log is lost for good, begin a new one: rlog members force new';
+  'an operator: a log of this name exists or existed, and no reachable node holds it. Restore the disk of a node; or, if the log is lost permanently, bootstrap a new one: rlog members force new';

@@ -105,14 +105,11 @@ export function planForce(facts: ForceFacts): ForcePlan {
     return refuse('ambiguous', `This master waits for ${contradiction(facts.contradictedBy)}.`);
   if (isReigning && hasListened) return ready(facts);
   if (isAmbiguous)
-    return refuse(
-      'ambiguous',
-      `The nodes that were heard hold several logs (${describe(heard)}). Name one in LOG_ID first.`,
-    );
+    return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). Name one in LOG_ID first.`);
   if (hasListened && !holdsLog(facts))
     return refuse(
       'nothing-to-force',
-      'Neither this master nor a node that was heard holds this log. To begin a new one, send {"log": "new"}.',
+      'Neither this master nor a reachable node holds this log. To bootstrap a new one, send {"log": "new"}.',
     );
   if (!hasListened) return listening('the log', facts);
   if (best !== null && isAhead(best.end, own))
@@ -134,7 +131,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
   if (holders.length + foreign.length > 0)
     return refuse(
       'log-exists',
-      `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. Save it, wipe it, or force from it before you begin a new one.`,
+      `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. Back it up, wipe it, or force from it before you bootstrap a new one.`,
     );
   if (isLockedOut) return refuse('standby', LOCKED_OUT);
   if (!isStuck && !facts.isReigning) return NOT_A_CANDIDATE;
@@ -145,7 +142,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
     plan: 'new',
     from: self,
     lastSeq: 0,
-    detail: 'A new log would begin: no node that was heard holds one.',
+    detail: 'A new log would be bootstrapped: no reachable node holds one.',
   };
 }
 
@@ -171,7 +168,7 @@ const LOCKED_OUT = 'Another process has the lock of this log: send the request t
 
 /** What a master waits for whose committed entries are missing from the log of a node that is ahead. */
 export function contradiction(node: string): string {
-  return `an operator: entries that are committed here are missing from the log of ${node}, which is ahead. Decide which of the two logs goes on, and empty the folders of the other one`;
+  return `an operator: entries that are committed here are missing from the log of ${node}, which is ahead. Decide which of the two logs to keep, and empty the folders of the other one`;
 }
 
 function refuse(problem: ForceRefusal, detail: string): ForcePlan {
@@ -179,9 +176,9 @@ function refuse(problem: ForceRefusal, detail: string): ForcePlan {
 }
 
 function listening(sought: string, { heard, isBlocked }: ForceFacts): ForcePlan {
-  const said = `Still listening for nodes with ${sought}. Heard: ${describe(heard)}.`;
+  const said = `Still listening for nodes with ${sought}. Reachable: ${describe(heard)}.`;
   const detail = isBlocked
-    ? `${said} The broker blocks publishers, so no node can be heard: end its alarm first.`
+    ? `${said} The broker blocks publishers, so no node is reachable: clear its alarm first.`
     : said;
   return { state: 'listening', from: null, detail };
 }
@@ -200,12 +197,12 @@ function planId(kept: LogEnd, { continued, missing }: ForceFacts): string {
 function losses(kept: LogEnd, { continued, missing }: ForceFacts): string {
   const lost =
     missing.length === 0
-      ? 'Every voter was heard, so no other entries are lost.'
+      ? 'Every voter is reachable, so no other entries are lost.'
       : `Entries that only ${missing.join(', ')} may hold are lost.`;
   const branch =
     kept.log === continued
       ? ''
-      : ` No node that was heard has a record of ${continued}, the newest branch of this log: what was appended in it is lost.`;
+      : ` No reachable node has a record of ${continued}, the newest branch of this log: its entries are lost.`;
   return `${lost}${branch}`;
 }
 

@@ -31,7 +31,7 @@ export class PendingChanges {
 
   /** The reign ends: the next reign decides whether a change takes effect. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
-    const detail = 'This reign has ended before the change was committed. Ask the next master for its members.';
+    const detail = 'This master stepped down before the change was committed. Ask the next master for its members.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     for (const { request } of this.changes.splice(0))
       out.push({ do: 'memberChange', request, outcome: refused(problem, detail, situation) });

@@ -36,7 +36,7 @@ export class PendingTrims {
 
   /** The reign ends: the next reign decides whether a trim takes effect. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
-    const detail = 'This reign has ended before the trim was committed. Ask the next master for its first entry.';
+    const detail = 'This master stepped down before the trim was committed. Ask the next master for its first entry.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     for (const { request } of this.trims.splice(0))
       out.push({ do: 'trimmed', request, trim: refused(problem, detail, situation) });

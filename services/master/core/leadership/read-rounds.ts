@@ -78,7 +78,7 @@ export class ReadRounds {
 
   /** The reign ends. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
-    const detail = 'This reign has ended before the read was confirmed. Ask the next master.';
+    const detail = 'This master stepped down before the read was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     for (const { request } of this.remove(() => true))
       out.push({ do: 'readIndex', request, answer: refused(problem, detail, situation) });

@@ -230,9 +230,9 @@ export class Membership {
   private whyNotLeading(node: string): string {
     const { table } = this;
     if (!table.isAlive(node)) return 'is not up';
-    if (table.canLead(node) === null) return 'has not said yet whether it can lead; ask again in a second';
+    if (table.canLead(node) === null) return 'has not reported yet whether it can lead; retry in a second';
     if (table.canLead(node) === false) return 'cannot lead (PROMOTABLE is not true there, or its disk is full)';
-    return table.agrees(node) ? 'has no vote yet' : 'holds another log';
+    return table.agrees(node) ? 'is not a voter yet' : 'holds another log';
   }
 
   /** The next step towards the wanted configuration; null: none is due. */

@@ -96,7 +96,7 @@ function reasons(
     );
   if (atRisk !== null)
     said.push(
-      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${canElect ? 'the next master may lack them' : 'no node that is left is known to hold them'}.`,
+      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${canElect ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
     );
   return said.join(' ');
 }

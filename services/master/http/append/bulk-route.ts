@@ -93,12 +93,12 @@ function problemOf(
 ): Problem {
   if ('tooMany' in parsed) return tooManyLines(parsed.tooMany);
   const { largeLines: lines } = parsed;
-  const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the most that this log takes`;
+  const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { lines, bytesMax } };
 }
 
 function tooManyLines(linesMax: number): Problem {
-  const detail = `the body has more than ${linesMax} lines; send it in several`;
+  const detail = `the body has more than ${linesMax} lines; split it into several requests`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { linesMax } };
 }
 

@@ -92,6 +92,6 @@ const ROLE_ENDED: Problem = {
 
 /** The append failed at an unknown point, so `stored` is "unknown". */
 function appendFailed(ctx: Context): Problem {
-  const detail = `the master failed while it appended; its log says more under request ${requestIdOf(ctx)}`;
+  const detail = `the master failed during the append; see its process log for request ${requestIdOf(ctx)}`;
   return { kind: PROBLEM_KINDS.internal, detail, members: { stored: 'unknown' } };
 }

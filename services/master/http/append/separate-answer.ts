@@ -49,7 +49,7 @@ export class LineAnswers implements LineListener {
   }
 
   failed(cause: unknown): void {
-    this.failure = new Error('it is not known what became of a line', { cause });
+    this.failure = new Error('the outcome of a line is unknown', { cause });
     this.wake?.();
   }
 

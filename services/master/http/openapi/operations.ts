@@ -64,7 +64,7 @@ const APPENDING: Operations = {
   'POST /messages': {
     summary: 'Append an entry, or many',
     description:
-      'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is an append of its own, which is answered with a line of its own.',
+      'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line.',
     query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape }),
     headers: {
       'Idempotency-Key': 'Another way to give the `id`.',
@@ -77,7 +77,7 @@ const APPENDING: Operations = {
         headers: { Location: 'The path of the entry.' },
       },
       200: {
-        description: 'The same was appended before, and `w` nodes hold it now; or the answers to the lines.',
+        description: 'A duplicate of an earlier append, now held by `w` nodes; or one result per line.',
         content: {
           'application/json': z.union([RECEIPT, BULK_RECEIPT, TRIMMED_RECEIPT]),
           'application/x-ndjson': LINE_RECEIPT,
@@ -114,7 +114,7 @@ const APPENDING: Operations = {
     ],
   },
   'GET /messages/:seq/history': {
-    summary: 'What happened to an entry, and when',
+    summary: 'The replication history of an entry',
     description: 'Kept for the newest HISTORY_ENTRIES that this master received since it was elected.',
     path: SEQ_PATH,
     query: HOLDS_QUERY,
@@ -129,16 +129,16 @@ const APPENDING: Operations = {
     ],
   },
   'POST /log/trim': {
-    summary: 'Give up the beginning of the log',
+    summary: 'Trim the log',
     description:
-      'Entries below `before` are kept no longer, at any node. Their ids stay known, or as many as ID_RETENTION says. Answered once the trim is committed.',
+      'Deletes the entries below `before` on all nodes. Their ids are retained for deduplication, subject to ID_RETENTION. Answered once the trim is committed.',
     body: { 'application/json': TRIM },
     answers: { 200: answersJson('The first entry that is kept.', z.strictObject({ first: z.int().min(1) })) },
     problems: [PROBLEM_KINDS.notTrimmable, ...BAD_BODY, ...REFUSALS],
   },
   'GET /health': {
     summary: 'The state of the log, as this node sees it',
-    answers: { 200: answersJson('In every state.', MASTER_HEALTH) },
+    answers: { 200: answersJson('Returned in every state.', MASTER_HEALTH) },
   },
 };
 
@@ -149,10 +149,10 @@ const MEMBERS: Operations = {
     problems: [PROBLEM_KINDS.notMaster],
   },
   'GET /members/what-if': {
-    summary: 'What would be left without some nodes',
+    summary: 'Predict the effect of losing nodes',
     description: 'As if they were lost now, disks included. Computed from the voters and their positions.',
     query: WHAT_IF_QUERY,
-    answers: { 200: answersJson('What would be left.', WHAT_IF) },
+    answers: { 200: answersJson('The predicted effect.', WHAT_IF) },
     problems: [PROBLEM_KINDS.notMaster, ...REFUSALS],
   },
   'GET /members/:id': {
@@ -162,13 +162,13 @@ const MEMBERS: Operations = {
     problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.notMaster],
   },
   'DELETE /members/:id': {
-    summary: 'Remove a member for good',
+    summary: 'Remove a member permanently',
     path: ID_PATH,
     answers: { 204: { description: 'The change is committed.' } },
     problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.ownNode, PROBLEM_KINDS.superseded, ...REFUSALS],
   },
   'POST /members': {
-    summary: 'Admit a node, also one that was removed',
+    summary: 'Add a member, or re-add a removed one',
     body: { 'application/json': ADMIT },
     answers: {
       200: answersJson('It is a member already.', MEMBER),
@@ -177,7 +177,7 @@ const MEMBERS: Operations = {
     problems: [PROBLEM_KINDS.ownNode, PROBLEM_KINDS.superseded, ...BAD_BODY, ...REFUSALS],
   },
   'POST /members/transfer': {
-    summary: 'Hand the leadership over',
+    summary: 'Transfer the leadership',
     description: 'To the node that the body names, or without a body to the most up-to-date one.',
     body: { 'application/json': TRANSFER },
     answers: { 200: answersJson('It leads.', z.strictObject({ master: z.string(), url: z.string() })) },
@@ -188,12 +188,14 @@ const MEMBERS: Operations = {
 function forcing(logName: string): Operations {
   return {
     'GET /members/force': {
-      summary: 'What a force would do now',
+      summary: 'Preview a forced reconfiguration',
       description: 'Changes nothing.',
-      answers: { 200: answersJson('The log that it would begin with, and what would be given up.', FORCE_PLANS) },
+      answers: {
+        200: answersJson('The log that it would continue from, and the entries that would be lost.', FORCE_PLANS),
+      },
     },
     'POST /members/force': {
-      summary: 'Go on without a majority that is lost for good',
+      summary: 'Force a new configuration after a permanent loss of quorum',
       description: 'The last resort: entries that only the lost nodes had are lost.',
       body: { 'application/json': forceBody(logName) },
       answers: { 202: answersJson('It begins.', FORCED) },

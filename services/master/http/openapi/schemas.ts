@@ -6,11 +6,11 @@ import type { WhatIf } from '#master/core/members/what-if';
 import type { MasterHealth, MemberHealth } from '#master/ports';
 import type { RetentionBounds } from '#master/retention/retention';
 
-const W = WHOLE.describe('The number of nodes that the write concern came to.');
+const W = WHOLE.describe('The number of nodes that the write concern resolved to.');
 
 export const RECEIPT = z
   .strictObject({ ...ENTRY.shape, w: W, acks: ACKS })
-  .meta({ id: 'Receipt', description: 'An entry that as many nodes hold as its client asked for.' });
+  .meta({ id: 'Receipt', description: 'An entry whose write concern is met.' });
 
 export const TRIMMED_RECEIPT = z
   .strictObject({
@@ -26,7 +26,7 @@ export const TRIMMED_RECEIPT = z
 
 export const BULK_RECEIPT = z
   .strictObject({ first: WHOLE, last: WHOLE, count: WHOLE, w: W, acks: ACKS })
-  .meta({ id: 'BulkReceipt', description: 'Consecutive entries that as many nodes hold as their client asked for.' });
+  .meta({ id: 'BulkReceipt', description: 'Consecutive entries whose write concern is met.' });
 
 /** The answer to a line with `atomic=false`, unless it is a problem. */
 export const LINE_RECEIPT = z
@@ -34,7 +34,7 @@ export const LINE_RECEIPT = z
     z.strictObject({ ...RECEIPT.shape, status: z.literal([200, 201]) }),
     z.strictObject({ ...TRIMMED_RECEIPT.shape, status: z.literal(200) }),
   ])
-  .meta({ id: 'LineReceipt', description: 'What a single append would be answered, with its status.' });
+  .meta({ id: 'LineReceipt', description: 'The result of one line, with the status that a single append would get.' });
 
 export const REPLICATION = z.strictObject({
   seq: WHOLE,
@@ -51,8 +51,8 @@ export const HISTORY = z
     receivedAt: z.iso.datetime(),
     requestId: z.string().nullable().describe('X-Request-Id of the request that appended it.'),
     storedMs: SINCE_RECEIVED.describe('The master had it on its disk.'),
-    publishedMs: SINCE_RECEIVED.describe('It was handed to the broker.'),
-    confirmedMs: SINCE_RECEIVED.describe('The broker had it in every queue.'),
+    publishedMs: SINCE_RECEIVED.describe('It was published to the broker.'),
+    confirmedMs: SINCE_RECEIVED.describe('The broker confirmed it.'),
     acks: z.array(z.strictObject({ node: z.string(), ms: WHOLE })).describe('When each secondary held it.'),
     committedMs: SINCE_RECEIVED.describe('A majority of the voters held it.'),
   })
@@ -61,17 +61,17 @@ export const HISTORY = z
 const SECONDARY = z.strictObject({
   ...MISSING_NODE.shape,
   acked: WHOLE.describe('The seq up to which it is known to hold the log.'),
-  lag: WHOLE.describe('Entries that it is behind the master.'),
+  lag: WHOLE.describe('Replication lag, in entries.'),
   httpUrl: z.string().nullable(),
   queue: z
     .strictObject({ messages: WHOLE, bytes: WHOLE, overflowed: z.boolean() })
     .exactOptional()
     .describe('Its queue at the broker, if MANAGEMENT_URL is set.'),
-  differsAt: WHOLE.exactOptional().describe("Seq of its first entry that is not the master's; 0: it is searched."),
+  differsAt: WHOLE.exactOptional().describe('Seq of its first divergent entry; 0: not located yet.'),
 });
 
 export const MEMBER = SECONDARY.extend({
-  voter: z.boolean().describe('It has a vote with its present store.'),
+  voter: z.boolean().describe('It is a voter of the committed configuration, with its current store.'),
 }).meta({ id: 'Member', description: 'A secondary, as the master sees it.' }) satisfies z.ZodType<MemberHealth>;
 
 const EXPOSURE = z
@@ -80,16 +80,16 @@ const EXPOSURE = z
     belowMajority: WHOLE.describe('They are not committed.'),
     oldestMs: WHOLE.describe('The age of the oldest one that is not committed.'),
   })
-  .describe('Numbers of entries that a loss of disks could take now.') satisfies z.ZodType<Exposure>;
+  .describe('Numbers of entries that are at risk if disks are lost now.') satisfies z.ZodType<Exposure>;
 
 const RETENTION = z
   .strictObject({
     entries: WHOLE.nullable(),
     bytes: WHOLE.nullable(),
     ageMs: WHOLE.nullable(),
-    ids: WHOLE.nullable().describe('Entries whose ids are known.'),
+    ids: WHOLE.nullable().describe('The deduplication window, in entries.'),
   })
-  .describe('What is kept of the log at least, by the settings; null: no bound.') satisfies z.ZodType<RetentionBounds>;
+  .describe('The retention settings; null: no limit.') satisfies z.ZodType<RetentionBounds>;
 
 export const MASTER_HEALTH = z
   .strictObject({
@@ -101,15 +101,15 @@ export const MASTER_HEALTH = z
     branch: z.string().exactOptional().describe('The identity of a log that an operator has forced.'),
     epoch: WHOLE,
     first: WHOLE.describe('The first entry that is kept.'),
-    idsFrom: WHOLE.exactOptional().describe("The first entry whose client's id is known; left out: all are."),
+    idsFrom: WHOLE.exactOptional().describe('The first entry whose client-supplied id is retained; omitted: all are.'),
     head: WHOLE,
     commit: WHOLE,
     quorum: z.strictObject({ required: WHOLE, alive: WHOLE, ok: z.boolean() }),
     readOnly: z.boolean(),
     broker: z.strictObject({
       connected: z.boolean(),
-      blocked: z.boolean().describe('It takes no publishes.'),
-      trouble: z.string().exactOptional().describe('Why there is no session with it.'),
+      blocked: z.boolean().describe('The broker blocks publishers.'),
+      trouble: z.string().exactOptional().describe('Why the broker is not connected.'),
       policies: z.string().exactOptional().describe("Why it is not known whether policies limit the log's queues."),
     }),
     voters: z.strictObject({ names: z.array(z.string()), up: WHOLE.nullable() }),
@@ -136,11 +136,11 @@ export const MASTER_HEALTH = z
       .array(z.strictObject({ id: z.string(), log: z.string().nullable(), lastSeq: WHOLE }))
       .describe('Nodes that hold another log.'),
     outdated: z.array(z.string()).exactOptional().describe('Nodes of an older release.'),
-    waitingFor: z.string().exactOptional().describe('While recovering: what would end it.'),
-    holder: z.string().nullable().exactOptional().describe('While standby: the master that reigns.'),
+    waitingFor: z.string().exactOptional().describe('While recovering: the condition that the master waits for.'),
+    holder: z.string().nullable().exactOptional().describe('While standby: the current master.'),
     holderUrl: z.string().nullable().exactOptional(),
     forcedEpoch: WHOLE.exactOptional().describe('The epoch in which an operator last forced the log.'),
-    warning: z.string().exactOptional().describe('What weakens the guarantees of the log.'),
+    warning: z.string().exactOptional().describe('Conditions that weaken the guarantees of the log.'),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<MasterHealth>;
 
@@ -160,11 +160,14 @@ const PLAN = z.strictObject({
   detail: z.string(),
   problem: z.string().optional(),
   plan: z.string().optional().describe('Opaque id of this plan, for `POST /members/force`.'),
-  from: z.string().nullable().optional().describe('The node whose log would be taken.'),
+  from: z.string().nullable().optional().describe('The node whose log would be used.'),
   lastSeq: WHOLE.optional().describe('The last entry of that log.'),
 });
 
-export const FORCE_PLANS = PLAN.extend({ log: z.string(), new: PLAN.describe('What beginning a new log would do.') });
+export const FORCE_PLANS = PLAN.extend({
+  log: z.string(),
+  new: PLAN.describe('The effect of bootstrapping a new log.'),
+});
 
 export const FORCED = z.strictObject({
   forced: z.literal(true),

@@ -331,7 +331,7 @@ export class IdIndex {
     const { fileSystem, directory } = this.options;
     const last = this.runs.at(-1);
     if (last === undefined || runName({ from: last.from, to: last.visibleTo }) === last.name) return;
-    const folder = await openDirectory(fileSystem, directory, 'the id index was not cut');
+    const folder = await openDirectory(fileSystem, directory, 'the id index was not truncated');
     try {
       await this.renameRuns();
       await folder.sync();

@@ -58,7 +58,7 @@ export async function writeRun(
   await fileSystem.rename(temporary, join(directory, name));
   await fileSystem.syncDirectory(directory);
   const run = await IdRun.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
-  if (run === null) throw new Error(`${name} is not what was written`);
+  if (run === null) throw new Error(`${name} failed verification after writing`);
   return run;
 }
 

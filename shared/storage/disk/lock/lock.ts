@@ -90,7 +90,7 @@ export async function takeStoreLock(directory: string, options: LockOptions = {}
     if (abandoned === null || !(await removeAbandoned(path, abandoned, { own, options }))) continue;
     takenFrom = parseHolder(abandoned)?.pid ?? 0;
   }
-  throw new StorageError(`${directory}: the lock changes hands all the time`, { code: 'locked', fatal: true });
+  throw new StorageError(`${directory}: the lock keeps changing its owner`, { code: 'locked', fatal: true });
 }
 
 class HeldLock implements StoreLock {
@@ -182,7 +182,7 @@ class HeldLock implements StoreLock {
   private lose(): StorageError {
     const { path, options } = this.parts;
     if (this.loss !== null) return this.loss;
-    const what = `${path} is not the lock of this process any more: it was stopped for long, and another process has the folder`;
+    const what = `${path} is not the lock of this process any more: it was suspended for too long, and another process has the folder`;
     this.loss = new StorageError(what, { code: 'locked', fatal: true });
     options.onLost?.(this.loss);
     return this.loss;

@@ -122,7 +122,7 @@ export class SegmentedLog {
   async truncateAfter(index: number): Promise<void> {
     if (index >= this.lastIndex) return;
     if (index < this.base.index) throw new TrimmedError(index, this.base.index);
-    const what = `the log could not be cut after record ${index}`;
+    const what = `the log could not be truncated after record ${index}`;
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index).at(-1) ?? null;
     const place = kept === null ? null : await this.reader.placeBehind(kept, index);
     const folder = await openDirectory(this.options.fileSystem, this.options.directory, what);
@@ -290,7 +290,7 @@ export class SegmentedLog {
 
   private async addSegmentIn(folder: OpenDirectory): Promise<{ segment: Segment; file: OpenFile }> {
     const { storeId } = this.options;
-    await this.fatalIfFails('a full segment could not be cut to its end', async () => {
+    await this.fatalIfFails('a full segment could not be truncated to its last record', async () => {
       await this.cutAhead();
       await this.active?.sync();
     });
@@ -316,9 +316,9 @@ export class SegmentedLog {
       await file.write(header, 0);
       return file;
     } catch (cause) {
-      if (!isOutOfRoom(cause)) throw fatalFault('a new segment could not be made', cause);
+      if (!isOutOfRoom(cause)) throw fatalFault('a new segment could not be created', cause);
       const created = file;
-      await this.fatalIfFails('a segment without room could not be removed', async () => {
+      await this.fatalIfFails('a new segment could not be removed after the disk filled up', async () => {
         if (created === null) return;
         await created.close();
         await fileSystem.remove(join(directory, segment.name));
@@ -336,7 +336,7 @@ export class SegmentedLog {
       await file.sync();
       this.activeBytes = segment.end;
     } catch (undoCause) {
-      return fatalFault('a write without room could not be taken back', undoCause);
+      return fatalFault('a partial write could not be rolled back after the disk filled up', undoCause);
     }
     return fullFault('the log was not extended', cause);
   }

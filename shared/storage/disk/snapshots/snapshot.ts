@@ -124,7 +124,7 @@ export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
   }
   const end = Buffer.alloc(CRC_BYTES);
   await file.read(end, from + size - CRC_BYTES);
-  if (size < HEAD_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is not intact');
+  if (size < HEAD_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is corrupt');
   return (await openSnapshot(place)).base;
 }
 
@@ -132,7 +132,7 @@ export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
 export async function openSnapshot({ file, from, size }: SnapshotPlace): Promise<Snapshot> {
   const head = Buffer.alloc(HEAD_BYTES);
   await file.read(head, from);
-  if (head.toString('latin1', 0, MAGIC.length) !== MAGIC) throw damagedFault('a snapshot has another format');
+  if (head.toString('latin1', 0, MAGIC.length) !== MAGIC) throw damagedFault('a snapshot has an unknown format');
   const json = Buffer.alloc(head.readUInt32BE(MAGIC.length));
   await file.read(json, from + HEAD_BYTES);
   const headBytes = HEAD_BYTES + json.length;

@@ -152,7 +152,7 @@ describe('the settings of a master', () => {
     ['HTTPPORT', 'HTTP_PORT'],
     ['API_TOKENS', 'API_TOKEN'],
   ])('name the variable %s, which is nearly %s, and start', (variable, meant) => {
-    const message = `is no setting; did you mean ${meant}?`;
+    const message = `is not a setting; did you mean ${meant}?`;
     expect(readMasterSettings({ [variable]: 'x' }).misspelt).toEqual([{ variable, message }]);
   });
 

@@ -101,7 +101,7 @@ test('work on the store that is refused for want of room is tried again', async 
   }
   await settled();
   jest.useRealTimers();
-  expect(told).toEqual([['restart', expect.stringContaining('becomes another one')]]);
+  expect(told).toEqual([['restart', expect.stringContaining('under a new store id')]]);
 });
 
 describe('while a backup is being sent, the files of trimmed records are kept', () => {

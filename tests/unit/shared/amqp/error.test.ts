@@ -67,7 +67,7 @@ describe('a declaration that does not fit', () => {
     expect(error.code).toBe('mismatch');
     expect(error.message).toBe(
       "queue rlog.entries.s1 exists with other settings: x-max-length-bytes (received the value '1' of type 'signedint' but current is none). " +
-        'Delete it in the management UI or with: rabbitmqctl delete_queue --vhost / rlog.entries.s1; it is then declared anew and no entry is lost',
+        'Delete it in the management UI or with: rabbitmqctl delete_queue --vhost / rlog.entries.s1; it is then redeclared and no entry is lost',
     );
   });
 

@@ -107,7 +107,7 @@ describe('a server', () => {
     const cut = once(socket.resume(), 'close');
     await service.server.close({ withinMs: 1 });
     await cut;
-    expect(log.lines.some(({ msg, level }) => level === 40 && String(msg).startsWith('connections cut'))).toBe(true);
+    expect(log.lines.some(({ msg, level }) => level === 40 && String(msg).startsWith('closed connections'))).toBe(true);
   });
 });
 

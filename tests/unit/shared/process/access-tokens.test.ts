@@ -54,6 +54,6 @@ describe('tokens', () => {
 
   it('stand in one place', () => {
     const faults = faultsOf({ API_TOKEN: 'a', API_TOKEN_FILE: fileWith('a') });
-    expect(faults).toEqual(['API_TOKEN_FILE must not be set beside API_TOKEN: keep one']);
+    expect(faults).toEqual(['API_TOKEN_FILE must not be set together with API_TOKEN: keep one']);
   });
 });

@@ -30,8 +30,8 @@ test.each(['EROFS', 'EACCES'])('a data folder that cannot be written (%s) is ref
 });
 
 test.each([
-  ['ENOSPC', 'no room on the disk, or no inode'],
-  ['EDQUOT', 'the quota of the disk is used up'],
+  ['ENOSPC', 'no space or inode left on the disk'],
+  ['EDQUOT', 'the disk quota is exceeded'],
   ['EMFILE', 'no file descriptor is free'],
 ])('a start that has no room (%s) says of what', async (code, why) => {
   jest.spyOn(fs.promises, 'mkdir').mockRejectedValue(Object.assign(new Error(code), { code }));

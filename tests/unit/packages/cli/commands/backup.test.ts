@@ -97,7 +97,7 @@ describe('rlog backup', () => {
     };
     const { code, out, complaints } = await run('backup', file);
     expect([code, out.includes('\tmaster\t')]).toEqual([0, true]);
-    expect(complaints).toContain('the log was trimmed while it was copied. Make it again');
+    expect(complaints).toContain('the log was trimmed while it was copied. Take a new backup');
     expect(await readdir(folder)).toEqual(['log.backup']);
   });
 
@@ -141,13 +141,13 @@ describe('a file that cannot be used is named, with the reason', () => {
     [['backup', underFile], 'log.backup cannot be used: a file is where a folder must be'],
     [['backup', 'folder', '--overwrite'], 'folder cannot be used: it is a folder'],
     [['backup', 'new', '--since', none], `${none} cannot be used: ${missing}`],
-    [['backup', 'new', '--since', 'folder'], 'folder is a folder, and no backup of a log'],
+    [['backup', 'new', '--since', 'folder'], 'folder is a folder, not a backup of a log'],
     [['export', `${none}/new`], `${none} cannot be used: ${missing}`],
     [['import', none], `${none} cannot be used: ${missing}`],
     [['import', 'folder'], 'folder cannot be used: it is a folder'],
     [['verify', none], `${none} cannot be used: ${missing}`],
     [['restore', none, '--data', 'new'], `${none} cannot be used: ${missing}`],
-    [['restore', 'folder', '--data', 'new'], 'folder is a folder, and no backup of a log'],
+    [['restore', 'folder', '--data', 'new'], 'folder is a folder, not a backup of a log'],
     [['restore', 'log.backup', '--data', 'log.backup'], 'log.backup cannot be used: a file is where a folder must be'],
   ])('%j', async (args, said) => {
     await mkdir(join(folder, 'folder'));
@@ -209,7 +209,7 @@ it('rlog verify names the byte at which a backup is damaged', async () => {
   await writeFile(file, bytes);
   expect(await run('verify', file)).toMatchObject({ code: 1, out: expect.stringMatching(/is damaged at byte \d+/) });
   await writeFile(file, bytes.subarray(0, 600_000));
-  expect(await run('verify', file)).toMatchObject({ code: 1, out: expect.stringContaining('it was cut') });
+  expect(await run('verify', file)).toMatchObject({ code: 1, out: expect.stringContaining('it was truncated') });
   expect(await run('restore', file, '--data', join(folder, 'master'))).toMatchObject({ code: 1 });
   expect(await run('verify', join(folder, 'none'))).toMatchObject({ code: 1 });
 });

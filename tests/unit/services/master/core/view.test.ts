@@ -24,7 +24,7 @@ describe('an append', () => {
     ['overloaded', 'alarm', ({ state }) => state.broker.setBlocked(true)],
     ['recovering', 'Waiting for', (master) => void master.claim()],
     ['another-log', 's1 (log r9/r10, up to 8)', (master) => void master.meet('s1')],
-    ['standby', 'other is the reigning master', ({ state }) => lockOut(state)],
+    ['standby', 'other is the current master', ({ state }) => lockOut(state)],
     [
       'shutting-down',
       'stopping',
@@ -122,7 +122,7 @@ describe('members with another log', () => {
     act(master);
     const sentence = master.view.anotherLog(0);
     if (names === null) expect(sentence).toBeNull();
-    else expect(sentence).toContain(`another log (${LOG}) than the members that were heard: ${names}.`);
+    else expect(sentence).toContain(`another log (${LOG}) than the reachable members: ${names}.`);
     expect(master.view.isSilent(0)).toBe(names !== null);
   });
 

@@ -69,7 +69,7 @@ test('the master itself is no member: to remove it, or to take it in, is 409', a
     expect(answer.status).toBe(409);
     expect(answer.json()).toMatchObject({
       type: '/problems/own-node',
-      detail: expect.stringMatching(/^master leads this log: hand/),
+      detail: expect.stringMatching(/^master leads this log: transfer/),
     });
   }
   expect(master.memberList).toEqual([MEMBER]);
@@ -152,8 +152,8 @@ describe('what if nodes were lost', () => {
 
   test.each([
     ['', 'lose: must be given once'],
-    ['?lose=', 'lose: "" is no node of this log; its nodes are master, secondary-1'],
-    ['?lose=secondary1', 'lose: "secondary1" is no node of this log; did you mean secondary-1?'],
+    ['?lose=', 'lose: "" is not a node of this log; its nodes are master, secondary-1'],
+    ['?lose=secondary1', 'lose: "secondary1" is not a node of this log; did you mean secondary-1?'],
     ['?loose=master', 'lose: must be given once; loose: did you mean lose?'],
   ])('%s is refused', async (query, detail) => {
     const answer = await ask(query);
@@ -225,7 +225,7 @@ describe('an operator who forces', () => {
     expect(answer.headers['retry-after']).toBe('1');
     const { state, from } = plan as Exclude<ForcePlan, { state: 'refused' }>;
     expect(answer.json()).toMatchObject({ type: '/problems/not-yet', state, from });
-    expect(answer.json().detail).toBe(`${plan.detail} Nothing is forced yet: ask again.`);
+    expect(answer.json().detail).toBe(`${plan.detail} Nothing is forced yet: retry.`);
     expect(answer.json()).not.toHaveProperty('forced');
   });
 

@@ -166,7 +166,7 @@ describe('reading the log', () => {
     reader.moveHead(100);
     reader.lostFrom = 50;
     await expect(get('/messages')).rejects.toThrow(/aborted/);
-    expect(log.lines.some(({ msg, level }) => msg === 'answer cut short' && level === 50)).toBe(true);
+    expect(log.lines.some(({ msg, level }) => msg === 'response aborted' && level === 50)).toBe(true);
   });
 
   describe('with minSeq', () => {

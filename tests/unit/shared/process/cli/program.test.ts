@@ -71,7 +71,7 @@ test.each([
   [['--minutes', '--no-build'], /^--minutes needs a value$/m],
   [['--minutes', 'x'], /^--minutes must be a whole number from 1 to 60, not "x"$/m],
   [['--no-build=yes'], /^--no-build takes no value$/m],
-  [['5'], /^5 is no option; with npm, options come after a "--"$/m],
+  [['5'], /^5 is not an option; with npm, options come after a "--"$/m],
   [['--minutes', '10', '--no-build'], /^--minutes is too long without a build$/m],
 ])('%j is wrong use', (args, message) => {
   expect(faultsOf(...args)).toMatch(message);

@@ -40,7 +40,7 @@ const GATES: readonly Gate[] = [
     name: 'another one reigns',
     closed: { phaseName: 'standby', reigningElsewhere: { node: 'other', httpUrl: '', log: null } },
     problem: 'standby',
-    says: /^other is the reigning master/,
+    says: /^other is the current master/,
   },
   {
     name: 'its members hold another log',
@@ -108,7 +108,7 @@ test.each([
 });
 
 test('a standby that has not heard who reigns says that somebody does', () => {
-  expect(refusalOf({ ...OPEN, phaseName: 'standby' }, 0)?.detail).toContain('Another process is the reigning master');
+  expect(refusalOf({ ...OPEN, phaseName: 'standby' }, 0)?.detail).toContain('Another process is the current master');
 });
 
 test.each([

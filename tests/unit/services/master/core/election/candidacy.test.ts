@@ -231,7 +231,7 @@ describe('what is missing, in words', () => {
     ['the log r1, which this node belongs to and does not hold; no answer yet: s1, s2', blank({ log: 'r1' }), NOWHERE],
     ['a majority of the voters of a log that another node holds; no answer yet: s1, s2', blank(), SITUATION],
     [
-      'a master that may begin the log: this one may not; no answer yet: s1, s2',
+      'a master that may bootstrap the log: this one may not; no answer yet: s1, s2',
       blank(),
       { ...NOWHERE, mode: 'never' },
     ],

@@ -69,7 +69,7 @@ describe('an operator who gives a lost majority up', () => {
   });
 
   test('is told when every voter was heard', () => {
-    expect(planForce({ ...STUCK, missing: [] }).detail).toContain('Every voter was heard');
+    expect(planForce({ ...STUCK, missing: [] }).detail).toContain('Every voter is reachable');
   });
 
   test('names the nodes in one order, whichever was heard last', () => {
@@ -119,7 +119,7 @@ describe('an operator who gives a lost majority up', () => {
   test('names the broker that lets nobody be heard', () => {
     const facts = { ...STUCK, hasListened: false, isBlocked: true };
     for (const plan of [planForce(facts), planNew({ ...WAITING, hasListened: false, isBlocked: true })])
-      expect(plan).toMatchObject({ state: 'listening', detail: expect.stringContaining('end its alarm') });
+      expect(plan).toMatchObject({ state: 'listening', detail: expect.stringContaining('clear its alarm') });
   });
 
   test('waits until everybody who is up had the time to be heard', () => {
