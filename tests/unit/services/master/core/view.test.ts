@@ -27,7 +27,7 @@ describe('an append', () => {
     ['standby', 'other is the current master', ({ state }) => lockOut(state)],
     [
       'shutting-down',
-      'stopping',
+      'shutting down',
       ({ state }) => {
         state.isStopping = true;
       },

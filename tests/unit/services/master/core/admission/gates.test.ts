@@ -35,7 +35,7 @@ interface Gate {
 
 /** In the order in which an operator would want to hear of them. */
 const GATES: readonly Gate[] = [
-  { name: 'it stops', closed: { isStopping: true }, problem: 'shutting-down', says: /stopping/ },
+  { name: 'it stops', closed: { isStopping: true }, problem: 'shutting-down', says: /shutting down/ },
   {
     name: 'another one reigns',
     closed: { phaseName: 'standby', reigningElsewhere: { node: 'other', httpUrl: '', log: null } },
@@ -53,9 +53,9 @@ const GATES: readonly Gate[] = [
     name: 'it has lost the broker, and others may lead',
     closed: { isCutOff: true },
     problem: 'recovering',
-    says: /link/,
+    says: /connection to the broker/,
   },
-  { name: 'another node takes over', closed: { successor: 's2' }, problem: 'recovering', says: /^s2 takes over/ },
+  { name: 'another node takes over', closed: { successor: 's2' }, problem: 'recovering', says: /transferred to s2/ },
   { name: 'the broker is blocked', closed: { link: { blocked: true } }, problem: 'overloaded', says: /alarm/ },
   {
     name: 'too few nodes are alive',
