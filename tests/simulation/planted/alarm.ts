@@ -1,7 +1,4 @@
-/**
- * Looks for a planted bug as `npm test` and docs/internals/verification.md do: the same seeds, until one breaks a
- * rule.
- */
+/** Runs seeds with a planted bug until one breaks a rule. */
 
 import type { ProfileWish } from '#simulator/nemesis/profile';
 import { type Failure, simulate } from '#simulator/simulation';
@@ -26,17 +23,16 @@ export function wishOf({ schedule, wild, promotable }: PlantedBug): ProfileWish 
   };
 }
 
-/**
- * Null: not within the bug's own bound.
- * @param known a seed to try before the others
- */
-export function findBug(bug: PlantedBug, known: number | null = null): Found | null {
+/** Null: none of the seeds shows it. By default, tries as many as the bug's bound allows. */
+export function findBug(
+  bug: PlantedBug,
+  seeds = Array.from({ length: bug.seeds }, (_, at) => FIRST_SEED + at),
+): Found | null {
   const uproot = bug.plant?.() ?? (() => undefined);
   const wish = wishOf(bug);
   const cores = bug.cores === undefined ? {} : { cores: bug.cores };
   try {
-    const seeds = Array.from({ length: bug.seeds }, (_, at) => FIRST_SEED + at);
-    for (const seed of known === null ? seeds : [known, ...seeds]) {
+    for (const seed of seeds) {
       const { failure } = simulate({ seed, ...wish, ...cores });
       if (failure !== null) return { seed, failure };
     }

@@ -69,21 +69,18 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
   {
     name: 'the former acks of a foreign node count on',
     seeds: 300,
-    foundAt: 50_196,
     wild: true,
     plant: () => replace(MemberTable.prototype, 'recordForeign', { value: () => undefined }),
   },
   {
     name: 'identity ignored when following',
     seeds: 300,
-    foundAt: 50_048,
     wild: true,
     plant: () => replace(Ballot.prototype, 'accepts', { value: () => true }),
   },
   {
     name: 'force without listening',
     seeds: 1_000,
-    foundAt: 50_174,
     schedule: 'lost majority',
     promotable: false,
     plant: () => replace(Listening.prototype, 'isComplete', { value: () => true }),

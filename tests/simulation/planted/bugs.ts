@@ -49,11 +49,6 @@ export interface PlantedBug {
   readonly name: string;
   /** Within how many seeds it has to be found. */
   readonly seeds: number;
-  /**
-   * The seed that showed it last, for a bug that takes hundreds of them. Tests try it first, and search
-   * when a changed rule has made it another run.
-   */
-  readonly foundAt?: number;
   /** A schedule that is known to bring it out; left out: any. */
   readonly schedule?: Schedule;
   /** Only a run at the borders of a log's life can show it. */
@@ -232,7 +227,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'prefix from the lowest seq',
     seeds: 250,
-    foundAt: 50_111,
     cores: beginsAnywhere,
   },
   {

@@ -54,7 +54,6 @@ export const PLANTED_LIST_BUGS: readonly PlantedBug[] = [
   {
     name: 'w of a majority answered without commit',
     seeds: 1_200,
-    foundAt: 50_487,
     wild: true,
     promotable: false,
     plant: () => replace(Reign.prototype, 'needsCommit', { value: () => false }),

@@ -1,18 +1,12 @@
-/**
- * The alarm works: every planted bug is found within the number of seeds that it states, and the
- * real cores pass the same seed.
- */
-
+/** The simulator detects every planted bug at its saved seed, and the real cores pass that seed. */
 import { simulate } from '#simulator/simulation';
 import { findBug, wishOf } from './alarm';
 import { PLANTED_BUGS } from './bugs';
+import { SAVED_SEEDS } from './saved-seeds';
 
-test.each(PLANTED_BUGS.map((bug) => [bug.name, bug.seeds, bug] as const))(
-  '%s is found within %i seeds',
-  (_name, _seeds, bug) => {
-    const found = findBug(bug, bug.foundAt);
-    if (found === null) throw new Error('it is not found');
-    expect(simulate({ seed: found.seed, ...wishOf(bug) }).failure).toBeNull();
-  },
-  300_000,
-);
+test.each(PLANTED_BUGS)('$name is found at its saved seed', (bug) => {
+  const seed = SAVED_SEEDS[bug.name];
+  if (seed === undefined || findBug(bug, [seed]) === null)
+    throw new Error('No saved seed shows this bug. Run `npm run sim:seeds` and commit seeds.json.');
+  expect(simulate({ seed, ...wishOf(bug) }).failure).toBeNull();
+});
