@@ -13,7 +13,7 @@ import { findServer } from '#launcher/broker/private-node';
 import { provideBroker } from '#launcher/broker/provide';
 import type { TestBroker } from './amqp-support';
 
-const CTL_MS = 20_000;
+const CTL_MS = 60_000;
 
 export class PrivateNode implements TestBroker {
   private constructor(
@@ -55,6 +55,8 @@ export class PrivateNode implements TestBroker {
         .map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),
     );
     const tool = join(dirname(this.script), 'rabbitmqctl');
+    // The server runs without a locale, in which Erlang would decode the arguments as Latin-1.
+    env.LC_ALL = 'C.UTF-8';
     await runCommand([tool, '-n', env.RABBITMQ_NODENAME ?? '', ...args], { timeoutMs: CTL_MS, env });
   }
 
