@@ -1,35 +1,25 @@
-/**
- * Nodes of the version before trims are exchanged one by one, while clients go on. Their build is made
- * from the history of this repository; a checkout without it has none.
- */
-import { execFileSync } from 'node:child_process';
-import { resolve } from 'node:path';
-import { buildRevision } from '#bench/former-build';
+/** Upgrades from earlier versions, which are built from the history of this repository. */
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { RUN_DIR } from '#tests/support/real/process';
+import { buildNodesOf } from '#tests/support/real/release-build';
 
-const ROOT = resolve(__dirname, '../../..');
-/** The last commit whose nodes know no trims. */
-const FORMER = '401ab62d4';
-const BUILD_MS_MAX = 300_000;
+const RELEASE_0_1 = '8ae4093';
+const RELEASE_0_2 = '4f3fc41';
+/** The last commit whose nodes do not support trims. */
+const BEFORE_TRIMS = '401ab62d4';
 
-const hasHistory = (() => {
-  try {
-    execFileSync('git', ['-C', ROOT, 'cat-file', '-e', `${FORMER}^{commit}`], { stdio: 'ignore' });
-    return true;
-  } catch {
-    return false;
-  }
-})();
-if (!hasHistory) process.stderr.write(`no rolling upgrade is tested: this checkout lacks the commit ${FORMER}\n`);
+jest.setTimeout(180_000);
 
-let former: string;
 const upgraded = new Set<string>();
-beforeAll(async () => {
-  if (hasHistory) former = await buildRevision(ROOT, FORMER, RUN_DIR);
-}, BUILD_MS_MAX);
+
+function onClusterOf(commit: string, play: (cluster: RealCluster) => Promise<void>) {
+  return () => {
+    const former = buildNodesOf(commit);
+    upgraded.clear();
+    return onCluster({ distOf: (id) => (upgraded.has(id) ? null : former) }, play)();
+  };
+}
 
 /** Exchanges a node, which keeps its folder and its address. */
 async function upgrade(cluster: RealCluster, id: string): Promise<RealNode> {
@@ -47,9 +37,9 @@ function trim(master: RealNode, before: number) {
   return master.ask({ method: 'POST', path: '/log/trim', headers, body: JSON.stringify({ before }) });
 }
 
-(hasHistory ? it : it.skip)(
-  'clients go on while nodes are exchanged, and a log is trimmed once all of them know how',
-  onCluster({ distOf: (id) => (upgraded.has(id) ? null : former) }, async (cluster) => {
+/** `whileMixed` runs when only secondary-2 is still old. */
+function rollingUpgrade(commit: string, whileMixed: (master: RealNode) => Promise<void>) {
+  return onClusterOf(commit, async (cluster) => {
     await cluster.start();
     const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
     const appended: Promise<unknown>[] = [];
@@ -63,10 +53,7 @@ function trim(master: RealNode, before: number) {
     })();
     await upgrade(cluster, 'secondary-1');
     const master = await upgrade(cluster, 'master');
-    await eventually('the upgraded secondary has said what it knows', async () => {
-      const refused = await trim(master, 2);
-      expect([refused.status, refused.json().nodes]).toEqual([409, ['secondary-2']]);
-    });
+    await whileMixed(master);
     await upgrade(cluster, 'secondary-2');
     isOver = true;
     await appending;
@@ -75,6 +62,39 @@ function trim(master: RealNode, before: number) {
     await eventually('the master has heard the last one', async () => {
       expect((await trim(master, 2)).json()).toEqual({ first: 2 });
     });
+  });
+}
+
+it(
+  'a rolling upgrade from 0.2.0 keeps every append, and an old secondary follows a new master',
+  rollingUpgrade(RELEASE_0_2, async (master) => {
+    const { head } = await master.health();
+    await eventually('both secondaries acknowledge newer entries', async () => {
+      expect((await master.health()).secondaries.map(({ acked }) => acked > head)).toEqual([true, true]);
+    });
   }),
-  180_000,
+);
+
+it(
+  'clients go on while nodes are exchanged, and a log is trimmed once all of them know how',
+  rollingUpgrade(BEFORE_TRIMS, (master) =>
+    eventually('the upgraded secondary has said what it knows', async () => {
+      const refused = await trim(master, 2);
+      expect([refused.status, refused.json().nodes]).toEqual([409, ['secondary-2']]);
+    }),
+  ),
+);
+
+it(
+  'a cluster of 0.1.0 keeps its log when all nodes are stopped and upgraded together',
+  onClusterOf(RELEASE_0_1, async (cluster) => {
+    const old = await cluster.start();
+    expect((await old.post({ message: 'before', id: 'a', w: 3 })).status).toBe(201);
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    for (const { id } of cluster.nodes) upgraded.add(id);
+    const master = await cluster.start();
+    expect((await master.post({ message: 'before', id: 'a', w: 3 })).status).toBe(200);
+    expect((await master.post({ message: 'after', w: 3 })).status).toBe(201);
+    expect((await cluster.agreed(2)).map(({ message }) => message)).toEqual(['before', 'after']);
+  }),
 );

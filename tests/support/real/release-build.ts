@@ -1,0 +1,30 @@
+/** Bundles the nodes of an earlier commit with this checkout's packages, without its slow type check. */
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { ROOT } from '#tools/build';
+import { RUN_DIR } from './process';
+
+/** Returns the folder to use in place of dist/. */
+export function buildNodesOf(commit: string): string {
+  const folder = mkdtempSync(join(RUN_DIR, `${commit}-`));
+  const archive = join(folder, 'source.tar');
+  const paths = ['package.json', 'tsconfig.json', 'services', 'shared'];
+  try {
+    execFileSync('git', ['-C', ROOT, 'archive', '--output', archive, commit, ...paths]);
+  } catch (cause) {
+    throw new Error(`This test needs commit ${commit}. In a shallow clone, run: git fetch --unshallow`, { cause });
+  }
+  execFileSync('tar', ['-xf', archive, '-C', folder]);
+  symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction');
+  buildSync({
+    absWorkingDir: folder,
+    entryPoints: ['services/master/main.ts', 'services/secondary/main.ts'],
+    outdir: 'dist/services',
+    bundle: true,
+    platform: 'node',
+    packages: 'external',
+  });
+  return join(folder, 'dist');
+}
