@@ -33,6 +33,7 @@ describe('the former build', () => {
   function commit(source: string, lock = LOCK): void {
     write('source', source);
     write('package-lock.json', lock);
+    write('package.json', JSON.stringify({ scripts: { build: 'node tools/run.js' } }));
     write('tools/run.js', BUILD);
     if (!existsSync(join(root, '.git'))) git('init', '--quiet');
     git('add', '.');
