@@ -2,6 +2,8 @@
 // Import direction: tests, tools → packages → services → shared → shared/protocol. services/node is common to both
 // roles; services/promotable puts them into one process; services/main has the entry points. A core/ and
 // shared/protocol are pure.
+// A later block replaces a rule's options; tests/unit/tools/lint.test.ts checks that each still applies.
+import { builtinModules } from 'node:module';
 import tseslint from 'typescript-eslint';
 
 const PURE = ['services/*/core/**/*.ts', 'shared/protocol/**/*.ts'];
@@ -19,13 +21,21 @@ const impure = {
     'queueMicrotask',
     'performance',
     'console',
+    'crypto',
+    'fetch',
+    'require',
+    'globalThis',
   ].map((name) => ({ name, message: 'A pure place: hand it in as an argument or an event.' })),
   properties: [
     { object: 'Math', property: 'random', message: 'Random numbers are drawn at the edge and passed in.' },
     { object: 'Date', property: 'now', message: 'Time is an argument.' },
-    { object: 'crypto', property: 'randomUUID', message: 'Random numbers are drawn at the edge and passed in.' },
   ],
 };
+const loggerCalls = ['debug', 'info', 'warn', 'error', 'fatal'].map((property) => ({
+  object: 'logger',
+  property,
+  message: 'Every line has an event: logEvent of #process/logger.',
+}));
 
 /** Rooms are named in package.json's `imports`. A path climbs one folder at most, and never out of its room. */
 const climbing = { regex: '^(\\.\\./){2}', message: "Import by the room's name: package.json, imports." };
@@ -44,8 +54,13 @@ const room = (files, ...patterns) => ({
   rules: { 'no-restricted-imports': ['error', { patterns: [climbing, ...patterns] }] },
 });
 const packages = {
-  regex: '^(node:|amqplib|koa|@koa/|koa-|pino|lmdb|prom-client|@opentelemetry/)',
+  regex: `^(node:|(${builtinModules.join('|')})$|amqplib|koa|@koa/|koa-|pino|lmdb|prom-client|@opentelemetry/)`,
   message: 'A pure place imports no I/O.',
+};
+/** Unlike no-restricted-imports, this also sees import() and require(). */
+const unshipped = {
+  selector: String.raw`:matches([source], CallExpression[callee.name='require']) > Literal[value=/^(#|(\.\.\x2f)+)(tests|tools)\x2f|^#bench/]`,
+  message: 'Code that ships does not import tests, tools or benchmarks.',
 };
 const pageOnly = { regex: '^#(?!console/model/)', message: 'The page knows the model only.' };
 
@@ -55,7 +70,10 @@ export default tseslint.config(
     files: ['**/*.{ts,tsx}'],
     languageOptions: {
       parser: tseslint.parser,
-      parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname },
+      parserOptions: {
+        project: ['tests/tsconfig.json', 'tests/integration/console/tsconfig.json'],
+        tsconfigRootDir: import.meta.dirname,
+      },
     },
     plugins: { '@typescript-eslint': tseslint.plugin },
     rules: {
@@ -69,31 +87,24 @@ export default tseslint.config(
     },
   },
   {
-    files: PURE,
-    rules: {
-      'no-restricted-globals': ['error', ...impure.globals],
-      'no-restricted-properties': ['error', ...impure.properties],
-      'no-restricted-syntax': [
-        'error',
-        { selector: "NewExpression[callee.name='Date'][arguments.length=0]", message: 'Time is an argument.' },
-      ],
-    },
-  },
-  {
-    files: [SIMULATOR],
-    rules: { 'no-restricted-globals': ['error', ...impure.globals] },
-  },
-  {
     files: ['services/**/*.ts', 'shared/**/*.ts'],
     ignores: ['shared/process/logger.ts'],
+    rules: { 'no-restricted-properties': ['error', ...loggerCalls] },
+  },
+  {
+    files: ['{services,shared,packages}/**/*.{ts,tsx}'],
+    rules: { 'no-restricted-syntax': ['error', unshipped] },
+  },
+  {
+    files: [...PURE, SIMULATOR],
     rules: {
-      'no-restricted-properties': [
+      'no-restricted-globals': ['error', ...impure.globals],
+      'no-restricted-properties': ['error', ...impure.properties, ...loggerCalls],
+      'no-restricted-syntax': [
         'error',
-        ...['debug', 'info', 'warn', 'error', 'fatal'].map((property) => ({
-          object: 'logger',
-          property,
-          message: 'Every line has an event: logEvent of #process/logger.',
-        })),
+        unshipped,
+        { selector: "CallExpression[callee.name='Date']", message: 'Time is an argument.' },
+        { selector: "NewExpression[callee.name='Date'][arguments.length=0]", message: 'Time is an argument.' },
       ],
     },
   },
@@ -105,6 +116,10 @@ export default tseslint.config(
   room('shared/process/**/*.ts', only('protocol', 'storage', 'process')),
   room('services/**/*.ts', only(...SHARED, 'node', 'master', 'secondary', 'promotable')),
   room('services/master/**/*.ts', only(...SHARED, 'node', 'master')),
+  room('services/master/broker/**/*.ts', only(...SHARED, 'node', 'master'), {
+    regex: '^(#master|\\.\\.)/http/',
+    message: 'The broker edge does not import the HTTP edge: move what both use out of both.',
+  }),
   room('services/secondary/**/*.ts', only(...SHARED, 'node', 'secondary')),
   room('packages/**/*.{ts,tsx}', no('tests', 'bench', 'tools')),
   room('packages/console/lab/**/*.{ts,tsx}', packages, no('tests', 'bench', 'tools')),

@@ -1,0 +1,142 @@
+/** Plants a violation of each lint rule in a scratch project that has this checkout's configuration. */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+
+const ROOT = resolve(__dirname, '../../..');
+const CONFIGURATION = ['package.json', '.gitignore', 'biome.json', 'eslint.config.mjs'].concat(
+  ['.', 'tests', 'packages/console', 'tests/integration/console'].map((folder) => `${folder}/tsconfig.json`),
+);
+const CORES = ['services/master/core', 'services/secondary/core/voting', 'services/promotable/core', 'shared/protocol'];
+const PURE = [...CORES, 'packages/simulator'];
+const ANYWHERE = [
+  'services/master',
+  'packages/console/page',
+  'tools',
+  'bench',
+  'tests/unit',
+  'tests/unit/packages/console',
+];
+const SHIPPED = ['services', 'shared/new', 'shared/protocol', 'packages/cli'];
+
+const plant = (rule: string, folders: string[], ...codes: string[]) =>
+  folders.flatMap((folder) => codes.map((code) => ({ rule, folder, code })));
+const imports = (folder: string, ...paths: string[]) =>
+  plant('no-restricted-imports', [folder], ...paths.map((path) => `import '${path}';`));
+
+const VIOLATIONS = [
+  plant('no-floating-promises', ANYWHERE, 'Promise.resolve();'),
+  plant('no-misused-promises', ['tests'], '[1].forEach(async () => 1);'),
+  plant('await-thenable', ['tests'], 'export const f = async () => await 1;'),
+  plant('no-explicit-any', ['tests'], 'export let a: any;'),
+  plant('switch-exhaustiveness-check', ['tests'], 'export function f(a: 1 | 2) { switch (a) { case 1: } }'),
+  plant('only-throw-error', ['tests'], "throw 'text';"),
+  plant('prefer-promise-reject-errors', ['tests'], "void Promise.reject('text');"),
+
+  plant('no-restricted-properties', PURE, 'Date.now();', 'Math.random();'),
+  plant('no-restricted-syntax', PURE, 'new Date();', 'Date();'),
+  plant('no-restricted-globals', PURE, 'crypto.randomUUID();', 'globalThis.Date.now();'),
+  plant(
+    'no-restricted-globals',
+    ['shared/protocol'],
+    'process',
+    'Buffer',
+    'performance',
+    'console',
+    'fetch',
+    'require',
+  ),
+  plant('no-restricted-globals', ['shared/protocol'], 'setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask'),
+  plant('no-restricted-globals', ['packages/client', 'packages/console/model'], 'process', 'Buffer', 'require'),
+  plant('no-restricted-properties', [...CORES, 'services/node', 'shared/http'], "logger.info('text');"),
+
+  ...[...PURE, 'packages/console/lab'].map((folder) => imports(folder, 'node:fs', 'fs', 'amqplib')),
+  ...CORES.map((folder) => imports(folder, '#storage/a')),
+  imports('tests/unit', '../../a'),
+  imports('tools', '#tests/a', '#bench/a'),
+  imports('shared/storage', '#http/a'),
+  imports('shared/amqp', '#storage/a'),
+  imports('shared/http', '#amqp/a'),
+  imports('shared/process', '#node/a'),
+  imports('services/promotable', '#client/a'),
+  imports('services/node', '#master/a', '../master/a'),
+  imports('services/master', '#promotable/a', '#secondary/a'),
+  imports('services/secondary', '#promotable/a', '#master/a'),
+  imports('services/master/broker', '#master/http/a', '../http/a', '#secondary/a'),
+  imports('services/master/broker/appends', '#master/http/append/a'),
+  imports('services/master/core', '../a'),
+  imports('services/master/core/election', '../members/a'),
+  imports('packages/cli', '#tools/a'),
+  imports('packages/launcher', '#master/a'),
+  imports('packages/testing', '#cli/a'),
+  imports('packages/client', 'zod', '#protocol/a'),
+  imports('packages/console/page', '#client/a', '../live/a'),
+
+  plant('no-restricted-syntax', SHIPPED, "import { a } from '#tests/support/a';", "import { a } from '../tools/a';"),
+  plant('no-restricted-syntax', SHIPPED, "void import('#tools/a');", "const a = require('#bench/a');"),
+  plant('noNonNullAssertion', ['tests'], 'export const a = [1][0]!;'),
+  plant('useImportType', ['tests'], "import { A } from './a'; export let a: A;"),
+  plant('noExplicitAny', ['tests'], 'export let a: any;'),
+  plant('noEmptyBlockStatements', ['tests'], 'export function f() {}'),
+  plant('noFocusedTests', ['tests'], "test.only('a', () => 1);"),
+]
+  .flat()
+  .map((violation, at) => ({ ...violation, file: `${violation.folder}/planted-${at}.ts` }));
+
+const FILES = {
+  'services/master/core/clean.ts': "import '#protocol/a';\n\nexport const at = new Date(Math.max(0, 1));\n",
+  'shared/http/value-a.ts': "import { b } from './value-b'; export const a = () => b;",
+  'shared/http/value-b.ts': "import { a } from '#http/value-a'; export const b = () => a;",
+  'shared/http/type-a.ts': "import type { B } from './type-b'; export type A = B[];",
+  'shared/http/type-b.ts': "import type { A } from '#http/type-a'; export type B = A[];",
+};
+
+let project: string;
+const findings: { file: string; rule: string }[] = [];
+
+function write(file: string, text: string) {
+  mkdirSync(dirname(join(project, file)), { recursive: true });
+  writeFileSync(join(project, file), text);
+}
+
+function lint(program: string, ...args: string[]) {
+  const options = { cwd: project, encoding: 'utf8', maxBuffer: 2 ** 26, timeout: 180_000 } as const;
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    [join(ROOT, 'node_modules', program), ...args],
+    options,
+  );
+  if (status !== 1 || stdout === '') throw new Error(`${program} exited with ${status}: ${stderr}`);
+  return JSON.parse(stdout);
+}
+
+const rulesBrokenBy = (path: string) =>
+  findings
+    .filter(({ file }) => resolve(project, file) === join(project, path))
+    .map(({ rule }) => rule.split('/').at(-1));
+
+beforeAll(() => {
+  project = realpathSync(mkdtempSync(join(tmpdir(), 'rlog-lint-')));
+  symlinkSync(join(ROOT, 'node_modules'), join(project, 'node_modules'), 'junction');
+  for (const file of CONFIGURATION) write(file, readFileSync(join(ROOT, file), 'utf8'));
+  for (const { file, code } of VIOLATIONS) write(file, code);
+  for (const [file, code] of Object.entries(FILES)) write(file, code);
+  for (const { filePath, messages } of lint('eslint/bin/eslint.js', '--quiet', '--format=json', '.'))
+    for (const { ruleId, message } of messages) findings.push({ file: filePath, rule: ruleId ?? message });
+  const biome = lint('@biomejs/biome/bin/biome', 'lint', '--reporter=json', '--diagnostic-level=error', '.');
+  for (const { location, category } of biome.diagnostics) findings.push({ file: location.path, rule: category });
+});
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+test.each(VIOLATIONS)('$rule rejects $code in $folder', ({ file, rule }) => {
+  expect(rulesBrokenBy(file)).toContain(rule);
+});
+
+test.each(['value', 'type'])('a cycle of %s imports is rejected', (kind) => {
+  expect(rulesBrokenBy(`shared/http/${kind}-a.ts`)).toContain('noImportCycles');
+});
+
+test('a pure file passes', () => {
+  expect(rulesBrokenBy('services/master/core/clean.ts')).toEqual([]);
+});
