@@ -8,8 +8,17 @@
 for (const name of Object.keys(process.env))
   if (/^(AMQP_|MANAGEMENT_URL|PEER_URLS|RLOG_(URL|TOKEN|DATA))/.test(name)) delete process.env[name];
 
-/** Pure tests are quick, except these: exhaustive searches, and tests that need other programs. */
-const PURE_SYSTEM = ['model/', 'simulation/planted/', 'simulation/sweep', 'unit/ops/'];
+/** Pure tests are quick, except these: exhaustive searches, and tests that run many other programs. */
+const PURE_SYSTEM = [
+  'model/',
+  'simulation/planted/',
+  'simulation/sweep',
+  'unit/ops/',
+  'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
+  'unit/bench/former-build',
+  'unit/shared/storage/backup/restore-killed',
+  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash)',
+];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
 
@@ -27,6 +36,7 @@ const testsIn = (...folders) => folders.map((folder) => `<rootDir>/tests/${folde
 const common = {
   testEnvironment: 'node',
   transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
+  setupFiles: ['<rootDir>/tests/support/seed-properties.ts'],
   modulePathIgnorePatterns: ['<rootDir>/dist/'],
 };
 
@@ -39,6 +49,8 @@ module.exports = {
       displayName: 'pure',
       testMatch: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
       testPathIgnorePatterns: ignored.pure,
+      // Looking up a global is slow in jest's sandbox; these become local variables of each module.
+      sandboxInjectedGlobals: ['Math', 'Number', 'Object', 'Array', 'JSON'],
     },
     {
       ...common,

@@ -44,13 +44,11 @@ const SECOND_BROKER_TESTS = ['integration/amqp/(?!broker-outages)', 'settings/ri
 
 const TSC = 'node_modules/typescript/bin/tsc';
 export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
-const CHECKS: Stage = [
-  [check('eslint', 'node_modules/eslint/bin/eslint.js', '.')],
-  [
-    check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
-    check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
-    check('types of the console', TSC, '-p', 'packages/console'),
-  ],
+const ESLINT = check('eslint', 'node_modules/eslint/bin/eslint.js', '.');
+const CHECKS = [
+  check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
+  check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
+  check('types of the console', TSC, '-p', 'packages/console'),
 ];
 
 /** Whether the command includes the compose tests, if there is an engine. */
@@ -66,20 +64,19 @@ export function planOf(request: PlanRequest): readonly Stage[] {
   const extras = (...steps: Step[]): Step[] => (jestArgs.length === 0 ? steps : []);
   switch (selection) {
     case undefined:
-      return [[[BUILD]], CHECKS, ...inOrder(tests(['pure'], tier), tests(real, tier))];
+      // The checks use the CPU time that waiting tests leave.
+      return [[[BUILD]], [[tests(['pure'], tier)], [ESLINT]], [[tests(real, tier)], CHECKS]];
     case 'unit':
       return inOrder(tests(['pure'], tier));
     case 'integration':
       return inOrder(BUILD, tests(real, 'all'), ...extras(chaos(1, CHAOS_SEED)));
     case 'compose':
       return hasDocker ? inOrder(tests(['compose'], 'all')) : [];
-    case 'system':
-      return inOrder(
-        BUILD,
-        tests(['pure'], 'system'),
-        tests(real, 'system'),
-        ...extras(chaos(1, CHAOS_SEED), onSecondBroker(SECOND_BROKER_TESTS)),
-      );
+    case 'system': {
+      // One more worker uses the CPU time that the fault tests leave while they wait out outages.
+      const beside = [jest(['pure'], 'system', jestArgs, 1), ...extras(onSecondBroker(SECOND_BROKER_TESTS, 1))];
+      return [[[BUILD]], [[tests(real, 'system')], beside], [extras(chaos(1, CHAOS_SEED))]];
+    }
     case 'long':
       return inOrder(
         BUILD,
@@ -103,8 +100,8 @@ function check(title: string, ...args: readonly string[]): Step {
   return { title, kind: 'check', args, minutesMax: 10 };
 }
 
-function jest(projects: readonly Project[], tier: Tier, given: readonly string[]): Step {
-  const workers = projects.includes('pure') ? '100%' : REAL_WORKERS;
+function jest(projects: readonly Project[], tier: Tier, given: readonly string[], workersMax?: number): Step {
+  const workers = workersMax ?? (projects.includes('pure') ? '100%' : REAL_WORKERS);
   // A filter usually matches in one project only. The run fails if it matches in none.
   const rest = given.length === 0 ? [] : [...given, '--passWithNoTests'];
   return {
@@ -116,8 +113,8 @@ function jest(projects: readonly Project[], tier: Tier, given: readonly string[]
   };
 }
 
-function onSecondBroker(given: readonly string[]): Step {
-  const step = jest(['integration'], 'all', given);
+function onSecondBroker(given: readonly string[], workersMax?: number): Step {
+  const step = jest(['integration'], 'all', given, workersMax);
   return { ...step, title: `${step.title} on a private broker, quorum queues`, env: { ...step.env, ...SECOND_BROKER } };
 }
 

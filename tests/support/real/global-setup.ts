@@ -5,13 +5,19 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { installServer } from '#launcher/broker/install';
 import { LaunchError } from '#launcher/broker/launch-error';
 import { build } from '#tools/build';
 import { startTestBroker, type TestBroker } from './test-broker';
 
+const log = (line: string) => process.stderr.write(`${line}\n`);
+
 export default async function globalSetup(): Promise<void> {
   // Incremental. Tests of processes that are older than their source would prove nothing.
   if (!(await build())) throw new Error('the build that the integration tests start from failed, as said above');
+  // Some system tests start a private node even where there is Docker.
+  const noServer = process.env.RLOG_TEST_TIER === 'quick' ? undefined : await installServer({ env: process.env, log });
+  if (noServer !== undefined) log(`RabbitMQ cannot be downloaded: ${noServer}`);
   const broker = await provide();
   process.stderr.write(`Integration tests use ${broker.describe()}\n`);
   process.env.RLOG_TEST_DIR = mkdtempSync(join(tmpdir(), 'rlog-test-'));
@@ -22,7 +28,7 @@ export default async function globalSetup(): Promise<void> {
 
 async function provide(): Promise<TestBroker> {
   try {
-    return await startTestBroker((line) => process.stderr.write(`${line}\n`));
+    return await startTestBroker(log);
   } catch (error) {
     if (error instanceof LaunchError && error.code === 'no-way')
       error.message +=

@@ -1,0 +1,32 @@
+import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+const ROOT = resolve(__dirname, '../../../..');
+
+const node = (args: string[], env = {}) =>
+  spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env }, timeout: 120_000 });
+
+function filesOf(RLOG_TEST_TIER: string, ...projects: string[]) {
+  const args = ['node_modules/jest/bin/jest.js', '--listTests', '--json', '--selectProjects', ...projects];
+  return JSON.parse(node(args, { RLOG_TEST_TIER }).stdout);
+}
+
+test('every test file is in exactly one tier', () => {
+  const all = readdirSync(join(ROOT, 'tests'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => /\.test\.\w+$/.test(file))
+    .map((file) => join(ROOT, 'tests', file));
+  const tiers = [...filesOf('quick', 'pure', 'integration'), ...filesOf('system', 'pure', 'integration', 'compose')];
+  expect(tiers.sort()).toEqual(all.sort());
+});
+
+test('a run without tests fails', () => {
+  const { status, stdout } = node(['tools/run.js', 'tools/test-runner/main.ts', 'unit', 'no-such-test']);
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/no test was run\s+0 passed, 1 failed\n$/)]);
+});
+
+test('the jest configuration hides an exported broker, but not the one for tests', () => {
+  const env = { AMQP_URL: 'a', MANAGEMENT_URL: 'b', RLOG_TEST_BROKER_URL: 'c' };
+  const print = `${JSON.stringify(Object.keys(env))}.filter((name) => name in process.env).join()`;
+  expect(node(['--require', './jest.config.js', '--print', print], env).stdout).toBe('RLOG_TEST_BROKER_URL\n');
+});
