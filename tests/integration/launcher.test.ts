@@ -10,8 +10,6 @@ import { awaitGone } from '../support/real/processes';
 
 /** Three starts with a broker each, on a machine that others use too. */
 const STORY_MS = 400_000;
-/** Promised. */
-const STOP_MS = 10_000;
 /**
  * A killed launcher's nodes stop in the 10 s that every node has; its broker's supervisor has as
  * long.
@@ -250,10 +248,9 @@ async function expectOrderlyStop(launcher: NpmStart): Promise<void> {
 /** As at a terminal under npm: the signal comes twice. */
 async function expectStop(launcher: NpmStart): Promise<void> {
   const { started } = launcher;
-  const signalledAt = performance.now();
   launcher.signal('SIGINT');
   launcher.signal('SIGINT');
   expect(await launcher.ended()).toBe(0);
-  expect(performance.now() - signalledAt).toBeLessThan(STOP_MS);
+  expect(launcher.output).not.toContain('killed, being late');
   expect(await awaitGone(started, LEFTOVER_MS)).toEqual([]);
 }

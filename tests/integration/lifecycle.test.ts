@@ -6,8 +6,6 @@ import type { RealProcess } from '../support/real/process';
 
 jest.setTimeout(150_000);
 
-const STOP_MS_MAX = 10_000;
-
 describe('a master that is told to stop', () => {
   it(
     'answers who waits that the entry’s fate is unknown, exits 0 in time, and knows the entry when it is back',
@@ -17,9 +15,8 @@ describe('a master that is told to stop', () => {
       const blocked = ids.map((id) => master.post({ message: `waits ${id}`, w: 3, id }));
       await eventually('all wait', async () => expect((await master.health()).head).toBe(3));
 
-      const startedAt = performance.now();
       expect(await master.stop()).toEqual({ code: 0, signal: null });
-      expect(performance.now() - startedAt).toBeLessThan(STOP_MS_MAX);
+      expect(master.process.lines.map(({ event }) => event)).not.toContain('process.stop-timeout');
       for (const [at, answer] of (await Promise.all(blocked)).entries()) {
         expect(answer.status).toBe(503);
         expect(answer.headers['retry-after']).toBeDefined();

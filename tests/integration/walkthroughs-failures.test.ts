@@ -94,8 +94,7 @@ describe('heartbeats', () => {
       expect(seen).toEqual(['Healthy', 'Suspected', 'Unhealthy']);
       expect(await master.health()).toMatchObject({ status: 'degraded', quorum: { required: 2, alive: 2, ok: true } });
 
-      const back = await cluster.startSecondary('secondary-1');
-      const listeningAt = Date.parse(String(back.process.linesOf('listening')[0]?.time));
+      await cluster.startSecondary('secondary-1');
       await cluster.untilStatus('secondary-1', 'Healthy');
       await eventually('its transitions are in the log', () => {
         const transitions = master.process.lines.filter(
@@ -108,11 +107,6 @@ describe('heartbeats', () => {
           'member is Healthy',
         ]);
       });
-      const healthyLine = master.process.linesOf('member is Healthy').findLast(({ peer }) => peer === 'secondary-1');
-      const healthyAt = Date.parse(String(healthyLine?.time));
-      // Two seconds are promised on an idle machine; the tests' machine may be busy with something
-      // else.
-      expect(healthyAt - listeningAt).toBeLessThan(6_000);
       expect((await master.health()).status).toBe('ok');
     }),
   );

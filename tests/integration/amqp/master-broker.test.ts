@@ -61,7 +61,7 @@ describe('publishing', () => {
       deliveryMode: 2,
     });
     expect(timestamp).toBeGreaterThanOrEqual(before);
-    expect(timestamp).toBeLessThanOrEqual(before + 60);
+    expect(timestamp).toBeLessThanOrEqual(Date.now() / 1000);
     expect(got.content.toString()).toContain('message 1');
   });
 

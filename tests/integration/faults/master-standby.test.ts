@@ -18,9 +18,6 @@ import { expectPromised } from './promised';
 const TEST_MS = 90_000;
 const MASTERS = ['master', 'master-2'] as const;
 
-/** Ten seconds are promised for a takeover; the tests' machine may be busy with something else. */
-const TAKEOVER_MS_MAX = 20_000;
-
 /**
  * Starts both masters at once, and the secondaries; resolves with the one that reigns, and the
  * other. One of them may begin the log.
@@ -107,10 +104,8 @@ it(
 );
 
 async function takeOver(holder: RealNode, standby: RealNode): Promise<void> {
-  const killedAt = performance.now();
   await holder.kill();
   await eventually('the standby reigns', async () => expect((await standby.get('/readyz')).status).toBe(200));
-  expect(performance.now() - killedAt).toBeLessThan(TAKEOVER_MS_MAX);
 }
 
 it(

@@ -5,14 +5,14 @@
  * many of one.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { connect } from 'amqplib';
 import { runCommand } from '#launcher/broker/command';
-import { whyNoContainer } from '#launcher/broker/docker';
+import { IMAGE } from '#launcher/broker/docker';
 import { OwnBroker } from '#launcher/broker/own-broker';
 import { findServer, tryPrivateNode } from '#launcher/broker/private-node';
 import { type ProvideOptions, provideBroker } from '#launcher/broker/provide';
@@ -148,13 +148,12 @@ async function expectManagement(broker: OwnBroker): Promise<void> {
 
 const STORY = 'keeps a confirmed message through a restart and a kill, loses it by a wipe, and leaves nothing';
 
-describe('a container for a test', () => {
+const hasDocker =
+  process.env.REQUIRE_DOCKER === '1' ||
+  spawnSync('docker', ['image', 'inspect', IMAGE], { timeout: 15_000 }).status === 0;
+
+(hasDocker ? describe : describe.skip)('a container for a test', () => {
   it(STORY, async () => {
-    const reason = await whyNoContainer({ env: process.env, log: () => undefined });
-    if (reason !== undefined) {
-      console.warn(`skipped: the container, because of Docker: ${reason}`);
-      return;
-    }
     await live(await startNode({ ways: ['container'] }));
     const listing = ['--all', '--filter', 'label=replicated-log', '--filter', 'name=provide-test', '--quiet'];
     expect(await runCommand(['docker', 'ps', ...listing], { timeoutMs: 5_000 })).toBe('');

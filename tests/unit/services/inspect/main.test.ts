@@ -140,7 +140,7 @@ test('wrong use, help, and a folder without a store', async () => {
     stderr: expect.stringContaining('no store'),
   });
   expect(await readdir(parent)).toEqual([]);
-}, 30_000);
+});
 
 test('begin permits a folder without a log, and refuses one with a log', async () => {
   expect(await run('begin', dataDir)).toMatchObject({ code: 0, stdout: expect.stringContaining('lost with the disk') });
@@ -158,4 +158,4 @@ test('begin permits a folder without a log, and refuses one with a log', async (
   expect(await run('begin', dataDir, '--bogus')).toMatchObject({ code: 2, stdout: '' });
   expect(await run('begin')).toMatchObject({ code: 2, stdout: '' });
   expect(await run('begin', '--help')).toMatchObject({ code: 0, stderr: '' });
-}, 30_000);
+});

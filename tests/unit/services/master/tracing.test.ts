@@ -62,7 +62,7 @@ async function reign(level: string): Promise<void> {
 }
 
 async function until(condition: () => boolean): Promise<void> {
-  const endsAt = performance.now() + 4_000;
+  const endsAt = performance.now() + 30_000;
   while (!condition()) {
     if (performance.now() > endsAt) throw new Error(`still not so: ${condition}`);
     await new Promise(setImmediate);

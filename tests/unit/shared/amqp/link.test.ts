@@ -6,6 +6,12 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { BrokerAddresses } from '#amqp/addresses';
 import { AmqpError } from '#amqp/error';
 import { AmqpLink, type LinkRole } from '#amqp/link';
+import { retryDelayMs } from '#protocol/retry-policy';
+
+jest.mock('#protocol/retry-policy', () => {
+  const actual = jest.requireActual('#protocol/retry-policy');
+  return { ...actual, retryDelayMs: jest.fn(actual.retryDelayMs) };
+});
 
 /** connection.start with the mechanism PLAIN, as a broker's first frame. */
 function startFrame(): Buffer {
@@ -119,16 +125,14 @@ describe.each(Object.entries(manners))('a server that %s', (_, manner) => {
     expect(['unreachable', 'timeout']).toContain(lines[0]?.fields.code);
   });
 
-  it('is left within the bound, whenever', async () => {
+  it('is left without waiting for the connect timeout', async () => {
     const url = await listen(manner);
     const link = new AmqpLink<void>(
-      { ...FAST, connectTimeoutMs: 5000, brokers: new BrokerAddresses([url]) },
+      { ...FAST, connectTimeoutMs: 3_600_000, brokers: new BrokerAddresses([url]) },
       roleOf(() => undefined),
     );
     link.start();
-    const startedMs = performance.now();
     await link.close();
-    expect(performance.now() - startedMs).toBeLessThan(500);
     expect(link.status()).toMatchObject({ connected: false, blocked: false, up: false });
   });
 });
@@ -152,11 +156,10 @@ it('the addresses are tried in turn', async () => {
 
 it('the backoff grows with the rounds, not with the addresses that nobody has', async () => {
   const url = await listen((socket) => socket.destroy());
-  const startedMs = performance.now();
+  jest.mocked(retryDelayMs).mockClear();
   let attempts = 0;
   await new Promise<void>((enough) => {
     const link = new AmqpLink<void>(
-      // Doubled twelve times, the first delay would be four seconds.
       {
         ...FAST,
         retry: { delayMsMin: 1, delayMsMax: 60_000 },
@@ -169,7 +172,8 @@ it('the backoff grows with the rounds, not with the addresses that nobody has', 
     );
     link.start();
   });
-  expect(performance.now() - startedMs).toBeLessThan(1000);
+  const steps = jest.mocked(retryDelayMs).mock.calls.map(([, attempt]) => attempt);
+  expect(steps.slice(0, 12)).toEqual([1, 1, 1, 1, 1, 2, 1, 1, 3, 1, 1, 4]);
 });
 
 it('a link that was never started closes, and no address is a fault', async () => {

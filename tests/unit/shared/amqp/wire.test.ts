@@ -12,7 +12,9 @@ it('what is written is read back', () => {
 
 it('the properties say who, what, when and where to answer', () => {
   const envelope = { node: 's1', replyTo: 'q', persistent: false, expiresMs: 3000 };
+  const now = jest.spyOn(Date, 'now').mockReturnValue(1_700_000_000_400);
   const { timestamp, ...rest } = propertiesOf(leave, envelope);
+  now.mockRestore();
   expect(rest).toEqual({
     type: 'leave',
     appId: 's1',
@@ -21,7 +23,7 @@ it('the properties say who, what, when and where to answer', () => {
     persistent: false,
     expiration: 3000,
   });
-  expect(Math.abs((timestamp ?? 0) - Date.now() / 1000)).toBeLessThan(2);
+  expect(timestamp).toBe(1_700_000_000);
   expect(sentAtOf({ properties: properties({ timestamp }) })).toBe((timestamp ?? 0) * 1000);
   expect(sentAtOf({ properties: properties({}) })).toBeNull();
   expect(propertiesOf(leave, { ...envelope, expiresMs: null })).not.toHaveProperty('expiration');

@@ -100,4 +100,4 @@ test('a file with a token is read again when it changes, and a bad one changes n
   expect((await ask('GET', '/health', 'second')).status).toBe(200);
   expect(JSON.stringify(log.lines)).not.toMatch(/first|second/);
   rmSync(folder, { recursive: true });
-}, 30_000);
+});

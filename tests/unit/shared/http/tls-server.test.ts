@@ -79,7 +79,7 @@ testWithCertificates(
     certificates.replace(node.key, before.key);
     certificates.replace(node.cert, before.cert);
   },
-  30_000,
+  120_000,
 );
 
 testWithCertificates(

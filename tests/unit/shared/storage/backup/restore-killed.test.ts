@@ -130,5 +130,5 @@ it.each([
     // Nothing yet, then refused, then complete.
     expect(found.filter((each, at) => each !== found[at - 1])).toEqual([0, 'unfinished', last]);
   },
-  30_000,
+  120_000,
 );

@@ -29,4 +29,4 @@ test('a process that is killed leaves a lock that is taken over and everything t
   for (const { id, seq } of records) expect(store.seqOfId(id ?? '')).toBe(seq);
   await store.close();
   await rm(directory, { recursive: true });
-}, 30_000);
+});

@@ -89,8 +89,9 @@ test('the lock of a process that was killed is taken over at once', async () => 
   await lock.release();
 });
 
-test('a pid that is another process by now does not hold the lock', async () => {
-  if (process.platform !== 'linux') return;
+const testOnLinux = process.platform === 'linux' ? test : test.skip;
+
+testOnLinux('a pid that is another process by now does not hold the lock', async () => {
   await writeLock({ started: '1' });
   const lock = await takeStoreLock(directory);
   expect(lock.takenFrom).toBe(process.pid);
