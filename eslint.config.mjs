@@ -143,8 +143,8 @@ export default tseslint.config(
   room('services/*/core/*.ts', packages, only('protocol'), inside),
   // The client is published alone, and runs in browsers.
   room('packages/client/**/*.ts', {
-    regex: '^(?!\\./[^/]+$|#process/nearest$)',
-    message: 'The client imports nothing but itself, and nearest.ts, which imports nothing.',
+    regex: '^(?!\\./[^/]+$|#process/nearest$|eventsource-parser$)',
+    message: 'The client imports only itself, nearest.ts and eventsource-parser.',
   }),
   // Views know their source by its port alone; main.tsx chooses it.
   room('packages/console/page/**/*.{ts,tsx}', pageOnly, { regex: '/(live|lab)/', message: 'Views know no source.' }),
