@@ -27,18 +27,17 @@ export class Reply {
   }
 
   /**
-   * Yields the text as it arrives. Ending the iteration closes the connection.
+   * Yields the bytes as they arrive. Ending the iteration closes the connection.
    * @param silentMs longest wait for a byte; null: as long as the node answers probes
    */
-  async *texts(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string, void> {
+  async *chunks(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Uint8Array, void> {
     const reader = this.response.body?.getReader();
     if (reader === undefined) return;
-    const decoder = new TextDecoder();
     try {
       for (;;) {
         const { done, value } = await this.whileAlive(reader.read(), silentMs);
         if (done) return;
-        yield decoder.decode(value, { stream: true });
+        yield value;
       }
     } catch (error) {
       throw error instanceof RlogError ? error : cutOffError(this.base, error);
@@ -46,6 +45,12 @@ export class Reply {
       // The connection may be gone already.
       void reader.cancel().catch(() => undefined);
     }
+  }
+
+  /** Like `chunks`, decoded as UTF-8. */
+  async *texts(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string, void> {
+    const decoder = new TextDecoder();
+    for await (const chunk of this.chunks(silentMs)) yield decoder.decode(chunk, { stream: true });
   }
 
   /** Yields the values of an NDJSON body. The caller checks that none is missing at the end. */

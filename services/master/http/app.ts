@@ -62,7 +62,12 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
   addReadingRoutes(router, { reader: master.reader, stopping, waits, linearize, ...http.limits });
-  addBackupRoute(router, { backups: master.backups, reader: master.reader, stopping });
+  addBackupRoute(router, {
+    backups: master.backups,
+    reader: master.reader,
+    linearize: (ctx) => waits.within(() => linearize(ctx)),
+    stopping,
+  });
   addReplicationRoute(router, { master, defaultWriteConcern, waits, waitMsMax });
   addHistoryRoute(router, master);
   addWhatIfRoute(router, master);

@@ -11,10 +11,10 @@ import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
 import { Places } from '#http/places';
-import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { once, parseQuery, readsQuery } from '#http/query';
 import type { LogReader } from '#http/reading/log-reader';
-import { LOG_QUERY } from '#http/reading/query';
+import { LOG_QUERY, READING_QUERY } from '#http/reading/query';
 import { checkLog, setPosition } from '#http/reading/routes';
 import { BACKUP_MEDIA_TYPE, parseSince, SIZE_HEADER } from '#storage/backup/format';
 import { type BackupSource, CHUNK_BYTES, type Refusal } from '#storage/backup/source';
@@ -24,6 +24,9 @@ const BACKUPS_MAX = 2;
 
 export const BACKUP_QUERY = z.strictObject({
   ...LOG_QUERY.shape,
+  linearizable: READING_QUERY.shape.linearizable.describe(
+    'At the master, once a quorum confirms it: every record that was committed before the request.',
+  ),
   since: once
     .transform((text, context) => {
       const place = parseSince(text);
@@ -40,6 +43,8 @@ export const BACKUP_QUERY = z.strictObject({
 interface BackupParts {
   readonly backups: BackupSource;
   readonly reader: LogReader;
+  /** Confirms that this node leads the log, or resolves with the reason why it cannot. */
+  readonly linearize: (ctx: Context) => Promise<{ readonly head: number } | Problem>;
   /** Whether this node's log differs from its master's. Left out: it is the master's. */
   readonly differs?: () => boolean;
   /** Aborts when the server stops. */
@@ -59,7 +64,9 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   const { backups, reader, differs, stopping } = parts;
   const query = parseQuery(BACKUP_QUERY, ctx.query);
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
-  const { log, since } = query.data;
+  const { log, since, linearizable } = query.data;
+  const confirmed = linearizable ? await parts.linearize(ctx) : null;
+  if (confirmed !== null && 'kind' in confirmed) throw new ProblemError(confirmed);
   checkLog(log, reader);
   if (differs?.() === true) throw notNow('the log of this node differs from that of its master: ask another node');
   // It waited for a change of role, and its client did not.

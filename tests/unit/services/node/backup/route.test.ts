@@ -164,3 +164,10 @@ it('refuses while there is nothing that must not be lost, and a log that is not 
   await store.dropUpTo(2);
   expect(await refusal(`/backup?since=1.1.${source.reign}`)).toBe('410 /problems/trimmed');
 });
+
+test('a secondary redirects a linearizable backup to the master', async () => {
+  secondary.master = 'http://127.0.0.1:8000';
+  await serve();
+  const { status, headers } = await service.ask({ path: '/backup?linearizable=true' });
+  expect([status, headers.location]).toEqual([307, 'http://127.0.0.1:8000/backup?linearizable=true']);
+});
