@@ -15,6 +15,8 @@ import { NODE_OPTIONS, type NodeValues, targetOf } from './target';
 
 /** A person waits: long enough for the next node to answer or a new master to be elected. */
 const RETRY_MS = 2_000;
+/** A transfer of many entries should survive a slow failover or a restart of the master. */
+const BULK_RETRY_MS = 30_000;
 
 const JSON_OPTION = { '--json': flag('a line of JSON for each result') };
 
@@ -22,8 +24,8 @@ const LOG_OPTIONS = {
   ...NODE_OPTIONS,
   '--retry': option(
     'MS',
-    `how long to try again when no node answers or can do it (${RETRY_MS})`,
-    wholeNumberField({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: RETRY_MS }),
+    `how long to retry while the log is unavailable (${RETRY_MS}; ${BULK_RETRY_MS} once an\nimport, an export or an append from standard input has begun)`,
+    wholeNumberField<null>({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: null }),
   ),
 };
 
@@ -43,6 +45,8 @@ export interface Context extends Local {
   readonly log: RlogClient;
   /** How long `log` retries failures. */
   readonly retryMs: number;
+  /** The retry budget for transfers of many entries. */
+  readonly bulkRetryMs: number;
   /** Another client with the same token. */
   connect(urls: readonly string[], retryMs: number): RlogClient;
 }
@@ -71,7 +75,7 @@ export function defineCommand<Values>(
   run: (given: Arguments<Values>, context: Context) => Promise<number>,
   words: readonly string[] = [],
 ): Command {
-  type Whole = Values & NodeValues & { readonly '--retry': number };
+  type Whole = Values & NodeValues & { readonly '--retry': number | null };
   const whole = { ...program, options: { ...program.options, ...LOG_OPTIONS } } as unknown as Program<Whole>;
   return defineLocal(whole, async (given, local) => run(given, await contextOf(given.values, local)), words);
 }
@@ -111,11 +115,13 @@ function variablesFor(args: readonly string[], environment: Environment): Enviro
   return has('--url') ? { ...environment, RLOG_CONTEXT: undefined } : environment;
 }
 
-async function contextOf(values: NodeValues & { readonly '--retry': number }, local: Local): Promise<Context> {
+async function contextOf(values: NodeValues & { readonly '--retry': number | null }, local: Local): Promise<Context> {
   const { urls, token, names } = await targetOf(values, local.host.environment);
   const connect = (nodes: readonly string[], retryMs: number) =>
     new RlogClient({ urls: nodes, retryMs, ...(token !== null && { token }) });
-  return { ...local, urls, token, names, connect, retryMs: values['--retry'], log: connect(urls, values['--retry']) };
+  const retryMs = values['--retry'] ?? RETRY_MS;
+  const bulkRetryMs = values['--retry'] ?? BULK_RETRY_MS;
+  return { ...local, urls, token, names, connect, retryMs, bulkRetryMs, log: connect(urls, retryMs) };
 }
 
 /** A whole number that may be left out. */

@@ -29,8 +29,8 @@ export function messageOf(error: RlogError): string {
 }
 
 /** The error in one line: as a sentence or as JSON. @param more members of the JSON */
-export function lineOf(error: RlogError, isJson: boolean, more: Readonly<Record<string, string>> = {}): string {
+export function lineOf(error: RlogError, isJson: boolean, more: Readonly<Record<string, unknown>> = {}): string {
   const problem = error instanceof RefusedError || error instanceof TimeoutError ? error.problem : null;
-  if (isJson) return JSON.stringify({ ...more, ...problem, error: messageOf(error), stored: error.stored });
+  if (isJson) return JSON.stringify({ ...problem, ...more, error: messageOf(error), stored: error.stored });
   return `rlog: ${messageOf(error)}`;
 }

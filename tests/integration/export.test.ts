@@ -35,7 +35,10 @@ it(
     await onCluster({ secondaries: [] }, async (to) => {
       const target = await to.start();
       const stopped = await rlog(target, ['import'], [...lines.slice(0, 1_200), 'not json']);
-      expect(stopped).toMatchObject({ code: 1, complaints: expect.stringContaining('line 1201 is no entry') });
+      expect(stopped).toMatchObject({
+        code: 1,
+        complaints: expect.stringMatching(/line 1201 is not valid JSON.*\n1200 entries were stored/),
+      });
       // An import of other pieces: some lines of a request are there, and others are not.
       expect((await rlog(target, ['import'], lines.slice(0, 700))).code).toBe(0);
       expect(await rlog(target, ['import', file])).toMatchObject({ code: 0 });
@@ -44,7 +47,7 @@ it(
       const other = JSON.stringify({ ...JSON.parse(lines[0] ?? ''), message: 'another' });
       expect(await rlog(target, ['import'], [other])).toMatchObject({
         code: 1,
-        complaints: expect.stringContaining('The first 0 entries are in the log.'),
+        complaints: expect.stringContaining('0 entries were stored, and the input stopped there.'),
       });
     })();
   }),

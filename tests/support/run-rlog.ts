@@ -11,9 +11,9 @@ export interface Ran {
   readonly questions: readonly string[];
 }
 
-export interface World extends Partial<Host> {
-  /** Lines of standard input. */
-  readonly input?: readonly string[];
+export interface World extends Partial<Omit<Host, 'input'>> {
+  /** Standard input: its lines, or its bytes. */
+  readonly input?: readonly string[] | AsyncIterable<Uint8Array>;
   /** What a person types when asked; left out: nobody is there. */
   readonly answer?: string;
 }
@@ -36,8 +36,9 @@ export async function runRlog(args: readonly string[], { input = [], answer, ...
       questions.push(question);
       return answer ?? null;
     },
-    lines: async function* () {
-      yield* input;
+    input: async function* () {
+      if (Symbol.asyncIterator in input) yield* input;
+      else for (const line of input) yield Buffer.from(`${line}\n`);
     },
     interruptible: (run) => run(more.signal ?? new AbortController().signal),
     signal: new AbortController().signal,

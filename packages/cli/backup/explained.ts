@@ -13,8 +13,13 @@ export async function explained<Result>(path: string, work: Promise<Result>): Pr
   try {
     return await work;
   } catch (cause) {
-    const error = asFileError(Object(cause).path ?? path, cause);
-    const isKnown = error instanceof BackupError || error instanceof StorageError || error instanceof FileError;
-    throw isKnown ? new RlogError(error.message, false, { cause }) : cause;
+    throw fileFailure(path, cause);
   }
+}
+
+/** An `RlogError` if a file is the cause, otherwise `cause` itself. */
+export function fileFailure(path: string, cause: unknown): unknown {
+  const error = asFileError(Object(cause).path ?? path, cause);
+  const isKnown = error instanceof BackupError || error instanceof StorageError || error instanceof FileError;
+  return isKnown ? new RlogError(error.message, false, { cause }) : cause;
 }

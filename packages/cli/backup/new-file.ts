@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { RlogError } from '#client/errors';
 import { FileError } from '#process/file-error';
@@ -20,7 +20,7 @@ interface NewFile {
   readonly overwrite: boolean;
 }
 
-/** Where the bytes go for now. */
+/** The temporary file. It is open for appending, so a writer can truncate it and start again. */
 export interface Unfinished {
   readonly path: string;
   readonly file: FileHandle;
@@ -31,11 +31,12 @@ export interface Unfinished {
  * with an `RlogError` when the name is taken, with a `FileError` or a system error.
  */
 export async function writeNewFile<Result>(
-  { path, overwrite }: NewFile,
+  wanted: NewFile,
   write: (unfinished: Unfinished) => Promise<Result>,
 ): Promise<Result> {
+  const path = await targetOf(wanted);
   const beside = `${path}.${randomBytes(4).toString('hex')}.part`;
-  const file = await open(beside, 'wx', MODE).catch((error: unknown) => {
+  const file = await open(beside, 'ax', MODE).catch((error: unknown) => {
     throw new FileError(dirname(path), error);
   });
   const giveUp = (signal: NodeJS.Signals) => {
@@ -46,7 +47,7 @@ export async function writeNewFile<Result>(
   try {
     const result = await write({ path: beside, file });
     await file.sync();
-    if (!overwrite) await take(path);
+    if (!wanted.overwrite) await take(path);
     await rename(beside, path).catch((error: unknown) => {
       throw new FileError(path, error);
     });
@@ -61,6 +62,16 @@ export async function writeNewFile<Result>(
   }
 }
 
+/** Follows symbolic links. `--overwrite` covers a regular file, never a pipe or a device. */
+async function targetOf({ path, overwrite }: NewFile): Promise<string> {
+  const found = await stat(path).catch(() => null);
+  if (found === null) return path;
+  const kind = found.isDirectory() ? 'a folder' : 'not a regular file';
+  if (!found.isFile()) throw new RlogError(`${path} cannot be used: it is ${kind}`, false);
+  if (!overwrite) throw nameTaken(path);
+  return realpath(path);
+}
+
 /** Makes an empty file of this name, which no other process can then do. */
 async function take(path: string): Promise<void> {
   try {
@@ -71,6 +82,6 @@ async function take(path: string): Promise<void> {
   }
 }
 
-export function nameTaken(path: string): RlogError {
+function nameTaken(path: string): RlogError {
   return new RlogError(`${path} exists: name another file, or replace it with --overwrite`, false);
 }

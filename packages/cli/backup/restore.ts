@@ -27,7 +27,5 @@ export async function restore({ files, ...wanted }: Wanted, host: Host): Promise
   } catch (error) {
     if (error instanceof RestoreRefused) throw new RlogError(error.message, false, { cause: error });
     throw error;
-  } finally {
-    host.progress(null);
   }
 }

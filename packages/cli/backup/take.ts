@@ -1,168 +1,144 @@
 /**
- * Gets a backup from a node into a file, and verifies it there. Secondaries are asked first: a master
- * has the appends to do. It learns a moment later than the master what is committed, and is waited for:
- * an append that a majority has acknowledged before the backup is in it. When a node refuses, or its answer
- * is cut off, the next one is asked, from the beginning.
+ * Downloads a backup into a file and verifies it there.
+ *
+ * The master names the last committed record, and a node's backup is accepted only if it reaches
+ * that record. Indexes are compared, not seqs, because trims and configurations have no seq.
+ * Secondaries are tried first, to spare the master. After a failure the next node is tried from
+ * the beginning.
  */
-import { access } from 'node:fs/promises';
-import { cutOffError, lostError, RlogError, refusalOf, UnreachableError } from '#client/errors';
+import { realpath } from 'node:fs/promises';
+import { RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/retries';
 import { BackupError, type BackupFile, checkFollows, readBackup, scanBackup } from '#storage/backup/file';
-import { SIZE_HEADER, sinceText } from '#storage/backup/format';
+import { type BackupHeader, sinceText } from '#storage/backup/format';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import type { Context } from '../command';
-import { findNodes, type SeenNode } from '../nodes';
+import type { SeenNode } from '../nodes';
+import { WrongUse } from '../outcome';
 import { sizeOf } from '../output';
-import { nameTaken, type Unfinished, writeNewFile } from './new-file';
+import { confirmed, holdersOfLog, warnOfUncommitted } from './freshness';
+import { type Unfinished, writeNewFile } from './new-file';
+import { committedHeader, type Download, download } from './remote';
 
-const PROGRESS_MS = 200;
-/** A secondary that is well learns of it within a heartbeat. */
-const COMMITTED_MS_MAX = 5_000;
+/** A healthy secondary learns of a commit within a heartbeat. */
+const CATCH_UP_MS = 2_000;
+const POLL_MS = 200;
 
 interface Wanted {
   readonly path: string;
   readonly overwrite: boolean;
+  readonly allowStale: boolean;
   /** An earlier backup, after which this one begins; null: the whole log. */
   readonly since: string | null;
-  /** Null: as fast as it comes. */
+  /** Null: unlimited. */
   readonly bytesPerSecond: number | null;
-}
-
-/** Resolves with the backup, under its name. Rejects with an `RlogError` or a system error. */
-export async function takeBackup(wanted: Wanted, context: Context): Promise<BackupFile> {
-  const { path, overwrite, since } = wanted;
-  if (!overwrite && (await exists(path))) throw nameTaken(path);
-  let last: RlogError = new UnreachableError('no node answers', false);
-  const before = since === null ? null : await readBackup(nodeFileSystem, since);
-  const nodes = await findNodes(context);
-  const commit = Math.max(0, ...nodes.map(({ health }) => Number(health?.commit ?? 0)));
-  for (const node of inOrder(nodes)) {
-    try {
-      await untilCommitted(node, commit, context);
-      const taken = await writeNewFile(wanted, (unfinished) => takeFrom(node, unfinished, { wanted, before, context }));
-      return { ...taken, path };
-    } catch (error) {
-      context.host.progress(null);
-      if (!(error instanceof NotFromHere)) throw error;
-      last = error.reason;
-      context.host.complain(`rlog: no backup from ${node.name}: ${last.message}`);
-    }
-  }
-  throw last;
-}
-
-/** This node gives no backup, and another one may. */
-class NotFromHere extends Error {
-  readonly reason: RlogError;
-
-  constructor(reason: RlogError) {
-    super(reason.message);
-    this.reason = reason.withStored(false);
-  }
-}
-
-/** Rejects with a `NotFromHere` when the node does not know in time that the log is committed up to there. */
-async function untilCommitted({ url }: SeenNode, seq: number, { connect }: Context): Promise<void> {
-  if (seq === 0) return;
-  const wait = { from: seq, limit: 1, committed: true, minSeq: seq, timeoutMs: COMMITTED_MS_MAX };
-  try {
-    const entries = connect([url], 0).read(wait);
-    await entries.next();
-    await entries.return();
-  } catch (error) {
-    throw error instanceof RlogError ? new NotFromHere(error) : error;
-  }
-}
-
-/** Secondaries that are well, masters, and then any that answers and holds the log. */
-function inOrder(nodes: readonly SeenNode[]): readonly SeenNode[] {
-  const rankOf = ({ health }: SeenNode) => {
-    if (health === null || health.status === 'foreign' || health.status === 'differs') return null;
-    if (health.role === 'secondary') return health.status === 'ok' ? 0 : 2;
-    return health.status === 'standby' ? 2 : 1;
-  };
-  const ranked = nodes.flatMap((node) => {
-    const rank = rankOf(node);
-    return rank === null ? [] : [{ node, rank }];
-  });
-  return ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node);
 }
 
 interface Task {
   readonly wanted: Wanted;
   readonly before: BackupFile | null;
+  /** The backup must reach the last record of this header; null: it may be stale. */
+  readonly required: BackupHeader | null;
   readonly context: Context;
 }
 
-async function takeFrom(
-  { url }: SeenNode,
-  { path, file }: Unfinished,
-  { wanted, before, context }: Task,
-): Promise<BackupFile> {
-  const { token, host } = context;
-  const headers = token === null ? {} : { Authorization: `Bearer ${token}` };
-  const query = before === null ? '' : `?since=${sinceText(before.end)}`;
-  const address = `${url.replace(/\/+$/, '')}/backup${query}`;
-  const response = await fetch(address, { headers, redirect: 'error' }).catch((error: unknown) => {
-    throw new NotFromHere(lostError(url, error));
+/** Resolves with the backup, under its name. Rejects with an `RlogError` or a system error. */
+export async function takeBackup(wanted: Wanted, context: Context): Promise<BackupFile & { readonly stale: boolean }> {
+  const { path, since, allowStale } = wanted;
+  const before = since === null ? null : await readBackup(nodeFileSystem, since);
+  if (since !== null && (await realpath(since)) === (await realpath(path).catch(() => null)))
+    throw new WrongUse('an incremental backup cannot replace the backup that it needs: name another file');
+  return writeNewFile(wanted, async (unfinished) => {
+    const required = await confirmed(committedHeader(context), allowStale, context);
+    const taken = await takeFromAny(unfinished, { wanted, before, required, context });
+    return { ...taken, path, stale: required === null };
   });
-  if (!response.ok) throw new NotFromHere(await refusalOf(response));
-  const show = progressOf(Number(response.headers.get(SIZE_HEADER)), host);
+}
+
+async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
+  const { required, context } = task;
+  const holders = await holdersOfLog(context);
+  let failure = new RlogError('no node sent a backup', false);
+  for (const node of required === null ? holders : [...holders].sort((a, b) => rankOf(a) - rankOf(b))) {
+    try {
+      await save(await currentDownload(node, task), unfinished, task);
+      const backup = await verified(unfinished.path, node.url, task);
+      if (required === null) warnOfUncommitted(node, backup.end.seq, context);
+      return backup;
+    } catch (error) {
+      if (!(error instanceof RlogError)) throw error;
+      failure = error.withStored(false);
+      context.host.complain(`rlog: no backup from ${node.name}: ${failure.message}`);
+      await unfinished.file.truncate();
+    }
+  }
+  throw failure;
+}
+
+/** Healthy secondaries, then the master, then the others. */
+function rankOf({ health }: SeenNode): number {
+  if (health?.role === 'secondary') return health.status === 'ok' ? 0 : 2;
+  return health?.status === 'standby' ? 2 : 1;
+}
+
+async function currentDownload({ url }: SeenNode, { before, required, context }: Task): Promise<Download> {
+  const deadline = performance.now() + CATCH_UP_MS;
+  for (;;) {
+    const begun = await download(url, before === null ? undefined : sinceText(before.end), context).catch(
+      (error: unknown) => {
+        if (error instanceof RefusedError && error.kind === 'not-ready') return error;
+        throw error;
+      },
+    );
+    const failure = begun instanceof RlogError ? begun : shortfall(begun.header, required);
+    if (!(begun instanceof RlogError)) {
+      if (failure === null) return begun;
+      await begun.rest.return();
+    }
+    if (failure !== null && performance.now() > deadline) throw failure;
+    await pause(POLL_MS);
+  }
+}
+
+/** Null: a backup with this header holds all that is required. */
+function shortfall({ log, last }: BackupHeader, required: BackupHeader | null): RlogError | null {
+  if (required === null) return null;
+  if (log !== required.log) return new RlogError(`it holds log ${log}, and the master holds ${required.log}`, false);
+  if (last.index >= required.last.index) return null;
+  return new RlogError(`its commit index is ${last.index}, and the master's is ${required.last.index}`, false);
+}
+
+async function save({ size, start, rest }: Download, { file }: Unfinished, { wanted, context }: Task): Promise<void> {
   const startedAt = performance.now();
   let bytes = 0;
-  for await (const chunk of chunksOf(response, url)) {
+  const write = async (chunk: Uint8Array): Promise<void> => {
     await file.writeFile(chunk);
     bytes += chunk.length;
-    show(bytes);
-    if (wanted.bytesPerSecond === null) continue;
-    const aheadMs = (1_000 * bytes) / wanted.bytesPerSecond - (performance.now() - startedAt);
+    const elapsedMs = performance.now() - startedAt;
+    context.host.progress(
+      `${sizeOf(bytes)} of about ${sizeOf(Math.max(size, bytes))}, ${sizeOf((1_000 * bytes) / elapsedMs)}/s`,
+    );
+    const aheadMs = wanted.bytesPerSecond === null ? 0 : (1_000 * bytes) / wanted.bytesPerSecond - elapsedMs;
     if (aheadMs > 0) await pause(aheadMs);
-  }
-  host.progress('verifying it');
-  const backup = await verified(path, url, before);
-  host.progress(null);
-  return backup;
-}
-
-async function* chunksOf(response: Response, url: string): AsyncGenerator<Uint8Array> {
-  const reader = response.body?.getReader();
-  for (;;) {
-    const read = await reader?.read().catch((error: unknown) => {
-      throw new NotFromHere(cutOffError(url, error));
-    });
-    if (read === undefined || read.done) return;
-    yield read.value;
+  };
+  try {
+    await write(start);
+    for await (const chunk of rest) await write(chunk);
+  } finally {
+    await rest.return();
   }
 }
 
-async function verified(path: string, url: string, before: BackupFile | null): Promise<BackupFile> {
+async function verified(path: string, url: string, { before, context }: Task): Promise<BackupFile> {
   try {
     const backup = await readBackup(nodeFileSystem, path);
     if (before !== null) checkFollows(backup, before);
-    await scanBackup(nodeFileSystem, backup);
+    await scanBackup(nodeFileSystem, backup, undefined, async (offset) =>
+      context.host.progress(`${sizeOf(offset)} of ${sizeOf(backup.framesTo)} verified`),
+    );
     return backup;
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    throw new NotFromHere(new RlogError(`what ${url} sent is no whole backup: ${error.message}`, false));
+    throw new RlogError(`the backup from ${url} is incomplete or damaged: ${error.message}`, false);
   }
-}
-
-/** Tells people how far it is, a few times a second. `size` is an estimate. */
-function progressOf(size: number, host: Context['host']): (bytes: number) => void {
-  const startedAt = performance.now();
-  let saidAt = startedAt;
-  return (bytes) => {
-    const now = performance.now();
-    if (now - saidAt < PROGRESS_MS) return;
-    saidAt = now;
-    const speed = sizeOf((1_000 * bytes) / (now - startedAt));
-    host.progress(`${sizeOf(bytes)} of about ${sizeOf(Math.max(size, bytes))}, ${speed}/s`);
-  };
-}
-
-async function exists(path: string): Promise<boolean> {
-  return access(path).then(
-    () => true,
-    () => false,
-  );
 }

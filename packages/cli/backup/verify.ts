@@ -39,7 +39,6 @@ export async function verifyBackups(paths: readonly string[], { host, output }: 
         return { file: path, fault: error.message };
       }),
     );
-    host.progress(null);
     if (found.fault === null) {
       const { entries, log, first } = found;
       const from = first > 1 ? `, from entry ${first} on` : '';

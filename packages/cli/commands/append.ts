@@ -1,19 +1,14 @@
-/**
- * `rlog append`: one message, or each line of standard input. Lines are sent together and reported in
- * their order. After a failure no further line is read.
- */
-import { randomUUID } from 'node:crypto';
+/** `rlog append`: one message, or each line of standard input. */
 import type { Receipt } from '#client/answers';
 import { RlogError } from '#client/errors';
 import type { AppendOptions } from '#client/pending-append';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
+import { linesIn } from '../input/lines';
 import { EXIT, exitCodeOf, lineOf, WrongUse } from '../outcome';
+import { type InputEntry, produce } from '../produce';
 import { Waits } from '../waits';
-
-/** Lines whose answers are awaited at once. */
-const LINES_MAX = 2_000;
 
 const PROGRAM = defineProgram({
   does: 'Appends a message, or each line of standard input.',
@@ -42,70 +37,83 @@ export const APPEND = defineCommand(PROGRAM, async ({ values, operands: [message
     throw new WrongUse('--expect is for one message, or for --bulk');
   if (message !== undefined && isBulk) throw new WrongUse('--bulk reads its messages from standard input');
   if (isBulk) return appendAll(options, context);
-  return message === undefined
-    ? appendLines(options, context)
-    : appendOne(message, id ?? randomUUID(), options, context);
+  return message === undefined ? appendLines(options, context) : appendOne(message, id, options, context);
 });
 
-async function appendOne(message: string, id: string, options: AppendOptions, context: Context): Promise<number> {
-  const append = (signal: AbortSignal) =>
-    new Waits(context).explained(context.log.append(message, { ...options, id, signal }), { id });
+async function appendOne(
+  message: string,
+  id: string | null,
+  options: AppendOptions,
+  context: Context,
+): Promise<number> {
+  const { log, host } = context;
+  let isSent = false;
+  const append = async (signal: AbortSignal): Promise<Receipt> => {
+    // With a given id the client reports every outage as "may be stored", even if it sent nothing.
+    if (id !== null) await log.call('GET', '/livez', undefined, { signal });
+    isSent = true;
+    return new Waits(context).explained(log.append(message, { ...options, ...given({ id }), signal }), given({ id }));
+  };
   try {
-    await report(await context.host.interruptible(append), context);
+    await report(await host.interruptible(append), context);
     return EXIT.done;
   } catch (error) {
-    return complain(error, id, context);
+    if (!(error instanceof RlogError)) throw error;
+    if (isSent) complain(error, context);
+    else host.complain(lineOf(error.withStored('unknown'), context.output.isJson, { id }));
+    return exitCodeOf(error);
   }
 }
 
-/** Tells what became of an append, and how to repeat it. @returns the exit code */
-function complain(error: unknown, id: string, { host, output }: Context): number {
-  if (!(error instanceof RlogError)) throw error;
+/** Reports a failed append, and how to retry it. */
+function complain(error: RlogError, { host, output }: Context): void {
+  const { id, stored, message } = error;
   host.complain(lineOf(error, output.isJson, { id }));
-  if (error.stored !== false && !output.isJson && !error.message.includes(`id ${id}`))
-    host.complain(`It ${error.stored === true ? 'is' : 'may be'} in the log. To repeat it safely: --id ${id}`);
-  return exitCodeOf(error);
+  if (stored !== false && !output.isJson && !message.includes(`id ${id}`))
+    host.complain(`It ${stored === true ? 'is' : 'may be'} in the log. To repeat it safely: --id ${id}`);
 }
 
 function report(receipt: Receipt, { output }: Context): Promise<void> {
   const { seq, acks } = receipt;
   const fate = receipt.trimmed ? 'was appended before, and trimmed since' : `is on ${acks.join(', ')}`;
-  return output.row(receipt, [seq, acks.join(',')], `Entry ${seq} ${fate}.`);
+  return output.row(receipt, [seq, acks.join(',')], `Entry ${seq} ${fate}.`).catch(asStored([receipt.id]));
+}
+
+/** A receipt that cannot be printed must not look like a refused append. */
+function asStored(ids: readonly string[]): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof RlogError ? error.withStored(true, ids) : error;
+  };
 }
 
 async function appendAll(options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
   const messages: string[] = [];
-  for await (const line of host.lines()) messages.push(line);
+  for await (const { text } of linesIn(host.input())) messages.push(text);
   if (messages.length === 0) throw new WrongUse('standard input has no line');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options));
   const { first, last, acks } = receipt;
-  await output.row(
-    receipt,
-    [`${first}-${last}`, acks.join(',')],
-    `Entries ${first} to ${last} ${receipt.trimmed ? 'were appended before, and trimmed since' : `are on ${acks.join(', ')}`}.`,
-  );
+  await output
+    .row(
+      receipt,
+      [`${first}-${last}`, acks.join(',')],
+      `Entries ${first} to ${last} ${receipt.trimmed ? 'were appended before, and trimmed since' : `are on ${acks.join(', ')}`}.`,
+    )
+    .catch(asStored([]));
   return EXIT.done;
 }
 
 async function appendLines(options: AppendOptions, context: Context): Promise<number> {
-  const codes = new Set<number>();
-  const waits = new Waits(context);
-  const told: Promise<void>[] = [];
-  for await (const line of context.host.lines()) {
-    if (codes.size > 0) break;
-    const id = randomUUID();
-    const outcome = waits.explained(context.log.append(line, { ...options, id }), { id }).then(
-      (receipt) => () => report(receipt, context),
-      (error: unknown) => async () => {
-        codes.add(complain(error, id, context));
-      },
-    );
-    const before = told.at(-1);
-    told.push(Promise.all([outcome, before]).then(([tell]) => tell()));
-    if (told.length > LINES_MAX) await told.shift();
+  async function* entries(): AsyncGenerator<InputEntry> {
+    for await (const { line, text } of linesIn(context.host.input())) yield { line, message: text };
   }
-  await told.at(-1);
-  const byWeight = [EXIT.unknown, EXIT.unreachable, EXIT.refused];
-  return byWeight.find((code) => codes.has(code)) ?? EXIT.done;
+  const { code } = await produce(entries(), context, {
+    options,
+    onStored: (receipt) => report(receipt, context),
+    advice: (line) =>
+      line === null
+        ? 'Check rlog tail before you resume.'
+        : `To resume at that line: tail -n +${line} FILE | rlog append`,
+  });
+  return code;
 }

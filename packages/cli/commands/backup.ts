@@ -4,6 +4,7 @@ import { nameField, pathField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { keptEntries } from '#protocol/entry';
 import { explained } from '../backup/explained';
+import { ALLOW_STALE } from '../backup/freshness';
 import { takeBackup } from '../backup/take';
 import { defineCommand, defineLocal, numberField } from '../command';
 import { EXIT, WrongUse } from '../outcome';
@@ -18,27 +19,37 @@ export const BACKUP = defineCommand(
     options: {
       '--rate': option('MIB', 'at most so many MiB a second', numberField(1)),
       '--since': option('EARLIER', 'only what came after this backup, which a restore then needs, too', pathField()),
-      '--overwrite': flag('replace FILE when it exists'),
+      '--overwrite': flag('replace FILE if it exists'),
+      '--allow-stale': ALLOW_STALE,
     },
     operands: { min: 1, max: 1, rule: 'the name of one file is needed' },
-    notes: `Every entry that is known to be committed, from a secondary where one is well. FILE gets its name once it
-is complete, verified and durable; until then it ends in .part. A token that reads is enough. The command
-runs at a low priority, so that nodes on the same machine go first.
+    notes: `Saves everything that was committed before the command began, or fails. The data comes from an
+up-to-date secondary if there is one. FILE appears only when it is complete, verified and synced.
+A read token is sufficient. The command runs at low CPU priority.
 
 Examples:
   rlog backup rlog-$(date +%F).backup --rate 20
   rlog backup monday.backup --since sunday.backup`,
   }),
   async ({ values, operands: [path = ''] }, context) => {
-    const { '--rate': rate, '--overwrite': overwrite, '--since': since } = values;
+    const { '--rate': rate, '--overwrite': overwrite, '--since': since, '--allow-stale': allowStale } = values;
+    if (path === '-') throw new WrongUse('a backup is verified on disk, so it needs a file; GET /backup streams one');
     context.host.giveWay();
     const bytesPerSecond = rate === null ? null : rate * MEBIBYTE;
-    const { header, end, framesTo } = await explained(
+    const { header, end, framesTo, stale } = await explained(
       path,
-      takeBackup({ path, overwrite, since, bytesPerSecond }, context),
+      takeBackup({ path, overwrite, allowStale, since, bytesPerSecond }, context),
     );
     const { log, node, after } = header;
-    const saved = { file: path, log, node, first: after.seq + 1, seq: end.seq, bytes: framesTo };
+    const saved = {
+      file: path,
+      log,
+      node,
+      first: after.seq + 1,
+      seq: end.seq,
+      bytes: framesTo,
+      ...(stale && { stale }),
+    };
     const from = after.seq === 0 ? '' : ` from entry ${saved.first}`;
     const sentence = `${path} has the log ${log}${from} up to entry ${end.seq}, as ${node} holds it (${sizeOf(framesTo)}).`;
     await context.output.row(saved, [path, end.seq, log, node, framesTo], sentence);

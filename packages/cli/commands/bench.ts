@@ -65,7 +65,6 @@ async function withProgress(load: Load, { durationMs }: Pick<LoadOptions, 'durat
     await load.run();
   } finally {
     clearInterval(timer);
-    host.progress(null);
   }
 }
 

@@ -1,9 +1,10 @@
 /** `rlog list`, `rlog get`, `rlog tail`: read the log. */
 
+import type { Entry } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
-import { defineCommand, given, numberField, seqIn } from '../command';
+import { defineCommand, given, type Local, numberField, seqIn } from '../command';
 import { EXIT } from '../outcome';
 import { inOneLine } from '../output';
 
@@ -25,11 +26,9 @@ export const LIST = defineCommand(
     },
     notes: 'Examples:\n  rlog list --from 100 --limit 10\n  rlog list --json > log.ndjson',
   }),
-  async ({ values }, { log, output }) => {
+  async ({ values }, context) => {
     const { '--from': from, '--limit': limit, '--committed': committed } = values;
-    for await (const entry of log.read({ ...given({ from, limit }), committed }))
-      await output.row(entry, [entry.seq, entry.message]);
-    return EXIT.done;
+    return print(context.log.read({ ...given({ from, limit }), committed }), context);
   },
 );
 
@@ -81,10 +80,7 @@ Examples:
   async ({ values }, { host, log, output, urls, connect }) => {
     const { '--committed': committed, '--lines': count } = values;
     const from = values['--from'] ?? (await startOfLast(count, log));
-    if (!values['--follow']) {
-      for await (const entry of log.read({ from, committed })) await output.row(entry, [entry.seq, entry.message]);
-      return EXIT.done;
-    }
+    if (!values['--follow']) return print(log.read({ from, committed }), { host, output });
     for await (const event of connect(urls, TAIL_RETRY_MS).tail({ from, committed, signal: host.signal })) {
       if (event.type === 'entry') await output.row(event.entry, [event.entry.seq, event.entry.message]);
       else if (output.isJson) await output.row(event, []);
@@ -93,6 +89,14 @@ Examples:
     return EXIT.done;
   },
 );
+
+async function print(entries: AsyncIterable<Entry>, { host, output }: Local): Promise<number> {
+  for await (const entry of entries) {
+    await output.row(entry, [entry.seq, entry.message]);
+    if (host.signal.aborted) break;
+  }
+  return EXIT.done;
+}
 
 /** The seq from which on there are `count` entries, or as many as are kept. */
 async function startOfLast(count: number, log: RlogClient): Promise<number> {

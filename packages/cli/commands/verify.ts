@@ -9,9 +9,8 @@ import { type Compared, compareLogs } from '../compare';
 import { findNodes, masterOf, type SeenNode } from '../nodes';
 import { EXIT } from '../outcome';
 
-/** Entries between two looks at the clock. */
-const LOOK_EVERY = 256;
-const PROGRESS_MS = 200;
+/** Entries between two progress reports. */
+const PROGRESS_EVERY = 256;
 
 export const VERIFY = defineCommand(
   defineProgram({
@@ -43,7 +42,6 @@ Examples:
       })),
       progressOf(nodes, context),
     );
-    context.host.progress(null);
     const last = Math.max(0, ...compared.map((node) => node.last));
     const rows = compared.map((node) => [node.name, node.count, node.last, verdictOf(node, last)]);
     const isSound = compared.every(({ fault }) => fault === null);
@@ -71,13 +69,10 @@ function shortfall(unread: readonly string[], count: number): string {
   return `Only ${count - unread.length} of ${count} nodes were compared. Not read: ${unread.join(', ')}.`;
 }
 
-/** Tells people how far it is, a few times a second. */
 function progressOf(nodes: readonly SeenNode[], { host }: Context): (seq: number) => void {
   const head = Math.max(0, ...nodes.map(({ health }) => health?.head ?? 0));
-  let saidAt = performance.now();
   return (seq) => {
-    if (seq % LOOK_EVERY !== 0 || performance.now() - saidAt < PROGRESS_MS) return;
-    saidAt = performance.now();
+    if (seq % PROGRESS_EVERY !== 0) return;
     host.progress(`${seq} of ${head} entries compared, ${Math.floor((100 * seq) / Math.max(head, seq))} %`);
   };
 }

@@ -1,37 +1,84 @@
 /**
- * Reads a file or standard input by lines. `node:readline` does not do: from Node 24 on it ends a line at
- * U+2028 and U+2029 too, which a message may hold, and it replaces what is not UTF-8.
+ * Reads a file or standard input by lines. `node:readline` is not used: from Node 24 on it also ends
+ * a line at U+2028 and U+2029, which a message may hold, and it replaces invalid UTF-8.
  */
 import { RlogError } from '#client/errors';
+import { asUtf8, type Bytes } from './encoding';
 
-const LINE_FEED = 0x0a;
+export const LINE_FEED = 0x0a;
+/** Bounds the memory for input without line ends; 128 times the default MAX_MESSAGE_BYTES. */
+const LINE_MIB_MAX = 128;
 
-/**
- * Yields each line without its end, LF or CRLF.
- * @throws RlogError for a line that is not UTF-8
- */
-export async function* linesIn(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  let at = 1;
-  let begun: Uint8Array[] = [];
-  for await (const chunk of input) {
-    let from = 0;
-    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, from)) {
-      yield textOf([...begun, chunk.subarray(from, end)], at);
-      begun = [];
-      from = end + 1;
-      at += 1;
-    }
-    if (from < chunk.length) begun.push(chunk.subarray(from));
-  }
-  if (begun.length > 0) yield textOf(begun, at);
+export interface Line {
+  /** From 1 on. */
+  readonly line: number;
+  readonly text: string;
 }
 
-const decoder = new TextDecoder('utf-8', { fatal: true });
+export class InputError extends RlogError {
+  constructor(
+    readonly line: number,
+    fault: string,
+  ) {
+    super(`line ${line} ${fault}`, false);
+  }
+}
 
-function textOf(parts: readonly Uint8Array[], at: number): string {
-  try {
-    return decoder.decode(Buffer.concat(parts)).replace(/\r$/, '');
-  } catch (cause) {
-    throw new RlogError(`line ${at} is not UTF-8`, false, { cause });
+/** Yields each line without its end, LF or CRLF. @throws InputError */
+export async function* linesIn(input: Bytes): AsyncGenerator<Line> {
+  const pending = new PendingText();
+  for await (const chunk of asUtf8(input)) {
+    let from = 0;
+    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, from)) {
+      pending.add(chunk.subarray(from, end));
+      yield pending.take();
+      pending.line += 1;
+      from = end + 1;
+    }
+    pending.add(chunk.subarray(from));
+  }
+  if (pending.isEmpty) return;
+  const last = pending.take();
+  if (last.line === 1 && last.text.includes('\r'))
+    throw new InputError(1, "is the whole input, whose line ends are CR alone: convert them with tr '\\r' '\\n'");
+  yield last;
+}
+
+/** Also drops a byte order mark at the start of a line, which concatenated files have. */
+const decoder = new TextDecoder('utf-8', { fatal: true });
+/** ASCII in UTF-16 or UTF-32 is valid UTF-8, with NULs between the characters. */
+const WIDE_CHARACTERS = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
+
+/** Collects the bytes of one line or JSON value across chunks. */
+export class PendingText {
+  /** The line on which it begins. */
+  line = 1;
+  private parts: Uint8Array[] = [];
+  private size = 0;
+
+  get isEmpty(): boolean {
+    return this.size === 0;
+  }
+
+  /** @throws InputError */
+  add(bytes: Uint8Array): void {
+    this.parts.push(bytes);
+    this.size += bytes.length;
+    if (this.size > LINE_MIB_MAX * 2 ** 20) throw new InputError(this.line, `is too long: over ${LINE_MIB_MAX} MiB`);
+  }
+
+  /** @throws InputError */
+  take(): Line {
+    const { line } = this;
+    const bytes = Buffer.concat(this.parts);
+    this.parts = [];
+    this.size = 0;
+    if (line === 1 && WIDE_CHARACTERS.test(bytes.toString('latin1', 0, 16)))
+      throw new InputError(1, 'looks like UTF-16 without a byte order mark, or UTF-32: convert the input to UTF-8');
+    try {
+      return { line, text: decoder.decode(bytes).replace(/\r$/, '') };
+    } catch {
+      throw new InputError(line, 'is not UTF-8: convert the input, for example with iconv -f WINDOWS-1252 -t UTF-8');
+    }
   }
 }

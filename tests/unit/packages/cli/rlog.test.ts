@@ -1,8 +1,5 @@
 /** The commands of `rlog`, in this process, against the real HTTP edge of nodes that do as the test says. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { PROGRAMS } from '#cli/programs';
 import { createSecondaryApp } from '#secondary/http/app';
 import { eventually } from '#tests/support/eventually';
@@ -13,9 +10,7 @@ import { serveMaster } from '#tests/support/http/master-service';
 import { apiToken } from '#tests/support/http/tokens';
 import { type Ran, runRlog, type World } from '#tests/support/run-rlog';
 
-const ROOT = join(__dirname, '..', '..', '..', '..');
 const LIMITS = { defaultWriteConcern: 'all', messageBytesMax: 2 ** 20, bodyBytesMax: 2 ** 20 } as const;
-const PROCESS_MS_MAX = 60_000;
 
 let master: FakeMaster;
 let secondary: FakeSecondary;
@@ -84,7 +79,7 @@ describe('rlog append', () => {
       request.message === 'b' ? { outcome: 'wrong-expected-seq', head: 4 } : master.acknowledge(request);
     const { code, out, complaints } = await run(['append'], { input: ['a', 'b'] });
     expect([code, out]).toEqual([1, '1\tmaster\n']);
-    expect(complaints).toMatch(/^rlog: .*\(409\)\n$/);
+    expect(complaints).toMatch(/^rlog: line 2: .*\(409\)\n1 entry was stored.*tail -n \+2 .*\n$/);
   });
 
   it('that may be stored ends with 3, and says how to repeat it', async () => {
@@ -122,9 +117,9 @@ It may be in the log. To repeat it safely: --id a
     ]);
   });
 
-  it('that no node takes ends with 4, in one line', async () => {
+  it.each([[[]], [['--id', 'a']]])('that no node takes ends with 4, in one line %j', async (more) => {
     await services[0].stop();
-    const { code, complaints } = await run(['append', 'a', '--retry', '0']);
+    const { code, complaints } = await run(['append', 'a', '--retry', '0', ...more]);
     expect([code, complaints]).toEqual([4, `rlog: ${services[0].url} does not answer: ECONNREFUSED\n`]);
   });
 });
@@ -482,17 +477,3 @@ it('rlog doctor finds well what is well, and names a node that is down', async (
     out: expect.stringMatching(/^nodes\tfault\thttp\S+ does not answer: /m),
   });
 });
-
-it(
-  'the process reads standard input and sets its exit code',
-  async () => {
-    const main = join(ROOT, 'packages', 'cli', 'main.ts');
-    const env = { ...process.env, RLOG_URL: services[0].url };
-    const child = spawn(process.execPath, ['--import', 'tsx', main, 'append'], { cwd: ROOT, env });
-    const closed = once(child, 'close');
-    child.stdin.end('one\ntwo\n');
-    expect(await text(child.stdout)).toBe('1\tmaster\n2\tmaster\n');
-    expect(await closed).toEqual([0, null]);
-  },
-  PROCESS_MS_MAX,
-);

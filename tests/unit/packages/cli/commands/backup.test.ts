@@ -1,7 +1,8 @@
 /** `rlog backup`, `restore` and `verify FILE`, in this process, against the real HTTP edges of two nodes. */
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { refused } from '#master/core/refusals';
 import { createSecondaryApp } from '#secondary/http/app';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import { inspectStore } from '#storage/inspect';
@@ -103,7 +104,7 @@ describe('rlog backup', () => {
 
   it('ends with 4 when no node answers', async () => {
     for (const service of services) await service.stop();
-    expect(await run('backup', file)).toMatchObject({ code: 4, complaints: 'rlog: no node answers\n' });
+    expect(await run('backup', file)).toMatchObject({ code: 4, complaints: expect.stringContaining('ECONNREFUSED') });
   });
 
   it('saves only what is new with --since, and a restore takes both', async () => {
@@ -125,11 +126,71 @@ describe('rlog backup', () => {
     expect(missing).toMatchObject({ code: 1, complaints: expect.stringContaining('does not hold the log') });
   });
 
+  it('does not replace the base of an incremental backup, nor a link', async () => {
+    const link = join(folder, 'latest');
+    await writeFile(file, 'old');
+    await symlink(file, link);
+    expect(await run('backup', link, '--overwrite')).toMatchObject({ code: 0 });
+    expect(await run('backup', link, '--since', file, '--overwrite')).toMatchObject({ code: 2 });
+    expect((await run('verify', file)).out).toContain('\t600\t');
+  });
+
+  it('skips a secondary that has all entries but lacks a committed trim', async () => {
+    const source = new RecordSource();
+    source.epochRecord();
+    source.entries(ENTRIES);
+    await master.backups.append(source.trimRecord(ENTRIES + 1));
+    master.reader.moveHead(ENTRIES);
+    master.reader.first = ENTRIES + 1;
+    const { code, complaints } = await run('backup', file);
+    expect(complaints).toBe("rlog: no backup from secondary-1: its commit index is 601, and the master's is 602\n");
+    expect([code, await madeBy()]).toEqual([0, 'master']);
+  }, 20_000);
+
   it('takes its time with --rate', async () => {
     const startedAt = performance.now();
     expect(await run('backup', file, '--rate', '1')).toMatchObject({ code: 0 });
     // 1.2 MB at 1 MiB a second.
     expect(performance.now() - startedAt).toBeGreaterThan(1_000);
+  });
+});
+
+describe.each(['backup', 'export'])('rlog %s without a quorum', (command) => {
+  const loseQuorum = async () => {
+    master.onRead = () =>
+      refused('no-quorum', 'Too few nodes.', { quorum: { required: 2, alive: 1, ok: false }, missing: [] });
+  };
+  it.each([
+    ['is down', () => services[0].stop()],
+    ['is cut off', loseQuorum],
+  ])('writes nothing when the master %s, unless a stale copy is allowed', async (_, fail) => {
+    secondary.reader.moveHead(ENTRIES + 5, ENTRIES);
+    await fail();
+    const { code, complaints } = await run(command, file, '--retry', '0');
+    expect([code, complaints, await readdir(folder)]).toEqual([1, expect.stringContaining('--allow-stale'), []]);
+    expect(await run(command, file, '--retry', '0', '--allow-stale')).toMatchObject({
+      code: 0,
+      complaints: expect.stringMatching(/may lack committed entries.*leaves out entries 601 to 605/s),
+    });
+    expect(await readFile(file, 'utf8')).toContain('"seq":600');
+  });
+});
+
+describe('rlog export', () => {
+  beforeEach(() => master.reader.moveHead(100));
+
+  it('holds every committed entry, although the node that it is given lags', async () => {
+    secondary.reader.moveHead(1);
+    secondary.master = services[0].url;
+    const { code, out } = await run('export', '-', '--url', services[1].url);
+    expect([code, out.trimEnd().split('\n').length]).toEqual([0, 100]);
+  });
+
+  it('fails when its output is closed', async () => {
+    expect(await runRlog(['export', '--url', services[0].url], { signal: AbortSignal.abort() })).toMatchObject({
+      code: 1,
+      complaints: expect.stringContaining('incomplete'),
+    });
   });
 });
 

@@ -1,23 +1,73 @@
 import { Readable } from 'node:stream';
-import { linesIn } from '#cli/lines';
+import { jsonValuesIn } from '#cli/input/json-values';
+import { linesIn } from '#cli/input/lines';
 
-/** In chunks of `size` bytes. */
-async function read(bytes: Buffer, size: number): Promise<readonly string[]> {
-  const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => {
-    return bytes.subarray(at * size, (at + 1) * size);
+const utf16 = (text: string) => Buffer.from(text, 'utf16le');
+
+describe.each([1, 2, 3, 1_000])('in chunks of %i bytes', (size) => {
+  /** "LINE TEXT" for each item, then the error. */
+  async function read(split: typeof linesIn, input: Buffer | string) {
+    const bytes = Buffer.from(input);
+    const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) =>
+      bytes.subarray(at * size, (at + 1) * size),
+    );
+    const found: string[] = [];
+    try {
+      for await (const { line, text } of split(Readable.from(chunks))) found.push(`${line} ${text}`);
+    } catch (error) {
+      found.push((error as Error).message);
+    }
+    return found;
+  }
+
+  const TEXT = 'a\u2028b\u2029c\r\n\n€\r😀\nlast';
+  test.each([
+    ['UTF-8', TEXT],
+    ['UTF-8 with a byte order mark', `\ufeff${TEXT}`],
+    ['UTF-16LE', utf16(`\ufeff${TEXT}`)],
+    ['UTF-16BE', utf16(`\ufeff${TEXT}`).swap16()],
+  ])('a line of %s ends at its line feed and nowhere else', async (_, input) => {
+    expect(await read(linesIn, input)).toEqual(['1 a\u2028b\u2029c', '2 ', '3 €\r😀', '4 last']);
   });
-  const lines: string[] = [];
-  for await (const line of linesIn(Readable.from(chunks))) lines.push(line);
-  return lines;
-}
 
-test.each([1, 2, 3, 100])('a line ends at its line feed and nowhere else, in chunks of %i bytes', async (size) => {
-  const text = 'a\u2028b\u2029c\r\n\n€\rd\nlast';
-  expect(await read(Buffer.from(text), size)).toEqual(['a\u2028b\u2029c', '', '€\rd', 'last']);
-  expect(await read(Buffer.from('one\n'), size)).toEqual(['one']);
-  expect(await read(Buffer.from(''), size)).toEqual([]);
+  test('no line follows the last line feed', async () => {
+    expect(await read(linesIn, 'one\n')).toEqual(['1 one']);
+    expect(await read(linesIn, '')).toEqual([]);
+    expect(await read(linesIn, '\ufeff')).toEqual([]);
+  });
+
+  test.each([
+    ['Latin-1', Buffer.from('one\ntw\xf6\nthree', 'latin1'), ['1 one'], 'line 2 is not UTF-8'],
+    ['a lone surrogate', utf16('\ufeffone\n\ud800x\nthree'), ['1 one'], 'line 2 is not'],
+    ['truncated UTF-16', utf16('\ufeffone\ntwo').subarray(0, -1), ['1 one'], 'line 2 is not'],
+    ['unmarked UTF-16LE', utf16('a\nb\n'), [], 'line 1 looks like UTF-16'],
+    ['unmarked UTF-16BE', utf16('one\ntwo\n').swap16(), [], 'line 1 looks like UTF-16'],
+    ['CR line ends', 'a\rb\r', [], 'CR alone'],
+  ])('%s is refused, not altered', async (_, input, before, cause) => {
+    expect(await read(linesIn, input)).toEqual([...before, expect.stringContaining(cause)]);
+  });
+
+  const TRICKY = JSON.stringify({ a: '"}],\\', b: [{}, { c: '€' }] });
+  test.each([
+    ['NDJSON', `${TRICKY}\r\n\r\n{}`, [`1 ${TRICKY}`, '3 {}']],
+    ['an array', `[${TRICKY},{}]\n`, [`1 ${TRICKY}`, '1 {}']],
+    ['a pretty-printed array', '[\n {\n "a":\n{}\n },\n null\n]', ['2 {\n "a":\n{}\n }', '6 null']],
+    ['an empty array', '[]', []],
+    ['a truncated array', '[{},\n', ['1 {}', expect.stringContaining('truncated')]],
+  ])('the values of %s are found', async (_, input, values) => {
+    expect(await read(jsonValuesIn, input)).toEqual(values);
+  });
+
+  test.each(['{"a":"b', '{"a":"b"'])('the truncated line %s does not swallow the next one', async (line) => {
+    const [first] = await read(jsonValuesIn, `${line}\n{"next":1}\n`);
+    expect(first?.replace('\n{', '')).toBe(`1 ${line}`);
+  });
 });
 
-test('what is not UTF-8 is refused, and not changed', async () => {
-  await expect(read(Buffer.from('one\ntw\xf6\n', 'latin1'), 100)).rejects.toThrow('line 2 is not UTF-8');
+test('an endless line is refused', async () => {
+  const chunk = Buffer.alloc(2 ** 20, 'x');
+  async function* endless() {
+    for (;;) yield chunk;
+  }
+  await expect(linesIn(endless()).next()).rejects.toThrow('line 1 is too long');
 });

@@ -1,0 +1,71 @@
+/** Requests `GET /backup` through the client's request path, with its retry and liveness rules. */
+import { basesOf } from '#client/address';
+import { cutOffError, RefusedError, RlogError } from '#client/errors';
+import { type Ask, Nodes } from '#client/nodes';
+import type { Reply } from '#client/reply';
+import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
+import type { Context } from '../command';
+import { CONFIRM_MS } from './freshness';
+
+/** A backup whose header has arrived. */
+export interface Download {
+  readonly header: BackupHeader;
+  /** An estimate, in bytes. */
+  readonly size: number;
+  /** The bytes that were read to decode the header. */
+  readonly start: Buffer;
+  /** Read it to its end or call `return`: it holds the connection. */
+  readonly rest: AsyncGenerator<Uint8Array, void>;
+}
+
+/** @throws RlogError */
+export async function download(url: string, since: string | undefined, context: Context): Promise<Download> {
+  return opened(await nodesAt([url], context).exchange({ path: '/backup', query: { since } }, new AbortController()));
+}
+
+/**
+ * The header of a backup that holds every record committed so far, from the master.
+ * @throws RlogError without a master that a quorum confirms
+ */
+export async function committedHeader(context: Context): Promise<BackupHeader> {
+  const nodes = nodesAt(context.urls, context);
+  const options = { timeoutMs: context.retryMs + CONFIRM_MS };
+  const headerFor = async (query: NonNullable<Ask['query']>): Promise<BackupHeader> => {
+    for await (const header of nodes.stream(() => ({ path: '/backup', query, isForMaster: true }), headerIn, options))
+      return header;
+    throw new Error('a backup has a header');
+  };
+  // This read also waits until appends that were acknowledged with w=1 are committed.
+  await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
+  return headerFor({ linearizable: true }).catch((error: unknown) => {
+    // An older master lacks the parameter; the read has just confirmed its leadership.
+    if (error instanceof RefusedError && error.kind === 'invalid-request') return headerFor({});
+    throw error;
+  });
+}
+
+function nodesAt(urls: readonly string[], { token, retryMs }: Context): Nodes {
+  return new Nodes({ urls: basesOf(urls), token, retryMs, fetch });
+}
+
+async function* headerIn(reply: Reply): AsyncGenerator<BackupHeader> {
+  const { header, rest } = await opened(reply);
+  await rest.return();
+  yield header;
+}
+
+async function opened(reply: Reply): Promise<Download> {
+  const rest = reply.chunks();
+  for (let start = Buffer.alloc(0); start.length < LINE_BYTES_MAX; ) {
+    const { done, value } = await rest.next();
+    if (done) break;
+    start = Buffer.concat([start, value]);
+    const found = decodeHeader(start);
+    if (found === null) continue;
+    if ('header' in found) return { header: found.header, size: Number(reply.headers.get(SIZE_HEADER)), start, rest };
+    await rest.return();
+    throw new RlogError(`${reply.base} sends backup version ${found.version}: upgrade rlog`, false);
+  }
+  await rest.return();
+  throw cutOffError(reply.base, new Error('the answer has no backup header'));
+}

@@ -1,0 +1,76 @@
+/** `rlog export`: the committed entries as NDJSON, for other programs and other logs. */
+import type { Entry } from '#client/answers';
+import { RlogError } from '#client/errors';
+import { defineProgram, flag, option } from '#process/cli/program';
+import { explained } from '../backup/explained';
+import { ALLOW_STALE, CONFIRM_MS, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
+import { writeNewFile } from '../backup/new-file';
+import { type Context, defineCommand, given, numberField } from '../command';
+import { EXIT } from '../outcome';
+
+/** Characters that are written at once. */
+const WRITE_LENGTH = 256 * 1024;
+
+export const EXPORT = defineCommand(
+  defineProgram({
+    does: 'Writes the committed entries as NDJSON.',
+    synopsis: ['rlog export [FILE] [options]'],
+    options: {
+      '--from': option('SEQ', 'start at this entry', numberField(1)),
+      '--overwrite': flag('replace FILE if it exists'),
+      '--allow-stale': ALLOW_STALE,
+    },
+    operands: { min: 0, max: 1, rule: 'one file at most' },
+    notes: `Writes every entry that was committed before the command began, or fails. FILE appears only when it
+is complete; without FILE, or with -, the entries go to standard output. To restore a log with its
+seqs and timestamps, use rlog backup.
+
+Example:
+  rlog export log.ndjson && rlog import log.ndjson --url http://other-log:8000`,
+  }),
+  async ({ values, operands: [path = '-'] }, context) => {
+    const { '--from': from, '--overwrite': overwrite, '--allow-stale': allowStale } = values;
+    const { host } = context;
+    const copy = async (write: (text: string) => Promise<void>): Promise<void> => {
+      const entries = await entriesFrom(from, allowStale, context);
+      for await (const text of linesOf(entries, from === null, context)) await write(text);
+    };
+    const toStandardOutput = async (text: string): Promise<void> => {
+      await host.write(text);
+      if (host.signal.aborted) throw new RlogError('standard output was closed: the export is incomplete', false);
+    };
+    if (path === '-') await copy(toStandardOutput);
+    else
+      await explained(
+        path,
+        writeNewFile({ path, overwrite }, ({ file }) => copy((text) => file.writeFile(text))),
+      );
+    return EXIT.done;
+  },
+);
+
+async function entriesFrom(from: number | null, allowStale: boolean, context: Context): Promise<AsyncIterable<Entry>> {
+  const { log, urls, connect, retryMs, bulkRetryMs } = context;
+  const probe = log.call('GET', '/messages?linearizable=true&limit=1', undefined, { timeoutMs: retryMs + CONFIRM_MS });
+  if ((await confirmed(probe, allowStale, context)) !== null)
+    return connect(urls, bulkRetryMs).read({ ...given({ from }), linearizable: true });
+  const [survivor] = await holdersOfLog(context);
+  warnOfUncommitted(survivor, Number(survivor.health?.commit ?? 0), context);
+  return connect([survivor.url], bulkRetryMs).read({ ...given({ from }), committed: true });
+}
+
+async function* linesOf(entries: AsyncIterable<Entry>, isWholeLog: boolean, { host }: Context): AsyncGenerator<string> {
+  let text = '';
+  let count = 0;
+  for await (const entry of entries) {
+    if (isWholeLog && count === 0 && entry.seq > 1)
+      host.complain(`The log was trimmed: the export begins with entry ${entry.seq}.`);
+    count += 1;
+    text += `${JSON.stringify(entry)}\n`;
+    if (text.length < WRITE_LENGTH) continue;
+    yield text;
+    text = '';
+    host.progress(`${count} entries exported`);
+  }
+  if (text !== '') yield text;
+}

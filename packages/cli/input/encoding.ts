@@ -1,0 +1,52 @@
+/** Converts input to UTF-8 by its byte order mark. PowerShell's `>` writes UTF-16 with one. */
+import { StringDecoder } from 'node:string_decoder';
+
+export type Bytes = AsyncIterable<Uint8Array>;
+
+/** Stands for invalid UTF-16, so that the reader of the UTF-8 refuses the line that holds it. */
+const INVALID = Buffer.from([0xff]);
+
+/** Yields the input as UTF-8 without a byte order mark. Invalid input stays invalid. */
+export async function* asUtf8(input: Bytes): AsyncGenerator<Uint8Array> {
+  let convert: Converter | null = null;
+  let start = Buffer.alloc(0);
+  for await (const chunk of input) {
+    if (convert !== null) {
+      yield convert(chunk);
+      continue;
+    }
+    start = Buffer.concat([start, chunk]);
+    const hex = start.toString('hex', 0, 3);
+    if (MARKS.some(({ mark }) => mark.length > hex.length && mark.startsWith(hex))) continue;
+    const { mark, converter } = MARKS.find((each) => hex.startsWith(each.mark)) ?? { mark: '', converter: fromUtf8 };
+    convert = converter();
+    yield convert(start.subarray(mark.length / 2));
+  }
+  yield convert === null ? start : convert(null);
+}
+
+/** Null: the input has ended. */
+type Converter = (chunk: Uint8Array | null) => Uint8Array;
+
+const MARKS = [
+  { mark: 'efbbbf', converter: fromUtf8 },
+  { mark: 'fffe', converter: () => fromUtf16((units) => units) },
+  { mark: 'feff', converter: () => fromUtf16((units) => units.swap16()) },
+];
+
+function fromUtf8(): Converter {
+  return (chunk) => chunk ?? Buffer.alloc(0);
+}
+
+function fromUtf16(toLittleEndian: (units: Buffer) => Buffer): Converter {
+  const decoder = new StringDecoder('utf16le');
+  let odd = Buffer.alloc(0);
+  return (chunk) => {
+    if (chunk === null) return odd.length + decoder.end().length > 0 ? INVALID : odd;
+    const bytes = Buffer.concat([odd, chunk]);
+    odd = bytes.subarray(bytes.length - (bytes.length % 2));
+    const text = decoder.write(toLittleEndian(bytes.subarray(0, bytes.length - odd.length)));
+    const validParts = text.split(/\p{Surrogate}/u);
+    return Buffer.concat(validParts.flatMap((part) => [INVALID, Buffer.from(part)]).slice(1));
+  };
+}

@@ -1,0 +1,101 @@
+/** The `Host` of a real process: its standard streams, terminal and signals. */
+import { once } from 'node:events';
+import { fstatSync } from 'node:fs';
+import { constants, getPriority, setPriority } from 'node:os';
+import { createInterface } from 'node:readline';
+import { RlogError } from '#client/errors';
+import { fileReason } from '#process/file-error';
+import type { Host } from './host';
+
+const INTERRUPTS = ['SIGINT', 'SIGTERM'] as const;
+const ERASE_LINE = '\r\u001b[K';
+/** Time between progress lines: at a terminal each replaces the last, in a log file they add up. */
+const PROGRESS_MS = { terminal: 200, file: 10_000 };
+
+export class ProcessHost implements Host {
+  readonly environment = process.env;
+  readonly isTerminal = process.stdout.isTTY === true;
+  private readonly outputClosed = new AbortController();
+  readonly signal = this.outputClosed.signal;
+  private progressAt = performance.now();
+  private showsProgress = false;
+  private readsInput = false;
+
+  /** @param isJson programs parse standard error, unless it is a terminal */
+  constructor(private readonly isJson: boolean) {
+    // `write` gets the errors of standard output; those of standard error cannot be reported.
+    for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+  }
+
+  async write(text: string): Promise<void> {
+    if (this.signal.aborted) return;
+    if (this.isTerminal) this.clearProgress();
+    const error = await new Promise<NodeJS.ErrnoException | null | undefined>((resolve) => {
+      process.stdout.write(text, resolve);
+    });
+    if (!error) return;
+    this.outputClosed.abort();
+    if (error.code !== 'EPIPE') throw new RlogError(`cannot write to standard output: ${fileReason(error)}`, false);
+  }
+
+  complain(line: string): void {
+    this.clearProgress();
+    process.stderr.write(`${line}\n`);
+  }
+
+  progress(line: string): void {
+    const isTerminal = process.stderr.isTTY === true;
+    const now = performance.now();
+    if (now - this.progressAt < PROGRESS_MS[isTerminal ? 'terminal' : 'file']) return;
+    this.progressAt = now;
+    this.showsProgress = isTerminal;
+    if (isTerminal) process.stderr.write(`${ERASE_LINE}${line}`);
+    else if (!this.isJson) this.complain(line);
+  }
+
+  giveWay(): void {
+    // Raising the priority of a process that runs under `nice` needs privileges.
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  }
+
+  /** Prompts on standard error, so that results can be piped. */
+  async ask(question: string): Promise<string | null> {
+    if (!process.stdin.isTTY || !process.stderr.isTTY) return null;
+    const terminal = createInterface({ input: process.stdin, output: process.stderr });
+    const closed = once(terminal, 'close').then(() => '');
+    const answered = new Promise<string>((resolve) => terminal.question(question, resolve));
+    const answer = await Promise.race([answered, closed]);
+    terminal.close();
+    return answer;
+  }
+
+  input(): AsyncIterable<Uint8Array> {
+    // Node presents a directory as empty input.
+    if (fstatSync(0).isDirectory()) throw new RlogError('standard input is a directory', false);
+    this.readsInput = true;
+    return process.stdin;
+  }
+
+  /** A second interrupt ends the process. */
+  async interruptible<Result>(run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    const interrupt = new AbortController();
+    const abort = () => interrupt.abort();
+    for (const name of INTERRUPTS) process.once(name, abort);
+    try {
+      return await run(interrupt.signal);
+    } finally {
+      for (const name of INTERRUPTS) process.off(name, abort);
+    }
+  }
+
+  /** The command has ended: an idle pipe on standard input must not keep the process alive. */
+  close(): void {
+    this.clearProgress();
+    if (this.readsInput) process.stdin.destroy();
+  }
+
+  private clearProgress(): void {
+    if (this.showsProgress) process.stderr.write(ERASE_LINE);
+    this.showsProgress = false;
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * Appends a stream of entries for `rlog append` and `rlog import`, through one fail-stop writer of the
+ * client: the log gets a prefix of the input, in order. The first failure stops the input, and is
+ * reported once, with its line and with the number of entries that were stored.
+ */
+import type { Receipt } from '#client/answers';
+import { AbortedError, RefusedError, RlogError } from '#client/errors';
+import type { AppendOptions } from '#client/pending-append';
+import type { Context } from './command';
+import { InputError } from './input/lines';
+import { EXIT, exitCodeOf, lineOf, messageOf } from './outcome';
+import { inOneLine } from './output';
+import { Waits } from './waits';
+
+/** Entries without an answer, and their characters: one request in flight and the next one. */
+const WINDOW = { entries: 2_000, length: 8 * 2 ** 20 };
+
+export interface InputEntry {
+  readonly line: number;
+  readonly message: string;
+  readonly id?: string;
+}
+
+interface Job {
+  readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
+  /** Called in input order. */
+  readonly onStored?: (receipt: Receipt) => Promise<void>;
+  /** How to continue. @param line the first one that is not stored; null: unknown */
+  readonly advice: (line: number | null) => string;
+}
+
+interface Produced {
+  /** The exit code. A failure has been reported. */
+  readonly code: number;
+  /** Acknowledged entries, and those among them whose id was already in the log. */
+  readonly entries: number;
+  readonly repeated: number;
+  /** Their highest seq; 0: none. */
+  readonly last: number;
+}
+
+/** @throws RlogError when it fails before the first entry is read or sent */
+export function produce(input: AsyncIterable<InputEntry>, context: Context, job: Job): Promise<Produced> {
+  return context.host.interruptible((signal) => new Producer(context, job, signal).run(input));
+}
+
+class Producer {
+  private readonly counts = { entries: 0, repeated: 0, last: 0 };
+  private readonly open = { entries: 0, length: 0 };
+  private readonly waits: Waits;
+  /** Settles once every entry that was sent has been accounted for. */
+  private accounted: Promise<void> = Promise.resolve();
+  private onRoom: () => void = () => undefined;
+  private readonly stop = new AbortController();
+  private lastSentLine = 0;
+  private failure: { readonly line: number; readonly error: RlogError } | null = null;
+  /** The last line from the failure on that may be in the log; 0: none. */
+  private doubtfulLine = 0;
+
+  constructor(
+    private readonly context: Context,
+    private readonly job: Job,
+    private readonly interrupt: AbortSignal,
+  ) {
+    this.waits = new Waits(context);
+  }
+
+  async run(input: AsyncIterable<InputEntry>): Promise<Produced> {
+    // A failure or an interrupt must not wait for the next line of an idle pipe.
+    const stopped = new Promise<never>((_, reject) => {
+      this.stop.signal.addEventListener('abort', () => reject(this.stop.signal.reason as Error));
+    });
+    this.interrupt.addEventListener('abort', () => this.stop.abort(new AbortedError('interrupted', false)));
+    try {
+      await Promise.race([this.send(input), stopped]).finally(() => this.accounted);
+      this.stop.signal.throwIfAborted();
+    } catch (error) {
+      if (!(error instanceof RlogError) || (this.lastSentLine === 0 && !(error instanceof InputError))) throw error;
+      this.failure ??= { line: error instanceof InputError ? error.line : this.lastSentLine + 1, error };
+    }
+    return { ...this.counts, code: this.failure === null ? EXIT.done : this.report(this.failure) };
+  }
+
+  private async send(input: AsyncIterable<InputEntry>): Promise<void> {
+    const { log, urls, connect, bulkRetryMs } = this.context;
+    const options = { ...this.job.options, signal: this.interrupt };
+    const writer = connect(urls, bulkRetryMs).writer();
+    for await (const entry of input) {
+      // The long retry budget is for failovers; a wrong address should fail quickly.
+      if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });
+      if (this.stop.signal.aborted) return;
+      const append = writer.append(entry.message, { ...options, id: entry.id });
+      const outcome = append.catch((error: unknown) => error as Error);
+      this.lastSentLine = entry.line;
+      this.open.entries += 1;
+      this.open.length += entry.message.length;
+      this.accounted = this.accounted.then(async () => this.account(entry, await this.waits.explained(outcome)));
+      this.accounted.catch((error: unknown) => this.stop.abort(error));
+      while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
+        await new Promise<void>((resolve) => {
+          this.onRoom = resolve;
+        });
+    }
+  }
+
+  private async account({ line, message }: InputEntry, outcome: Receipt | Error): Promise<void> {
+    if (outcome instanceof RlogError) {
+      this.failure ??= { line, error: outcome };
+      this.stop.abort(outcome);
+    } else if (!('seq' in outcome)) throw outcome;
+    else if (this.failure === null) await this.count(outcome);
+    if (this.failure !== null && mayBeStored(outcome, this.failure.error)) this.doubtfulLine = line;
+    this.open.entries -= 1;
+    this.open.length -= message.length;
+    this.onRoom();
+  }
+
+  private async count(receipt: Receipt): Promise<void> {
+    const { counts } = this;
+    counts.entries += 1;
+    if (receipt.repeated === true) counts.repeated += 1;
+    counts.last = Math.max(counts.last, receipt.seq);
+    // A receipt that cannot be printed stops the input; the entries in flight still count.
+    await this.job.onStored?.(receipt).catch((error: unknown) => this.stop.abort(error));
+    this.context.host.progress(`${counts.entries} entries stored`);
+  }
+
+  /** @returns the exit code */
+  private report({ line, error }: { readonly line: number; readonly error: RlogError }): number {
+    const { host, output } = this.context;
+    const { entries } = this.counts;
+    const isLost = error instanceof RefusedError && error.kind === 'predecessor-lost';
+    const isExact = !isLost && this.doubtfulLine === 0;
+    if (output.isJson) {
+      host.complain(
+        lineOf(error, true, {
+          id: error.id,
+          line,
+          acknowledged: entries,
+          unknownUntilLine: this.doubtfulLine || undefined,
+        }),
+      );
+    } else {
+      const count = entries === 1 ? '1 entry was' : `${entries} entries were`;
+      const rest = isExact
+        ? 'and the input stopped there'
+        : `and lines ${line} to ${this.doubtfulLine} may be in the log too`;
+      const state = isLost
+        ? `${count} acknowledged, but a failover lost the last of them; --w majority prevents that.`
+        : `${count} stored, ${rest}.`;
+      host.complain(`rlog: ${error instanceof InputError ? '' : `line ${line}: `}${inOneLine(messageOf(error))}`);
+      host.complain(`${state} ${this.job.advice(isExact ? line : null)}`);
+    }
+    const code = exitCodeOf(error);
+    // Exit code 4 promises that nothing was stored.
+    return !isExact || (code === EXIT.unreachable && entries > 0) ? EXIT.unknown : code;
+  }
+}
+
+/**
+ * Whether this run may have stored an entry at or after its first failure. After a definite refusal
+ * only an older master, which does not stop there, stores more, and it sends receipts for them.
+ */
+function mayBeStored(outcome: Receipt | Error, first: RlogError): boolean {
+  return !(outcome instanceof RlogError) || (first.stored !== false && outcome.stored !== false);
+}

@@ -1,0 +1,110 @@
+/** `rlog append` and `rlog import` of many lines, against the real HTTP edge of a master. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { eventually } from '#tests/support/eventually';
+import { FakeMaster } from '#tests/support/fakes/master';
+import type { HttpService } from '#tests/support/http/http-service';
+import { serveMaster } from '#tests/support/http/master-service';
+import { runRlog, type World } from '#tests/support/run-rlog';
+
+jest.setTimeout(60_000);
+
+const MESSAGES = Array.from({ length: 2_500 }, (_, at) => `message ${at + 1}`);
+const TOO_LARGE = 'x'.repeat(65);
+const exported = (message: string) => JSON.stringify({ id: message, message });
+
+let master: FakeMaster;
+let service: HttpService;
+
+beforeEach(async () => {
+  master = new FakeMaster();
+  service = await serveMaster(master, { defaultWriteConcern: 'all', messageBytesMax: 64, bodyBytesMax: 32 * 1024 });
+});
+afterEach(() => service.stop());
+
+const run = (args: string[], world: World) => runRlog([...args, '--url', service.url, '--retry', '0'], world);
+const stored = () => master.requests.map(({ message }) => message);
+
+describe.each([
+  ['append', (message: string) => message],
+  ['import', exported],
+])('rlog %s', (command, lineOf) => {
+  it('stores all lines in order, in requests below the body limit', async () => {
+    expect(await run([command], { input: MESSAGES.map(lineOf) })).toMatchObject({ code: 0, complaints: '' });
+    expect(stored()).toEqual(MESSAGES);
+  });
+
+  it('stops at a refused line, and names it, the cause and the count', async () => {
+    const { code, complaints } = await run([command], { input: MESSAGES.with(76, TOO_LARGE).map(lineOf) });
+    expect(complaints).toMatch(/^rlog: line 77: .*\(413\)\n76 entries were stored, and the input stopped there.*\n$/);
+    expect([code, stored()]).toEqual([1, MESSAGES.slice(0, 76)]);
+  });
+
+  it('stores the lines before an unreadable one', async () => {
+    const input = new PassThrough().end(Buffer.from(['a', 'b', '\xf6', 'd'].map(lineOf).join('\n'), 'latin1'));
+    const { code, complaints } = await run([command, '--json'], { input });
+    expect(JSON.parse(complaints)).toMatchObject({ line: 3, acknowledged: 2, error: expect.stringContaining('UTF-8') });
+    expect([code, stored()]).toEqual([1, ['a', 'b']]);
+  });
+
+  it('names the lines in doubt when it is interrupted', async () => {
+    const interrupt = new AbortController();
+    master.onAppend = () => new Promise(() => interrupt.abort());
+    const { code, complaints } = await run([command], { input: ['a', 'b'].map(lineOf), signal: interrupt.signal });
+    expect([code, complaints]).toEqual([3, expect.stringContaining('lines 1 to 2 may be in the log')]);
+  });
+
+  it('exits with 4 only if it stored nothing', async () => {
+    const input = new PassThrough();
+    const progress = jest.fn();
+    const running = run([command], { input, progress });
+    input.write(`${lineOf('a')}\n`);
+    await eventually('a line is stored', () => expect(progress).toHaveBeenCalledWith('1 entries stored'));
+    await service.stop();
+    input.write(`${lineOf('b')}\n`);
+    expect(await running).toMatchObject({ code: 3, complaints: expect.stringContaining('1 entry was stored') });
+    expect(await run([command], { input: MESSAGES.map(lineOf) })).toMatchObject({
+      code: 4,
+      complaints: expect.stringMatching(/^rlog: .*\n$/),
+    });
+  });
+});
+
+it.each([
+  ['{"id":"b","message":"b",}', 'is not valid JSON'],
+  ['null', 'is null, not an object'],
+  ['{"id":7,"message":"b"}', 'has a number as "id"'],
+  ['{"type":"paid"}', 'has no "message"; to store each line as a message, use rlog append'],
+])('rlog import says why %s is no entry', async (line, cause) => {
+  const { code, complaints } = await run(['import'], { input: [exported('a'), '', line, exported('c')] });
+  expect([code, complaints, stored()]).toEqual([1, expect.stringContaining(`line 3 ${cause}`), ['a']]);
+});
+
+describe('the process of rlog append', () => {
+  const start = () =>
+    spawn(process.execPath, [
+      '--import',
+      'tsx',
+      join(__dirname, '../../../../packages/cli/main.ts'),
+      'append',
+      '--url',
+      service.url,
+    ]);
+
+  it('stores all lines although its output is closed', async () => {
+    const child = start();
+    child.stdout.destroy();
+    child.stdin.end(MESSAGES.join('\n'));
+    expect(await once(child, 'close')).toEqual([0, null]);
+    expect(stored()).toEqual(MESSAGES);
+  });
+
+  it('exits after a failure although its input stays open', async () => {
+    const child = start();
+    child.stdin.write(`one\n${TOO_LARGE}\n`);
+    expect(await Promise.all([text(child.stdout), once(child, 'close')])).toEqual(['1\tmaster\n', [1, null]]);
+  });
+});
