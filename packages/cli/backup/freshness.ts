@@ -7,11 +7,9 @@ import { flag } from '#process/cli/program';
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
 import { EXIT, exitCodeOf } from '../outcome';
+import { commitAt } from './remote';
 
 export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; committed entries may be missing');
-
-/** Time for a master to confirm its quorum, which it stops trying after UNHEALTHY_AFTER_MS. */
-export const CONFIRM_MS = 15_000;
 
 /**
  * Resolves as `confirmation` does; with null and a warning if it fails and a stale copy is allowed.
@@ -37,11 +35,20 @@ export async function confirmed<Result>(
   }
 }
 
+interface Holder extends SeenNode {
+  /** The last seq that the node knows to be committed; 0: none, or it does not say. */
+  readonly commit: number;
+}
+
 /** The reachable nodes that hold the log, highest commit first. @throws RlogError if there is none */
-export async function holdersOfLog(context: Context): Promise<readonly [SeenNode, ...SeenNode[]]> {
-  const [best, ...others] = (await findNodes(context))
-    .filter(({ health }) => health !== null && health.log !== null && !['foreign', 'differs'].includes(health.status))
-    .sort((a, b) => Number(b.health?.commit ?? 0) - Number(a.health?.commit ?? 0));
+export async function holdersOfLog(context: Context): Promise<readonly [Holder, ...Holder[]]> {
+  const nodes = (await findNodes(context)).filter(
+    ({ health }) => health !== null && health.log !== null && !['foreign', 'differs'].includes(health.status),
+  );
+  const holders = await Promise.all(
+    nodes.map(async (node) => ({ ...node, commit: await commitAt(node.url, context) })),
+  );
+  const [best, ...others] = holders.sort((a, b) => b.commit - a.commit);
   if (best === undefined) throw new UnreachableError('no node that holds the log is reachable', false);
   return [best, ...others];
 }

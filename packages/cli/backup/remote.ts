@@ -1,11 +1,13 @@
-/** Requests `GET /backup` through the client's request path, with its retry and liveness rules. */
+/** Requests backups and commit positions with the client's retry and liveness rules. */
 import { basesOf } from '#client/address';
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
 import { type Ask, Nodes } from '#client/nodes';
 import type { Reply } from '#client/reply';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
 import type { Context } from '../command';
-import { CONFIRM_MS } from './freshness';
+
+/** Time for a master to confirm its quorum, which it stops trying after UNHEALTHY_AFTER_MS. */
+export const CONFIRM_MS = 15_000;
 
 /** A backup whose header has arrived. */
 export interface Download {
@@ -42,6 +44,21 @@ export async function committedHeader(context: Context): Promise<BackupHeader> {
     if (error instanceof RefusedError && error.kind === 'invalid-request') return headerFor({});
     throw error;
   });
+}
+
+/** The last seq that a node knows to be committed; 0 if it does not answer. */
+export async function commitAt(url: string, context: Context): Promise<number> {
+  try {
+    const reply = await nodesAt([url], context).exchange(
+      { path: '/messages', query: { limit: 1 } },
+      new AbortController(),
+    );
+    await reply.discard();
+    return Number(reply.headers.get('Rlog-Commit'));
+  } catch (error) {
+    if (error instanceof RlogError) return 0;
+    throw error;
+  }
 }
 
 function nodesAt(urls: readonly string[], { token, retryMs }: Context): Nodes {

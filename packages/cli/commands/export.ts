@@ -3,8 +3,9 @@ import type { Entry } from '#client/answers';
 import { RlogError } from '#client/errors';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { explained } from '../backup/explained';
-import { ALLOW_STALE, CONFIRM_MS, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
+import { ALLOW_STALE, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { writeNewFile } from '../backup/new-file';
+import { CONFIRM_MS } from '../backup/remote';
 import { type Context, defineCommand, given, numberField } from '../command';
 import { EXIT } from '../outcome';
 
@@ -55,7 +56,7 @@ async function entriesFrom(from: number | null, allowStale: boolean, context: Co
   if ((await confirmed(probe, allowStale, context)) !== null)
     return connect(urls, bulkRetryMs).read({ ...given({ from }), linearizable: true });
   const [survivor] = await holdersOfLog(context);
-  warnOfUncommitted(survivor, Number(survivor.health?.commit ?? 0), context);
+  warnOfUncommitted(survivor, survivor.commit, context);
   return connect([survivor.url], bulkRetryMs).read({ ...given({ from }), committed: true });
 }
 
