@@ -38,6 +38,8 @@ export interface BulkReceipt {
   readonly count: number;
   /** Of the last message. */
   readonly id: string;
+  /** Of the last entry; missing when it was trimmed, and from a master of an earlier release. */
+  readonly epoch?: number;
   readonly w?: number;
   readonly acks: readonly string[];
   readonly repeated: boolean;

@@ -3,6 +3,7 @@ import type { BulkReceipt, Receipt } from './answers';
 import { cutOffError, errorOf, type Problem, RlogError } from './errors';
 import { type Ask, type Nodes, withTimeout } from './nodes';
 import type { PendingAppend } from './pending-append';
+import type { Reply } from './reply';
 
 /** A refused line has no `Retry-After`. */
 const REFUSED_PAUSE_MS = 1_000;
@@ -42,9 +43,7 @@ export class AppendRequest {
     for (const { call } of this.appends) call.sent();
     try {
       const reply = await nodes.exchange(this.ask(order), this.hangUp);
-      const answers = this.first.content.isBulk
-        ? [{ ...(await reply.json<BulkReceipt>()), status: reply.status }]
-        : reply.values<Problem>(null);
+      const answers = this.first.content.isBulk ? [await bulkAnswerOf(reply)] : reply.values<Problem>(null);
       for await (const answer of answers) {
         const append = this.appends[this.answered];
         if (append === undefined || this.hangUp.signal.aborted) break;
@@ -73,6 +72,12 @@ export class AppendRequest {
     // The appends have equal timeouts, so the first one has the earliest deadline.
     return withTimeout(ask, this.first.call.leftMs);
   }
+}
+
+/** In the form of a line's answer. */
+async function bulkAnswerOf(reply: Reply): Promise<Problem> {
+  const epoch = Number(reply.headers.get('Rlog-Position')?.split(':')[1]);
+  return { ...(await reply.json<BulkReceipt>()), ...(epoch > 0 && { epoch }), status: reply.status };
 }
 
 function outcomeOf({ status, ...answer }: Problem, base: string): Outcome {

@@ -20,7 +20,7 @@ interface OwnEntry extends Position {
 }
 
 /** What a receipt, or the problem of an append that timed out, says about its seqs. */
-type Placement = Partial<Pick<Receipt, 'seq' | 'epoch'> & Pick<BulkReceipt, 'first' | 'last'>>;
+type Placement = Partial<Pick<Receipt, 'seq' | 'epoch' | 'repeated'> & Pick<BulkReceipt, 'first' | 'last'>>;
 
 export class OwnEntries {
   private current = new Map<number, OwnEntry>();
@@ -45,7 +45,7 @@ export class OwnEntries {
   positionOf(ref: EntryRef): Position {
     const named = typeof ref === 'object' && ref !== null ? ref : (this.find(ref) ?? { seq: ref });
     if ('seq' in named) return { seq: named.seq, epoch: named.epoch, id: named.id };
-    if ('last' in named) return { seq: named.last, id: named.id };
+    if ('last' in named) return { seq: named.last, epoch: named.epoch, id: named.id };
     throw new TypeError('an entry is named by its seq, by its receipt, or by { seq, epoch, id }');
   }
 
@@ -62,13 +62,15 @@ export class OwnEntries {
     if (entry !== undefined && entry.id === id) entry.isReported = true;
   }
 
-  private record(ids: readonly string[], { seq, epoch, first = seq, last = seq }: Placement): void {
+  private record(ids: readonly string[], { seq, epoch, repeated, first = seq, last = seq }: Placement): void {
     if (first === undefined || last !== first + ids.length - 1) return;
     if (this.current.size >= GENERATION_SIZE) [this.previous, this.current] = [this.current, new Map()];
     ids.forEach((id, at) => {
       const earlier = this.find(first + at);
       const isAmbiguous = earlier !== undefined && (earlier.isAmbiguous || (earlier.id !== id && !earlier.isReported));
-      this.current.set(first + at, { seq: first + at, epoch, id, isReported: false, isAmbiguous });
+      // The lines of a repeated bulk append may be from several epochs.
+      const known = repeated === true && first + at < last ? undefined : epoch;
+      this.current.set(first + at, { seq: first + at, epoch: known, id, isReported: false, isAmbiguous });
     });
   }
 

@@ -6,6 +6,7 @@ import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { answerText } from '#http/text-answer';
 import {
+  committedAt,
   type IsCommitted,
   notStored,
   refusedAppend,
@@ -15,6 +16,8 @@ import {
   wrongExpectedSeq,
 } from '#master/appends/answer';
 import type { BulkOutcome } from '#master/core/append';
+import type { MasterPort } from '#master/ports';
+import { reignRunAt } from '#protocol/resume-token';
 
 type OutcomeOf<Name extends BulkOutcome['outcome']> = Extract<BulkOutcome, { readonly outcome: Name }>;
 
@@ -23,17 +26,22 @@ export function sendBulkOutcome(
   ctx: Context,
   outcome: BulkOutcome,
   lines: readonly number[],
-  isCommitted: IsCommitted,
+  master: Pick<MasterPort, 'reader' | 'replication'>,
 ): void {
-  if (outcome.outcome === 'acknowledged') sendAcknowledged(ctx, outcome);
+  if (outcome.outcome === 'acknowledged') sendAcknowledged(ctx, outcome, master.reader);
   else if (outcome.outcome === 'trimmed') sendTrimmed(ctx, outcome);
-  else sendProblem(ctx, problemOfOutcome(outcome, lines, isCommitted));
+  else sendProblem(ctx, problemOfOutcome(outcome, lines, committedAt(master)));
 }
 
-function sendAcknowledged(ctx: Context, { repeated, first, last, count, w, acks }: OutcomeOf<'acknowledged'>): void {
+function sendAcknowledged(
+  ctx: Context,
+  { repeated, first, last, count, w, acks }: OutcomeOf<'acknowledged'>,
+  { outline }: MasterPort['reader'],
+): void {
+  const position = ['Rlog-Position', `${last}:${reignRunAt(outline, last)?.epoch}`];
   answerText(ctx, {
     status: repeated ? 200 : 201,
-    headers: ['Location', `/messages?from=${first}&limit=${count}`, 'Content-Type', 'application/json'],
+    headers: ['Location', `/messages?from=${first}&limit=${count}`, ...position, 'Content-Type', 'application/json'],
     text: JSON.stringify({ first, last, count, w, acks }),
   });
 }

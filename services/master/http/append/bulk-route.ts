@@ -9,7 +9,6 @@ import { readRawBody } from '#http/body/raw';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
-import { committedAt } from '#master/appends/answer';
 import { ID_HEADER } from '#master/appends/request';
 import { type BulkQuery, parseBulkQuery } from '#master/appends/wait-query';
 import type { AppendRequest, BulkOutcome } from '#master/core/append';
@@ -44,7 +43,7 @@ export async function answerBulk(ctx: Context, options: AppendOptions): Promise<
   const begun = await beginBulk(ctx, options);
   if ('problem' in begun) await sendRefusal(ctx, begun.problem);
   else if ('answers' in begun) await sendAnswers(ctx, begun.answers);
-  else sendBulkOutcome(ctx, await begun.outcome, begun.lines, committedAt(options.master));
+  else sendBulkOutcome(ctx, await begun.outcome, begun.lines, options.master);
 }
 
 /** Returns before the wait begins, so that a waiting request does not keep the messages alive. */

@@ -74,7 +74,10 @@ const APPENDING: Operations = {
     answers: {
       201: {
         ...answersJson('`w` nodes hold it.', z.union([RECEIPT, BULK_RECEIPT])),
-        headers: { Location: 'The path of the entry.' },
+        headers: {
+          Location: 'The path of the entry.',
+          'Rlog-Position': 'Of a bulk append: its last entry, for `holds`.',
+        },
       },
       200: {
         description: 'A duplicate of an earlier append, now held by `w` nodes; or one result per line.',

@@ -200,7 +200,14 @@ describe('an append', () => {
 
 it('a bulk append is one request, and each line has an id', async () => {
   const receipt = await connect().appendMany(['a', { message: 'b', id: 'b' }], { w: 1 });
-  expect(receipt).toMatchObject({ first: 1, last: 2, count: 2 });
+  expect(receipt).toMatchObject({
+    first: 1,
+    last: 2,
+    count: 2,
+    id: 'b',
+    epoch: master.reader.entry(2).epoch,
+    repeated: false,
+  });
   expect(asked).toEqual(['/messages?w=1']);
 });
 
