@@ -126,7 +126,7 @@ export class ChaosClients {
       return { outcome: 'ok', what: String(seq), isSafe };
     }
     const what = String(told.type ?? answer.status).replace('/problems/', '');
-    if (told.stored === false) {
+    if (told.stored === false || told.appended === false) {
       this.history.recordRefused(operation);
       return { outcome: 'refused', what, isSafe: false };
     }

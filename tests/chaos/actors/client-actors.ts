@@ -1,6 +1,6 @@
 /** The actors that append and read through the client library. Tails are in tail-readers.ts. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { Receipt, WriteConcern } from '#client/answers';
+import type { WriteConcern } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import type { Entry } from '#protocol/entry';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -120,11 +120,7 @@ function append(
 ): Promise<Call> {
   const [message = ''] = request.messages;
   return journal.record({ actor, operation: 'append', ...request }, async (told) => {
-    const receipt: Receipt & { repeated?: boolean } = await target.append(message, {
-      w,
-      id: ids?.[0],
-      timeoutMs: request.timeoutMs,
-    });
+    const receipt = await target.append(message, { w, id: ids?.[0], timeoutMs: request.timeoutMs });
     const { seq, id, epoch, repeated } = receipt;
     told.placements = [{ message, seq, id, epoch, isCommitted: w !== 1 }];
     told.repeated = repeated;

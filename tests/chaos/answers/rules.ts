@@ -35,13 +35,12 @@ const WRITE_RULES = {
     return isWrong ? 'the receipt for an id that was already committed does not say "repeated"' : null;
   },
 
-  stored({ messages, failure, repeats }, log) {
+  stored({ messages, failure }, log) {
     if (failure === undefined || failure.stored === null) return null;
     const { stored, problem } = failure;
     if (messages === undefined)
       return stored === 'unknown' ? `a call that stores nothing says stored: unknown (${failure.message})` : null;
-    // `stored` covers the attempts of one call, not an earlier call with the same ids.
-    if (stored === false && repeats === undefined)
+    if (stored === false)
       return firstOf(messages, (message) =>
         log.has(message) ? `${quote(message)} is in the log after stored: false (${failure.message})` : null,
       );

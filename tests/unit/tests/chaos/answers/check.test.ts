@@ -49,6 +49,7 @@ const PLANTED: [string, string, Partial<Call>, Partial<Call>][] = [
   ['duplicate', 'a message stored twice', { messages: ['twice'] }, { messages: ['a'] }],
   ['repeated', 'a repeat reported as new', { repeats: 'committed' }, { repeats: 'committed', repeated: true }],
   ['stored', 'a stored entry denied', { messages: ['a'], ...failed() }, { messages: ['lost'], ...failed() }],
+  ['stored', 'an earlier call denied', { messages: ['a'], repeats: 'failed', ...failed() }, uncertain(['a'])],
   ['stored', 'a torn bulk append denied', { messages: ['a', 'lost'], ...failed() }, uncertain(['a', 'lost'])],
   ['stored', 'a read that may have stored', failed({ stored: 'unknown' }), failed()],
   [
