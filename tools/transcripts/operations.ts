@@ -123,7 +123,7 @@ class Operations {
     await terminal.type('rm -r ./data/secondary-1 ./data/secondary-2');
     const cluster = await this.start();
     terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nWatch it')}`);
-    await terminal.type('npx rlog members force rlog --yes');
+    await terminal.type('npx rlog force rlog --yes');
     await untilAllVote();
     await terminal.type(fields(8000, 'status, log, branch, forcedEpoch, voters'));
   }
@@ -156,8 +156,8 @@ class Operations {
     await terminal.type('rm -r ./data');
     await terminal.type('npx rlog restore ./log.backup --data ./data/master --same-log');
     const cluster = await this.start();
-    terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nIt goes on')}`);
-    await terminal.type('npx rlog members force rlog --yes');
+    terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\n')}`);
+    await terminal.type('npx rlog force rlog --yes');
     await untilAllVote();
     await terminal.type(fields(8000, 'status, log, branch, head'));
   }

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { brokenReferences } from '#tests/support/links';
+import { brokenReferences, referencesOf } from '#tests/support/links';
 
 const ROOT = join(__dirname, '../../..');
 const FOLDERS = '.ci .github bench docs examples ops packages rabbitmq services shared tests tools'.split(' ');
@@ -23,6 +23,11 @@ const FILES = filesIn('').filter((path) => path !== relative(ROOT, __filename));
 test('every link, anchor and named page exists', () => {
   expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml')]));
   expect(FILES.flatMap((path) => brokenReferences(ROOT, path).map((target) => `${path} → ${target}`))).toEqual([]);
+});
+
+test('the README links to every page of the manual', () => {
+  const pages = filesIn('docs').filter((path) => path.endsWith('.md'));
+  expect(referencesOf(ROOT, 'README.md')).toEqual(expect.arrayContaining(pages));
 });
 
 test.each([

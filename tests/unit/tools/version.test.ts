@@ -5,7 +5,7 @@ import { VERSION } from '#process/version';
 
 it.each([
   ['Dockerfile', /^ARG VERSION=(.*)$/m],
-  ['CHANGELOG.md', /^## (.*)$/m],
+  ['CHANGELOG.md', /^## (?!Unreleased$)(.*)$/m],
   ['package-lock.json', /"version": "(.*?)"/],
 ])('%s has it', (file, place) => {
   const text = readFileSync(resolve(__dirname, '../../..', file), 'utf8');
