@@ -2,8 +2,8 @@
  * Compiles the modules with esbuild, and bundles what is quicker or only possible as one file. An output
  * that is newer than its sources and this file stays.
  */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
 import { type BuildOptions, buildSync } from 'esbuild';
 
 /** These ship inside a bundle only. */
@@ -33,9 +33,23 @@ export function compileModules(root: string): void {
  * @throws Error with the complaints of esbuild
  */
 export function bundleClient(root: string): void {
-  const sources = ['packages/client', 'shared/process/nearest.ts'];
+  const sources = ['packages/client', 'shared/process/nearest.ts', 'package-lock.json'];
   const outfile = 'dist/packages/client/browser.mjs';
   bundle(root, { sources, entry: 'packages/client/index.ts', outfile }, ES_MODULE);
+}
+
+/**
+ * The client with all that it imports, for Node and for browsers, and the licences of the packages in it.
+ * @throws Error with the complaints of esbuild
+ */
+export function bundleStandaloneClient(root: string, folder: string): void {
+  const client = { absWorkingDir: root, entryPoints: ['packages/client/index.ts'], bundle: true, sourcemap: false };
+  buildSync({ ...COMMON_JS, ...client, outfile: join(folder, 'index.js') });
+  const { metafile } = buildSync({ ...ES_MODULE, ...client, outfile: join(folder, 'browser.mjs'), metafile: true });
+  for (const input of Object.keys(metafile.inputs)) {
+    const bundled = /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0];
+    if (bundled) copyFileSync(resolve(root, bundled, 'LICENSE'), join(folder, `LICENSE.${basename(bundled)}`));
+  }
 }
 
 const ES_MODULE: BuildOptions = { format: 'esm', platform: 'browser', target: 'es2022' };

@@ -1,30 +1,25 @@
 /**
  * What npm runs before it packs or publishes: the build, and the type declarations of what the
  * package exports. Nobody else needs them, so `npm run build` does not take the time.
+ *
+ * For a git dependency npm runs only `prepare`, which every `npm ci` runs too. So that script calls this
+ * one only under _PACOTE_NO_PREPARE_, which npm sets while it installs in its clone of a git dependency.
+ * The check is inline because `npm ci --omit=dev` must work with package.json and the lock file alone.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import ts from 'typescript';
 import { build, ROOT } from './build';
+import { declare, declareClient } from './declarations';
 
-const CLIENT = 'packages/client';
-
-/** Each file by itself, so that the types of what these import are not declared too. */
-function declare(source: string): void {
-  const { outputText, diagnostics = [] } = ts.transpileDeclaration(readFileSync(join(ROOT, source), 'utf8'), {
-    fileName: source,
-    compilerOptions: { target: ts.ScriptTarget.ES2022, strict: true },
-    reportDiagnostics: true,
-  });
-  const complaints = diagnostics.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'));
-  if (complaints.length > 0) throw new Error(`${source} has no declarations:\n${complaints.join('\n')}`);
-  writeFileSync(join(ROOT, 'dist', source.replace(/\.ts$/, '.d.ts')), outputText);
-}
+const inDist = (path: string): string => join(ROOT, 'dist', path);
 
 async function prepack(): Promise<void> {
   if (!(await build())) throw new Error('the build failed');
-  for (const name of readdirSync(join(ROOT, CLIENT))) declare(join(CLIENT, name));
-  declare('packages/testing/start-log.ts');
+  declareClient(inDist('packages/client'));
+  declare({ source: join(ROOT, 'packages/testing/start-log.ts'), target: inDist('packages/testing/start-log.d.ts') });
+  // Beside the modules of released-paths.ts.
+  writeFileSync(inDist('services/client/index.d.ts'), "export * from '../../packages/client/index';\n");
+  writeFileSync(inDist('tools/testing/start-log.d.ts'), "export * from '../../packages/testing/start-log';\n");
 }
 
 void prepack();

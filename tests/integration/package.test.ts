@@ -1,11 +1,15 @@
-/** The package as its users get it: packed, unpacked beside its dependencies, and used in each way. */
+/**
+ * The packages as users get them: installed by npm into empty projects, with their own dependencies.
+ * They are built in a copy of the working tree, never in the dist/ that other tests run from.
+ */
 import { execFile } from 'node:child_process';
 import {
   chmodSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readFileSync,
+  readdirSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -13,66 +17,115 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
+import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
+import { awaitGone } from '#tests/support/real/processes';
 
-/** A build may be part of it. */
-jest.setTimeout(120_000);
+/** An installation from git installs the development packages and builds. */
+jest.setTimeout(300_000);
 
 const ROOT = resolve(__dirname, '../..');
 const tool = (path: string) => join(ROOT, 'node_modules/.bin', path);
+const manifest: {
+  bin: Record<string, string>;
+  exports: Record<string, string | Record<string, string>>;
+} = require('../../package.json');
 
-interface Manifest {
-  readonly bin: Readonly<Record<string, string>>;
-  readonly exports: Readonly<Record<string, string | Readonly<Record<string, string>>>>;
-}
+let scratch: string;
+/** `source` is the copy of the working tree; the others are projects, named by what they install. */
+type Folder = 'source' | 'tarball' | 'git' | 'client' | 'production';
+const pathOf = (folder: Folder, ...below: string[]) => join(scratch, folder, ...below);
 
-/** An empty project that the package is installed in. */
-let project: string;
-let installed: string;
-let manifest: Manifest;
-
-/** Standard output of a command in the project; rejects with all that it said when it fails. */
-async function run(command: string, ...args: string[]): Promise<string> {
+/** Standard output of a command; rejects with all its output when it fails. */
+async function run(folder: Folder, command: string, ...args: string[]): Promise<string> {
+  // In a git hook, GIT_DIR and GIT_INDEX_FILE name the real repository.
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')));
   try {
-    return (await promisify(execFile)(command, args, { cwd: project })).stdout;
+    return (await promisify(execFile)(command, args, { cwd: pathOf(folder), env })).stdout;
   } catch (error) {
     const { stdout, stderr } = error as { readonly stdout?: string; readonly stderr?: string };
     throw new Error(`${command} ${args.join(' ')}\n${stdout}${stderr}`, { cause: error });
   }
 }
 
+const evaluate = (folder: Folder, script: string) => run(folder, 'node', '--input-type=module', '-e', script);
+
+async function commitWorkingTree() {
+  mkdirSync(pathOf('source'));
+  const git = (...args: string[]) => run('source', 'git', ...args);
+  const files = await git('-C', ROOT, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
+  for (const file of files.split('\0'))
+    if (file !== '' && existsSync(join(ROOT, file))) cpSync(join(ROOT, file), pathOf('source', file));
+  await git('init');
+  await git('add', '.');
+  await git('-c', 'user.name=test', '-c', 'user.email=test@example.org', 'commit', '--no-gpg-sign', '-qnm', 'copy');
+}
+
+async function install(folder: Folder, spec: string) {
+  mkdirSync(pathOf(folder));
+  writeFileSync(pathOf(folder, 'package.json'), '{"private": true}');
+  await run(folder, 'npm', 'install', '--prefer-offline', '--no-audit', spec);
+}
+
 beforeAll(async () => {
-  project = mkdtempSync(join(tmpdir(), 'rlog-package-'));
-  installed = join(project, 'node_modules/replicated-log');
-  mkdirSync(installed, { recursive: true });
-  writeFileSync(join(project, 'package.json'), '{"private": true}');
-  await promisify(execFile)('npm', ['pack', '--pack-destination', project], { cwd: ROOT });
-  await run('tar', '-xzf', `replicated-log-${VERSION}.tgz`, '--strip-components=1', '-C', installed);
-  // What `npm install` adds: the dependencies, and links to the programs.
-  symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));
-  mkdirSync(join(project, 'node_modules/.bin'));
-  manifest = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8')) as Manifest;
-  for (const [name, path] of Object.entries(manifest.bin)) {
-    symlinkSync(join(installed, path), join(project, 'node_modules/.bin', name));
-    chmodSync(join(installed, path), 0o755);
-  }
+  scratch = mkdtempSync(join(tmpdir(), 'rlog-package-'));
+  await commitWorkingTree();
+  symlinkSync(join(ROOT, 'node_modules'), pathOf('source', 'node_modules'));
+  await run('source', 'npm', 'pack');
+  await run('source', 'npm', 'run', 'pack:client');
+  await install('tarball', pathOf('source', `replicated-log-${VERSION}.tgz`));
+  await install('client', pathOf('source', `replicated-log-client-${VERSION}.tgz`));
+  await install('git', `git+${pathToFileURL(pathOf('source'))}`);
 });
 
-afterAll(() => rmSync(project, { recursive: true, force: true }));
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-it('has every file that package.json names, what a cluster needs, and no sources', async () => {
-  const exported = Object.values(manifest.exports).flatMap((to) => (typeof to === 'string' ? to : Object.values(to)));
-  const named = [...exported, ...Object.values(manifest.bin)];
-  const needed = [
-    'dist/packages/launcher/main.js',
-    'dist/services/master/main.js',
-    'rabbitmq/rabbitmq.conf',
-    'LICENSE',
-  ];
-  expect([...named, ...needed].filter((path) => !existsSync(join(installed, path)))).toEqual([]);
-  const files = (await run('tar', '-tzf', `replicated-log-${VERSION}.tgz`)).trimEnd().split('\n');
-  expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|\/tests?\//.test(path))).toEqual([]);
+describe.each(['tarball', 'git'] as const)('installed from %s', (folder) => {
+  it('has every file that package.json or a release names, and no sources', () => {
+    const installed = pathOf(folder, 'node_modules/replicated-log');
+    const exported = Object.values(manifest.exports).flatMap((to) => (typeof to === 'string' ? to : Object.values(to)));
+    const programs = ['master', 'secondary', 'cli', 'begin', 'inspect'].map((name) => `dist/services/${name}/main.js`);
+    const client = ['index.js', 'index.d.ts', 'browser.mjs'].map((name) => `dist/services/client/${name}`);
+    const others = ['dist/console/index.html', 'rabbitmq/rabbitmq.conf', 'LICENSE', 'CHANGELOG.md', 'docs/client.md'];
+    const needed = [...exported, ...Object.values(manifest.bin), ...programs, ...client, ...others];
+    expect(needed.filter((path) => !existsSync(join(installed, path)))).toEqual([]);
+    const files = readdirSync(installed, { recursive: true, encoding: 'utf8' }).filter(
+      (path) => !path.startsWith('node_modules'),
+    );
+    expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|(^|\/)tests?\//.test(path))).toEqual([]);
+  });
+
+  it('runs a log, to which its client and the standalone client append', async () => {
+    expect(await run(folder, 'npx', '--no', '--', 'replicated-log', '--help')).toContain('--secondaries');
+    const place = await makePlace();
+    const program = [pathOf(folder, 'node_modules/.bin/replicated-log')];
+    const log = new NpmStart(place, ['--secondaries=1'], {
+      program,
+      env: { AMQP_URL: process.env.RLOG_TEST_AMQP_URL },
+    });
+    const url = `http://127.0.0.1:${place.port}`;
+    const append = (name: string) => `
+      import { RlogClient } from '${name}';
+      const client = new RlogClient({ urls: ['${url}'] });
+      const { seq } = await client.append('by ${name}');
+      for await (const { entry } of client.tail({ from: seq })) { console.log(entry.message); break; }`;
+    try {
+      await log.isUp();
+      expect(await evaluate(folder, append('replicated-log'))).toBe('by replicated-log\n');
+      expect(await evaluate('client', append('replicated-log-client'))).toBe('by replicated-log-client\n');
+      expect(await run(folder, 'npx', '--no', '--', 'rlog', 'get', '2', '--url', url)).toContain(
+        'by replicated-log-client',
+      );
+    } finally {
+      const { started } = log;
+      log.signal('SIGTERM');
+      await log.ended();
+      await awaitGone(started, 30_000);
+      await removePlace(place, [log]);
+    }
+  });
 });
 
 it('is imported and required in Node as the same classes', async () => {
@@ -82,45 +135,81 @@ it('is imported and required in Node as the same classes', async () => {
     import { startLog } from 'replicated-log/testing';
     const required = createRequire(import.meta.url)('replicated-log/client');
     console.log(required.RlogClient === RlogClient, required.RefusedError === RefusedError, typeof startLog);`;
-  writeFileSync(join(project, 'node.mjs'), script);
-  expect(await run('node', 'node.mjs')).toBe('true true function\n');
+  expect(await evaluate('tarball', script)).toBe('true true function\n');
 });
 
-it('has types for Node and for bundlers', async () => {
-  const script = `
-    import { type Receipt, RefusedError, RlogClient } from 'replicated-log';
-    import { startLog } from 'replicated-log/testing';
-    export const append = (log: RlogClient): Promise<Receipt> => log.append('hello', { w: 'majority' });
-    export const appendUntil = (log: RlogClient, signal?: AbortSignal) => log.append('hello', { signal });
-    export const kindOf = (error: unknown): string => (error instanceof RefusedError ? error.kind : '');
-    export const stop = async (): Promise<void> => (await startLog({ secondaries: 1 })).dispose();
-    // @ts-expect-error: urls must be given
-    new RlogClient({});`;
-  writeFileSync(join(project, 'types.mts'), script);
-  // Checks our declarations, and not those of the language.
-  const strict = ['--strict', '--exactOptionalPropertyTypes'];
-  const options = ['--noEmit', ...strict, '--skipDefaultLibCheck', '--target', 'es2022', '--lib', 'es2022,dom'];
-  const check = (...module: string[]) => run(tool('tsc'), ...options, ...module, 'types.mts');
-  await Promise.all([check('--module', 'node16'), check('--module', 'esnext', '--moduleResolution', 'bundler')]);
+it('rlog lab serves the lab', async () => {
+  const lab = execFile(pathOf('tarball', 'node_modules/.bin/rlog'), ['lab', '--port', '0']);
+  try {
+    const line = await new Promise<string>((printed, exited) => lab.once('exit', exited).stdout?.once('data', printed));
+    const page = await fetch(line.slice(line.indexOf('http')), { headers: { accept: 'text/html' } });
+    expect(await page.text()).toContain('<script');
+  } finally {
+    lab.kill();
+  }
 });
 
-it('is bundled for a browser, with nothing of Node', async () => {
-  const script = `
-    import { RlogClient } from 'replicated-log';
-    console.log(typeof new RlogClient({ urls: ['http://127.0.0.1:8000'] }).append);`;
-  writeFileSync(join(project, 'page.mjs'), script);
-  // For a browser esbuild refuses modules of Node.
-  await run(tool('esbuild'), 'page.mjs', '--bundle', '--platform=browser', '--format=esm', '--outfile=bundle.mjs');
-  expect(await run('node', 'bundle.mjs')).toBe('function\n');
+const TESTING = `
+  import { startLog } from 'replicated-log/testing';
+  export const client = async (): Promise<RlogClient> => (await startLog({ secondaries: 1 })).client;`;
+
+describe.each([
+  ['replicated-log', 'tarball', TESTING],
+  ['replicated-log-client', 'client', ''],
+] as const)('%s', (name, folder, more) => {
+  it.each([
+    ['node16', 'node16', 'types.mts'],
+    ['esnext', 'bundler', 'types.mts'],
+    ['commonjs', 'node10', 'types.ts'],
+  ])('has types for module %s with resolution %s', async (module, resolution, file) => {
+    const script = `
+      import { type Receipt, RefusedError, RlogClient } from '${name}';
+      export const append = (log: RlogClient): Promise<Receipt> => log.append('hello', { w: 'majority' });
+      export const appendUntil = (log: RlogClient, signal?: AbortSignal) => log.append('hello', { signal });
+      export const kindOf = (error: unknown): string => (error instanceof RefusedError ? error.kind : '');
+      // @ts-expect-error: urls must be given
+      new RlogClient({});`;
+    writeFileSync(pathOf(folder, file), script + more);
+    // Checks our declarations, and not those of the language.
+    const strict = ['--strict', '--exactOptionalPropertyTypes', '--skipDefaultLibCheck', '--ignoreDeprecations', '6.0'];
+    const target = ['--target', 'es2022', '--lib', 'es2022,dom', '--module', module, '--moduleResolution', resolution];
+    expect(await run(folder, tool('tsc'), '--noEmit', ...strict, ...target, file)).toBe('');
+  });
+
+  it('is bundled for a browser, with nothing of Node', async () => {
+    const script = `
+      import { RlogClient } from '${name}';
+      console.log(typeof new RlogClient({ urls: ['http://127.0.0.1:8000'] }).append);`;
+    writeFileSync(pathOf(folder, 'page.mjs'), script);
+    // For a browser esbuild refuses modules of Node.
+    await run(
+      folder,
+      tool('esbuild'),
+      'page.mjs',
+      '--bundle',
+      '--platform=browser',
+      '--format=esm',
+      '--outfile=bundle.mjs',
+    );
+    expect(await run(folder, 'node', 'bundle.mjs')).toBe('function\n');
+  });
+});
+
+it('the standalone client brings no other package', () => {
+  const packages = readdirSync(pathOf('client', 'node_modules')).filter((name) => !name.startsWith('.'));
+  expect(packages).toEqual(['replicated-log-client']);
+});
+
+it('npm ci --omit=dev needs no sources, and installs what a build needs to run', async () => {
+  for (const path of ['package.json', 'package-lock.json', '.npmrc', 'dist'])
+    cpSync(pathOf('source', path), pathOf('production', path), { recursive: true });
+  await run('production', 'npm', 'ci', '--omit=dev', '--prefer-offline');
+  expect(await run('production', 'node', 'dist/services/cli/main.js', '--version')).toBe(`${VERSION}\n`);
 });
 
 it('a build makes the programs executable: in a clone npx runs these files', async () => {
-  const programs = Object.values(manifest.bin).map((path) => join(ROOT, path));
+  const programs = Object.values(manifest.bin).map((path) => pathOf('source', path));
   for (const program of programs) chmodSync(program, 0o644);
-  await promisify(execFile)('npm', ['run', 'build'], { cwd: ROOT });
+  await run('source', 'npm', 'run', 'build');
   expect(programs.map((program) => statSync(program).mode & 0o777)).toEqual(programs.map(() => 0o755));
-});
-
-it('runs as npx rlog', async () => {
-  expect(await run('npx', '--no', '--', 'rlog', '--version')).toBe(`${VERSION}\n`);
 });
