@@ -95,6 +95,12 @@ describe('docker compose up', () => {
     }),
   );
 
+  it('has rlog in the image, also at the paths of earlier releases', async () => {
+    expect(await project.run('master', 'rlog', 'status')).toContain('secondary-2');
+    for (const program of ['cli', 'begin', 'inspect'])
+      expect(await project.run('master', 'node', `dist/services/${program}/main.js`, '--help')).toContain('--help');
+  });
+
   it(
     'shows every node through each: the console of one is that of all',
     onCluster(async () => {
