@@ -1,17 +1,27 @@
 /** `npm run record`: a part of each release. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { defineProgram } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { VERSION } from '#process/version';
-import { record } from './recording';
+import { build } from '#tools/build';
+import { RECORDED, record } from './recording';
+import { recordRunningLog } from './running-log';
+import { publicSurface } from './surface';
 
 const PROGRAM = defineProgram({
-  does: 'Saves what this version writes to disks and to other nodes, for the tests of later versions.',
-  synopsis: ['npm run record'],
+  does: 'Saves the public surface, stores, backups and wire messages of this version, for the tests of later versions.',
+  synopsis: ['npm run record -- [NAME]'],
   options: {},
-  notes: 'The recording is in tests/contract/releases/recorded/<version>.',
+  operands: { min: 0, max: 1, rule: 'Give at most one name.' },
+  notes: 'The recording is in tests/contract/releases/recorded/NAME; NAME defaults to the version.',
 });
 
-void runProgram(PROGRAM, async () => {
-  await record(VERSION);
+void runProgram(PROGRAM, async ({ operands: [name = VERSION] }) => {
+  if (!/^\d[\w.-]*$/.test(name)) throw new RangeError(`"${name}" is not a version`);
+  if (!(await build())) return 1;
+  await record(name);
+  writeFileSync(join(RECORDED, name, 'surface.txt'), `${(await publicSurface()).join('\n')}\n`);
+  await recordRunningLog(join(RECORDED, name));
   return 0;
 });

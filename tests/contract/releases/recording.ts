@@ -14,7 +14,7 @@ import { openLogStore } from '#storage/open';
 import { PLAIN_MESSAGES, sender } from '#tests/support/wire-messages';
 import { RecordSource } from '../log-records';
 
-const RECORDED = join(__dirname, 'recorded');
+export const RECORDED = join(__dirname, 'recorded');
 const MESSAGES = 'messages.ndjson';
 
 /** A message as it was recorded; `body` is the text that went over the wire. */

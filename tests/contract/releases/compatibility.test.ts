@@ -1,0 +1,74 @@
+/** Programs written for a release keep working, and its stores and backups open whole. */
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Entry } from '#protocol/entry';
+import { entryRecord } from '#protocol/record';
+import { openLogStore } from '#storage/open';
+import { runRlog } from '#tests/support/run-rlog';
+import { readAll } from '../log-store';
+import { RECORDED, RECORDED_VERSIONS } from './recording';
+import { publicSurface } from './surface';
+
+/** These recordings have only a store and wire messages (releases.test.ts). */
+const PARTIAL = ['0.1.0', '0.2.0'];
+
+let dataDir: string;
+beforeEach(() => {
+  dataDir = mkdtempSync(join(tmpdir(), 'rlog-release-'));
+});
+afterEach(() => rmSync(dataDir, { recursive: true }));
+
+/** The store ends with `kept`, recognizes a retry of any entry, and accepts an append. */
+async function expectStore(kept: readonly Entry[], trimmed: readonly Entry[]) {
+  const { store, report } = await openLogStore({ kind: 'disk', dataDir, logName: 'rlog', logId: null });
+  try {
+    expect(report).toMatchObject({ replaced: null, tornBytes: 0 });
+    const records = await readAll(store, store.baseIndex + 1);
+    const entries = records
+      .filter(({ control }) => control === null)
+      .map(({ bytes }) => JSON.parse(Buffer.from(bytes).toString()));
+    expect(entries.slice(-kept.length)).toEqual(kept);
+    for (const { id, seq } of [...trimmed, ...kept]) expect(store.seqOfId(id)).toBe(seq);
+    for (const entry of trimmed)
+      expect([store.hadText(entry.id, entry), store.hadText(entry.id, { message: 'other' })]).toEqual([true, false]);
+    const { index = 0, epoch = 0, seq = 0 } = records.at(-1) ?? {};
+    await store.append([entryRecord(index + 1, { ...entries.at(-1), epoch, seq: seq + 1, id: 'next' })]);
+    expect(store.seqOfId('next')).toBe(seq + 1);
+  } finally {
+    await store.close();
+  }
+}
+
+describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))('release %s', (version) => {
+  const pathOf = (name: string) => join(RECORDED, version, name);
+  const linesOf = (name: string) => readFileSync(pathOf(name), 'utf8').trimEnd().split('\n');
+  const headerOf = (name: string) => JSON.parse(linesOf(name)[0] ?? '');
+  const entries: Entry[] = linesOf('entries.ndjson').map((line) => JSON.parse(line));
+
+  test('no public name was removed', async () => {
+    const current = new Set(await publicSurface());
+    expect(linesOf('surface.txt').filter((line) => !current.has(line))).toEqual([]);
+  });
+
+  test.each([
+    { name: 'store-whole', format: 1, from: 0, to: 4 },
+    { name: 'store-trimmed', format: 2, from: 6, to: 7 },
+  ])('a store of format $format opens', async ({ name, format, from, to }) => {
+    expect(headerOf(`${name}/store.json`)).toMatchObject({ format });
+    cpSync(pathOf(name), dataDir, { recursive: true });
+    await expectStore(entries.slice(from, to), entries.slice(0, from));
+  });
+
+  test.each([
+    { files: ['whole.backup'], format: 1, from: 0, to: 4 },
+    { files: ['whole.backup', 'increment.backup'], format: 1, from: 0, to: 6 },
+    { files: ['trimmed.backup'], format: 2, from: 6, to: 7 },
+  ])('$files of version $format is restored', async ({ files, format, from, to }) => {
+    for (const file of files) expect(headerOf(file)).toMatchObject({ version: format });
+    expect(await runRlog(['restore', ...files.map(pathOf), '--data', dataDir], {})).toMatchObject({ code: 0 });
+    // A restore begins a new log, whose first epoch precedes those of the backup.
+    const restored = entries.map((entry) => ({ ...entry, epoch: entry.epoch + 1 }));
+    await expectStore(restored.slice(from, to), entries.slice(0, from));
+  });
+});
