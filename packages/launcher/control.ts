@@ -39,7 +39,7 @@ const ACTIONS: Readonly<Record<string, (node: ControlledNode) => Promise<void> |
     node.start();
     await node.awaitAnswer();
     if (node.state === 'stopped')
-      throw new Refusal(500, 'The node has ended', `${node.name} ended at its start; its log file says why`);
+      throw new Refusal(500, 'The node has ended', `${node.name} exited during startup; its log file says why`);
   },
   pause: (node) => setPaused(node, true),
   resume: (node) => setPaused(node, false),

@@ -47,15 +47,15 @@ export function renderGreeting(facts: GreetingFacts): string {
   ]);
   const leader = nodes.find(({ health }) => health?.role === 'master') ?? master;
   const succession = `
-Kill the node that leads, append at any other, and start it again:
+Try a failover: kill the master, append at any other node, and restart it:
   ${examples.kill} ${leader.pid ?? 'PID'}
   ${rlog(`start ${leader.plan.name}`)}
-Hand the leadership over:
+Transfer leadership:
   ${examples.transfer(leader.plan)}`;
   const faults =
     first &&
     `
-Make a secondary slow, lossy or deaf (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
+Inject faults into a secondary (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
   ${examples.delay(first.plan)}
 Stop one, and start it again:
   ${rlog(`stop ${first.plan.name}`)}
@@ -101,18 +101,18 @@ function renderTable([heading = [], ...rows]: readonly (readonly string[])[]): s
 function waitingNote({ nodes, goneLog, dataDir, logName, token }: GreetingFacts): string {
   const waiting = nodes.filter(({ notReady }) => notReady !== null).map(({ plan }) => plan.name);
   if (waiting.length === 0) return '';
-  const note = `Not ready yet: ${waiting.join(', ')}. They go on trying; see their log files.\n\n`;
+  const note = `Not ready yet: ${waiting.join(', ')}. They keep retrying; see their log files.\n\n`;
   const [{ plan, notReady, health }] = nodes;
   const loss = `the log ${goneLog} was kept in ${dataDir}, and the folder of no node holds any of it`;
   if (notReady !== null && goneLog !== null)
     return `${note}The master is recovering: ${loss}.
-To go on with it, stop this, give a node its folder back, and start again.
-To begin another log, stop this, delete ${dataDir}, and start again.
+To recover it, stop this, restore the folder of a node, and start again.
+To bootstrap a new log, stop this, delete ${dataDir}, and start again.
 
 `;
   if (notReady === null || health?.waitingFor === undefined) return note;
   return `${note}The master is recovering: it waits for ${health.waitingFor}
-It goes on by itself once that comes. If it is lost for good, see what a force would give up, and decide:
+Recovery then continues automatically. If the loss is permanent, check what a force would discard:
   ${RLOG} members force ${logName} --url ${plan.url}${token === null ? '' : ` --token "${token}"`}
 
 `;

@@ -67,7 +67,7 @@ async function readKeptLogId(dataDir: string): Promise<string | null> {
     if (!(cause instanceof StorageError)) throw cause;
     throw new LaunchError(
       `${cause.message}. It holds the id of the log in this folder, which "${RLOG} inspect ${join(dataDir, 'master')}" shows too.\n` +
-        `Delete ${join(dataDir, LOG_ID)}, and set LOG_ID to that id for one start: the file is then written anew.`,
+        `Delete ${join(dataDir, LOG_ID)}, and set LOG_ID to that id for one start: the file is then rewritten.`,
       { cause },
     );
   }

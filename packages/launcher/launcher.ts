@@ -120,10 +120,12 @@ export class Launcher {
     if (this.nodes.length > 0) {
       say(`\nStopping ${this.names}${isOwn ? ', then RabbitMQ' : ''} …`);
       const killed = (await Promise.all(this.nodes.map((node) => node.stop()))).filter((name) => name !== null);
-      say(`  the nodes have stopped${killed.length === 0 ? '' : `; killed, being late: ${killed.join(', ')}`}`);
+      say(
+        `  the nodes have stopped${killed.length === 0 ? '' : `; killed after the shutdown timeout: ${killed.join(', ')}`}`,
+      );
     }
     const isStopped = await Promise.race([broker?.stop().then(() => true), late]);
-    if (isOwn) say(isStopped ? '  RabbitMQ has stopped' : '  RabbitMQ needs some more seconds to stop');
+    if (isOwn) say(isStopped ? '  RabbitMQ has stopped' : '  RabbitMQ is still shutting down');
     await this.lock?.release();
     if (this.nodes.length === 0) return;
     const kept = `The log is in ${shownPath(settings.dataDir)}; the next start finds it.`;
@@ -140,11 +142,11 @@ export class Launcher {
   /** Nodes of a start that was killed get time to end. @throws LaunchError that names the ports. */
   private async requirePorts(hasPredecessor: boolean): Promise<void> {
     const { host } = this.settings;
-    if (hasPredecessor) this.say('  the start before was killed: waiting until its nodes have ended');
+    if (hasPredecessor) this.say('  the previous launcher was killed: waiting for its nodes to exit');
     const attempt = async () => {
       const refused = await findRefused(host, this.plans);
       const remedy = `Stop what listens there, or use other ports: ${START} --port N`;
-      if (refused.length > 0) throw new LaunchError(['Ports cannot be had:', ...refused, remedy].join('\n'));
+      if (refused.length > 0) throw new LaunchError(['Ports are unavailable:', ...refused, remedy].join('\n'));
     };
     await (hasPredecessor ? retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal }) : attempt());
   }
@@ -167,7 +169,7 @@ export class Launcher {
   private async reviveBroker(how: string): Promise<void> {
     const { broker, signal, say } = this;
     if (!(broker instanceof OwnBroker) || signal.aborted) return;
-    say(`RabbitMQ is down: ${how}. The nodes wait for it; it is started again.`);
+    say(`RabbitMQ is down: ${how}. The nodes wait while it restarts.`);
     try {
       await delay(BROKER_RESTART_MS, undefined, { signal });
       await broker.start(signal);
@@ -198,7 +200,7 @@ export class Launcher {
       const log = (await readHealth(plans[0], settings.token?.value ?? null))?.log ?? kept;
       if (log !== null && log !== kept) await keepLogId(settings.dataDir, log);
     } catch (error) {
-      if (!signal.aborted) this.say(`The id of the log is not kept: ${messageOf(error)}`);
+      if (!signal.aborted) this.say(`The log id could not be saved: ${messageOf(error)}`);
     }
   }
 }

@@ -205,17 +205,17 @@ export class Node {
     if (signal.aborted) return;
     const tail = `Its last lines, from ${relative(process.cwd(), this.log.path)}:\n${this.log.tail()}`;
     const again = this.options.rlog(`start ${this.name}`);
-    const soFar = `${what} Everything else goes on.`;
+    const soFar = `${what} The other nodes keep running.`;
     if (isHopeless && this.isStarting) onHopeless(new LaunchError(`${what} ${tail}`, { exitCode: code ?? 1 }));
-    else if (isHopeless) say(`${soFar} ${tail}\nIt is not started again by itself: mend this first, then: ${again}`);
+    else if (isHopeless) say(`${soFar} ${tail}\nIt is not restarted automatically: fix this first, then: ${again}`);
     else if (staysDown) say(`${soFar} It stays down until you start it again: ${again}`);
-    else if (delayMs === 0) say(`${soFar} ${tail}\nIt is started again now.`);
-    else say(`${soFar} ${tail}\nIt is started again in ${delayMs / 1000} s; at once with: ${again}`);
+    else if (delayMs === 0) say(`${soFar} ${tail}\nIt restarts now.`);
+    else say(`${soFar} ${tail}\nIt restarts in ${delayMs / 1000} s; at once with: ${again}`);
   }
 
   private async followRestart(): Promise<void> {
     const { plan, say, signal } = this.options;
-    say(`${plan.name} is started again (pid ${this.pid}).`);
+    say(`${plan.name} was restarted (pid ${this.pid}).`);
     const reason = await awaitReady(plan, READY_MS_MAX, signal).catch(() => undefined);
     if (reason !== undefined) say(`${plan.name} is ${reason === null ? 'ready' : `not ready yet: ${reason}`}.`);
   }

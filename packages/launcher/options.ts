@@ -25,7 +25,7 @@ export const PROGRAM = defineProgram({
   options: {
     '--secondaries': option('N', 'how many secondaries (2)', secondariesField),
     '--equal': flag(
-      'any node may lead: when the master dies, another one takes over within a second or two;\n' +
+      'automatic failover: when the master fails, another node takes over within a second or two;\n' +
         'sets PROMOTABLE=true, DEFAULT_W=majority and AMQP_HEARTBEAT_S=2 where they are not set',
     ),
     '--port': option('N', "the master's port; secondary-1 has the next one, and so on (8000)", portField),
@@ -69,12 +69,12 @@ export const PROGRAM = defineProgram({
   notes: `AMQP_URL names a RabbitMQ to use instead of one of our own. Other variables reach every node as they are: DEFAULT_W,
 QUORUM_APPEND, HEARTBEAT_INTERVAL_MS, DELAY_MS, FAIL_RATE, HTTP_HOST, API_TOKEN, LOG_NAME …
 
-The first start begins a log and keeps its id in DIR/log-id; every later start passes it to the nodes as LOG_ID, so that no
-node which has lost its folder begins another log. LOG_ID in the environment is passed instead. To begin another log,
+The first start bootstraps a log and keeps its id in DIR/log-id; every later start passes it to the nodes as LOG_ID, so that no
+node which has lost its folder bootstraps another. LOG_ID in the environment is passed instead. To bootstrap a new log,
 delete DIR. With --memory no id is kept, and none is passed.
 
-A node that crashes is started again after 10 s, later after longer, 60 s at most. One that was stopped (kill PID) stays
-down. "rlog start" starts at once whatever is down; "rlog stop NODE", "rlog pause NODE" and "rlog resume NODE" are there too.
+A node that crashes is restarted after 10 s, with backoff up to 60 s. One that was stopped (kill PID) stays
+down. "rlog start" restarts all stopped nodes; "rlog stop NODE", "rlog pause NODE" and "rlog resume NODE" are there too.
 Ctrl-C stops everything.
 
 Examples:

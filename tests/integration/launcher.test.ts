@@ -150,7 +150,7 @@ it(
 
     process.kill(launcher.pidOf('secondary-1'), 'SIGTERM');
     await launcher.says('secondary-1 (pid');
-    await launcher.says(`ended: exit code 0. Everything else goes on. It stays down until you start it again`);
+    await launcher.says(`ended: exit code 0. The other nodes keep running. It stays down until you start it again`);
     expect(launcher.output).toContain('npx rlog start secondary-1 --data ');
     launcher.signal('SIGUSR2');
     await launcher.says('secondary-1 is ready.');
@@ -160,8 +160,8 @@ it(
     );
 
     process.kill(launcher.pidOf('secondary-2'), 'SIGKILL');
-    await launcher.says('ended: killed by SIGKILL. Everything else goes on. Its last lines, from ');
-    await launcher.says('It is started again in 10 s');
+    await launcher.says('ended: killed by SIGKILL. The other nodes keep running. Its last lines, from ');
+    await launcher.says('It restarts in 10 s');
     await launcher.says('secondary-2 is ready.');
     await append('all are back');
     expect(existsSync(join(place.dataDir, 'master'))).toBe(false);

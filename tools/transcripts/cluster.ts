@@ -65,7 +65,7 @@ export async function startCluster(place: Place, command = 'npm start'): Promise
     throw error;
   });
   // What follows would be asked of the cluster that has them.
-  if (cluster.text.includes('Ports cannot be had')) throw new Error('the ports of the page are in use');
+  if (cluster.text.includes('Ports are unavailable')) throw new Error('the ports of the page are in use');
   return cluster;
 }
 

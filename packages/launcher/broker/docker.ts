@@ -76,7 +76,7 @@ export async function tryContainer(options: StartOptions): Promise<OwnBroker | s
     return await startContainer(options);
   } catch (error) {
     options.signal?.throwIfAborted();
-    options.log(`the container did not come up, going on without Docker: ${messageOf(error)}`);
+    options.log(`the container did not come up, continuing without Docker: ${messageOf(error)}`);
     return 'the container did not come up';
   }
 }

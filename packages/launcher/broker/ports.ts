@@ -15,8 +15,8 @@ const RANGE = { from: 20_000, to: 30_000 };
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'is in use',
   EACCES: 'needs more rights than this process has',
-  EADDRNOTAVAIL: 'this is no address of this machine (HTTP_HOST)',
-  ENOTFOUND: 'this is no address of this machine (HTTP_HOST)',
+  EADDRNOTAVAIL: 'not an address of this machine (HTTP_HOST)',
+  ENOTFOUND: 'not an address of this machine (HTTP_HOST)',
 };
 
 /** Distinct free ports on loopback, one per preference (undefined: any). */

@@ -41,7 +41,7 @@ Watch it in a browser:  http://127.0.0.1:8000
 Try it:
   curl -H 'Content-Type: application/json' -d '{"message": "hello"}' http://127.0.0.1:8000/messages
   curl http://127.0.0.1:8001/messages
-Make a secondary slow, lossy or deaf (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
+Inject faults into a secondary (delayMs, failRate, dropRate, duplicateRate, reorderRate, paused):
   curl -H 'Content-Type: application/json' -X PUT -d '{"delayMs": 5000}' http://127.0.0.1:8001/faults
 Stop one, and start it again:
   rlog stop secondary-1
