@@ -7,6 +7,8 @@ import { dirname, join, posix } from 'node:path';
 
 /** Released path → the file that it stands for, both below dist/. */
 const RELEASED_PATHS: Readonly<Record<string, string>> = {
+  'services/begin/main.js': 'packages/cli/commands/begin.js',
+  'services/inspect/main.js': 'packages/cli/commands/inspect.js',
   'services/cli/main.js': 'packages/cli/main.js',
   'services/cli/up.js': 'packages/cli/up.js',
   'services/client/index.js': 'packages/client/index.js',

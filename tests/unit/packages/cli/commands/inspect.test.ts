@@ -10,7 +10,7 @@ import { openLogStore } from '#storage/open';
 import { RecordSource } from '#tests/contract/log-records';
 import { readAll } from '#tests/contract/log-store';
 
-const ROOT = join(__dirname, '..', '..', '..', '..');
+const ROOT = join(__dirname, '..', '..', '..', '..', '..');
 
 let parent: string;
 let dataDir: string;
@@ -22,7 +22,7 @@ beforeEach(async () => {
 afterEach(() => rm(parent, { recursive: true }));
 
 function start(command: 'inspect' | 'begin', args: readonly string[]) {
-  const main = join(ROOT, 'services', command, 'main.ts');
+  const main = join(ROOT, 'packages/cli/commands', `${command}.ts`);
   return spawn(process.execPath, ['--import', 'tsx', main, ...args], { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] });
 }
 

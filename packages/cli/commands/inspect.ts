@@ -8,8 +8,8 @@ import { fileReason } from '#process/file-error';
 import { hasBeginPermission } from '#storage/begin-permission';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import { inspectUsed } from '#storage/inspect-used';
-import { summaryOf } from './summary';
-import { PROGRAM } from './usage';
+import { summaryOf } from '../inspect/summary';
+import { PROGRAM } from '../inspect/usage';
 
 const EXIT_NOTHING = 1;
 
