@@ -4,7 +4,7 @@
  * loaded into this very process, so signals, terminal, pid and exit code are its own and nothing has
  * to be passed on.
  *
- *   start.ts [echo-server | echo-client | inspect | begin | rlog] [arguments of the program]
+ *   start.ts [echo-server | echo-client | rlog] [arguments of the program]
  */
 import { join } from 'node:path';
 import { endWithNpm } from '#launcher/end-with-npm';
@@ -13,8 +13,6 @@ import { build, ROOT } from './build';
 const PROGRAMS = new Map([
   ['echo-server', 'services/echo/server.js'],
   ['echo-client', 'services/echo/client.js'],
-  ['inspect', 'services/inspect/main.js'],
-  ['begin', 'services/begin/main.js'],
   ['rlog', 'packages/cli/main.js'],
 ]);
 

@@ -14,7 +14,6 @@ interface ProgramFile {
 export const PROGRAMS: ReadonlyMap<string, ProgramFile> = new Map([
   ['up', { does: 'Starts a log on this machine: RabbitMQ, a master and secondaries.', file: 'packages/launcher/main' }],
   ['lab', { does: 'Serves a simulated cluster for the browser; needs no RabbitMQ.', file: 'packages/launcher/lab' }],
-  ['inspect', { does: 'Shows what is in the data folder of a node.', file: 'packages/cli/commands/inspect' }],
 ]);
 
 /** From now on this process is the program. */

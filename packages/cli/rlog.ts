@@ -7,6 +7,7 @@ import { VERSION } from '#process/version';
 import type { Command } from './command';
 import { APPEND } from './commands/append';
 import { BACKUP, RESTORE } from './commands/backup';
+import { BEGIN } from './commands/begin';
 import { BENCH } from './commands/bench';
 import { completionOf } from './commands/completion';
 import { CONTEXT } from './commands/context';
@@ -18,6 +19,7 @@ import { EXPORT } from './commands/export';
 import { FAULTS } from './commands/faults';
 import { FORCE } from './commands/force';
 import { IMPORT } from './commands/import';
+import { INSPECT } from './commands/inspect';
 import { MEMBERS } from './commands/members';
 import { STATUS } from './commands/status';
 import { TRIM } from './commands/trim';
@@ -43,6 +45,8 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['restore', RESTORE],
   ['export', EXPORT],
   ['import', IMPORT],
+  ['inspect', INSPECT],
+  ['begin', BEGIN],
   ['doctor', DOCTOR],
   ['bench', BENCH],
   ['stop', STOP],

@@ -1,53 +1,49 @@
-/**
- * The process behind `npm run inspect`: reads its arguments, inspects one folder, prints what is in
- * it.
- */
-import { once } from 'node:events';
-import { runProgram } from '#process/cli/run-program';
+/** `rlog inspect`: prints what a node's data folder holds. */
+import { RlogError } from '#client/errors';
+import { defineProgram, flag } from '#process/cli/program';
 import { fileReason } from '#process/file-error';
 import { hasBeginPermission } from '#storage/begin-permission';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import { inspectUsed } from '#storage/inspect-used';
+import { defineLocal } from '../command';
 import { summaryOf } from '../inspect/summary';
-import { PROGRAM } from '../inspect/usage';
+import { EXIT } from '../outcome';
 
-const EXIT_NOTHING = 1;
+export const INSPECT = defineLocal(
+  defineProgram({
+    does: "Shows what a node's data folder holds.",
+    synopsis: ['rlog inspect DIR [options]'],
+    options: { '--entries': flag('print the intact entries as NDJSON; the summary goes to standard error') },
+    operands: { min: 1, max: 1, rule: 'Exactly one folder must be given.' },
+    notes: `Only reads, so it is safe while the node runs. Exit code 1: the folder holds no store, or cannot be
+read. Damage is reported with exit code 0; rlog verify DIR fails on it.
 
-const LINE_FEED = Buffer.from('\n');
-
-interface Wanted {
-  readonly directory: string;
-  readonly json: boolean;
-  readonly entries: boolean;
-}
-
-void runProgram(PROGRAM, ({ values, operands: [directory = ''] }) =>
-  run({ directory, json: values['--json'], entries: values['--entries'] }),
-);
-
-async function run(asked: Wanted): Promise<number> {
-  try {
-    const found = await inspectUsed(asked.directory, asked.entries ? printEntries : null);
-    if (found === null) {
-      process.stderr.write(`${await nothingIn(asked.directory)}\n`);
-      return EXIT_NOTHING;
+Examples:
+  rlog inspect data/master
+  rlog inspect data/master --entries > log.ndjson`,
+  }),
+  async ({ values: { '--entries': withEntries }, operands: [directory = ''] }, { host, output }) => {
+    const print = async (lines: readonly Buffer[]): Promise<void> => {
+      await host.write(lines.map((line) => `${line.toString()}\n`).join(''));
+      host.signal.throwIfAborted();
+    };
+    try {
+      const found = await inspectUsed(directory, withEntries ? print : null);
+      if (found === null) throw new RlogError(await nothingIn(directory), false);
+      const summary = output.isJson ? JSON.stringify(found, null, 2) : summaryOf(found);
+      if (withEntries) host.complain(summary);
+      else await host.write(`${summary}\n`);
+    } catch (cause) {
+      if (cause instanceof RlogError) throw cause;
+      if (!host.signal.aborted)
+        throw new RlogError(`${directory} cannot be inspected: ${fileReason(cause)}`, false, { cause });
     }
-    const summary = asked.json ? JSON.stringify(found, null, 2) : summaryOf(found);
-    (asked.entries ? process.stderr : process.stdout).write(`${summary}\n`);
-    return 0;
-  } catch (error) {
-    process.stderr.write(`${asked.directory} cannot be inspected: ${fileReason(error)}\n`);
-    return EXIT_NOTHING;
-  }
-}
+    return EXIT.done;
+  },
+);
 
 async function nothingIn(directory: string): Promise<string> {
   const isPermitted = await hasBeginPermission({ fileSystem: nodeFileSystem, directory });
   const permission = isPermitted ? ' Its node may bootstrap a new log, once.' : '';
-  return `There is no store in ${directory}: no store.json, and no segment of a log.${permission}`;
-}
-
-async function printEntries(lines: readonly Buffer[]): Promise<void> {
-  const isTaken = process.stdout.write(Buffer.concat(lines.flatMap((each) => [each, LINE_FEED])));
-  if (!isTaken) await once(process.stdout, 'drain');
+  return `There is no store in ${directory}: no store.json, and no log segment.${permission}`;
 }

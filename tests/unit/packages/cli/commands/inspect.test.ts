@@ -22,8 +22,11 @@ beforeEach(async () => {
 afterEach(() => rm(parent, { recursive: true }));
 
 function start(command: 'inspect' | 'begin', args: readonly string[]) {
-  const main = join(ROOT, 'packages/cli/commands', `${command}.ts`);
-  return spawn(process.execPath, ['--import', 'tsx', main, ...args], { cwd: ROOT, stdio: ['ignore', 'pipe', 'pipe'] });
+  const main = join(ROOT, 'packages/cli/main.ts');
+  return spawn(process.execPath, ['--import', 'tsx', main, command, ...args], {
+    cwd: ROOT,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
 }
 
 async function run(command: 'inspect' | 'begin', ...args: string[]) {
