@@ -7,9 +7,9 @@
  *                 it was due, so that a stall is seen by all that were due in it
  */
 import { setMaxListeners } from 'node:events';
+import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import { AbortedError, RlogError } from '#client/errors';
 import { pause } from '#client/retries';
-import { Latencies } from './latencies';
 
 /** A timer is late by a millisecond or more, so what is due is sent together. */
 const STEP_MS = 2;
@@ -31,7 +31,8 @@ export interface LoadOptions {
 }
 
 export class Load {
-  readonly latencies = new Latencies();
+  /** In microseconds, to three significant digits. */
+  readonly latencies: RecordableHistogram = createHistogram();
   failures = 0;
   /** Of the last failure; '' when there was none. */
   lastFailure = '';
@@ -97,7 +98,7 @@ export class Load {
     this.waiting += 1;
     try {
       await this.options.append(this.patience);
-      this.latencies.add(performance.now() - dueAt);
+      this.latencies.record(Math.max(1, Math.round(1_000 * (performance.now() - dueAt))));
       return true;
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;

@@ -7,7 +7,7 @@ import { confirmChange, YES } from '../consent';
 import { EXIT, WrongUse } from '../outcome';
 
 const PROGRESS_MS = 1_000;
-const SHARES = { p50: 0.5, p90: 0.9, p99: 0.99, p999: 0.999, max: 1 };
+const PERCENTILES = { p50: 50, p90: 90, p99: 99, p999: 99.9, max: 100 };
 
 const PROGRAM = defineProgram({
   does: 'Measures the log: appends a second, and how long they take.',
@@ -70,8 +70,8 @@ async function withProgress(load: Load, { durationMs }: Pick<LoadOptions, 'durat
 
 async function show(load: Load, { output }: Context): Promise<void> {
   const { latencies, failures, lastFailure, unanswered, elapsedMs } = load;
-  const names = Object.keys(SHARES);
-  const ms = latencies.percentiles(Object.values(SHARES)).map((each) => Number(each.toPrecision(3)));
+  const names = Object.keys(PERCENTILES);
+  const ms = Object.values(PERCENTILES).map((each) => Number((latencies.percentile(each) / 1_000).toPrecision(3)));
   const found = {
     appends: latencies.count,
     seconds: Number((elapsedMs / 1_000).toFixed(2)),

@@ -1,16 +1,8 @@
-import { Latencies } from '#cli/bench/latencies';
 import { Load } from '#cli/bench/load';
 import { AbortedError, UnreachableError } from '#client/errors';
 
 /** Longer than any test takes: the test ends the load. */
 const LONG_MS = 60_000;
-
-it('percentiles are by nearest rank, of more values than there was room for at first', () => {
-  const latencies = new Latencies();
-  for (let ms = 100_000; ms > 0; ms -= 1) latencies.add(ms);
-  expect(latencies.percentiles([0, 0.5, 0.99, 1])).toEqual([1, 50_000, 99_000, 100_000]);
-  expect(new Latencies().percentiles([0.5])).toEqual([0]);
-});
 
 it('in a closed loop there are never more appends than callers', async () => {
   const end = new AbortController();
@@ -43,7 +35,7 @@ it('in an open loop a stall is counted for all appends that were due in it', asy
     signal: new AbortController().signal,
   });
   await load.run();
-  const [least = 0, median = 0, most = 0] = load.latencies.percentiles([0, 0.5, 1]);
+  const [least = 0, median = 0, most = 0] = [1, 50, 100].map((each) => load.latencies.percentile(each) / 1_000);
   expect(load.latencies.count).toBe(100);
   // The first was due at once, the last after 99 ms.
   expect(most).toBeGreaterThan(148);
