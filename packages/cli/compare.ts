@@ -1,10 +1,12 @@
 /**
  * Compares the logs of several nodes while they are read: each must have every seq once, no id twice,
- * and the entries that the others have. Only the ids are kept in memory.
+ * and the entries that the others have. Only hashes of the ids are kept in memory.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Entry } from '#client/answers';
 import { RlogError } from '#client/errors';
 import { messageOf } from './outcome';
+import { SeenIds } from './seen-ids';
 
 /** A node to compare; `entries` is null when it cannot be read, for the reason `trouble`. */
 export interface Source {
@@ -32,8 +34,7 @@ export async function compareLogs(
 ): Promise<readonly Compared[]> {
   const logs = sources.map((source) => new ReadLog(source));
   await Promise.all(logs.map((log) => log.advance()));
-  /** Seq of each id. */
-  const ids = new Map<string, number>();
+  const ids = new SeenIds();
   for (;;) {
     const open = logs.filter(({ entry }) => entry !== null);
     const seq = Math.min(...open.map(({ entry }) => entry?.seq ?? 0));
@@ -42,16 +43,11 @@ export async function compareLogs(
     const { entry } = first;
     onSeq(seq);
     for (const other of others)
-      if (!isSame(entry, other.entry)) other.stop(`entry ${seq} is not that of ${first.name}`);
-    const before = ids.get(entry.id);
-    if (before !== undefined) first.stop(`entries ${before} and ${seq} have one id`);
-    ids.set(entry.id, seq);
+      if (!isDeepStrictEqual(entry, other.entry)) other.stop(`entry ${seq} is not that of ${first.name}`);
+    const before = ids.add(entry.id, seq);
+    if (before !== null) first.stop(`entries ${before} and ${seq} have one id`);
     await Promise.all([first, ...others].map((log) => log.advance()));
   }
-}
-
-function isSame(a: Entry, b: Entry | null): boolean {
-  return a.id === b?.id && a.message === b.message && a.epoch === b.epoch && a.ts === b.ts;
 }
 
 /** One node's log and how far it was read. */
