@@ -6,6 +6,7 @@
 import type { Receipt } from '#client/answers';
 import { AbortedError, RefusedError, RlogError } from '#client/errors';
 import type { AppendOptions } from '#client/pending-append';
+import type { EntryContent } from '#protocol/entry';
 import type { Context } from './command';
 import { InputError } from './input/lines';
 import { EXIT, exitCodeOf, lineOf, messageOf } from './outcome';
@@ -15,9 +16,8 @@ import { Waits } from './waits';
 /** Entries without an answer, and their characters: one request in flight and the next one. */
 const WINDOW = { entries: 2_000, length: 8 * 2 ** 20 };
 
-export interface InputEntry {
+export interface InputEntry extends EntryContent {
   readonly line: number;
-  readonly message: string;
   readonly id?: string;
 }
 
@@ -89,11 +89,12 @@ class Producer {
       // The long retry budget is for failovers; a wrong address should fail quickly.
       if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });
       if (this.stop.signal.aborted) return;
-      const append = writer.append(entry.message, { ...options, id: entry.id });
+      const { line, message, ...fields } = entry;
+      const append = writer.append(message, { ...options, ...fields });
       const outcome = append.catch((error: unknown) => error as Error);
-      this.lastSentLine = entry.line;
+      this.lastSentLine = line;
       this.open.entries += 1;
-      this.open.length += entry.message.length;
+      this.open.length += message.length;
       this.accounted = this.accounted.then(async () => this.account(entry, await this.waits.explained(outcome)));
       this.accounted.catch((error: unknown) => this.stop.abort(error));
       while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)

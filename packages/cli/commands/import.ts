@@ -1,6 +1,7 @@
 /** `rlog import`: appends exported entries. Each keeps its id and message, and gets a new seq and time. */
 import { createReadStream } from 'node:fs';
 import { defineProgram } from '#process/cli/program';
+import { contentOf, type EntryContent, fieldFaults } from '#protocol/entry';
 import { fileFailure } from '../backup/explained';
 import { CONCERN, type Context, defineCommand, given } from '../command';
 import { jsonValuesIn } from '../input/json-values';
@@ -43,7 +44,7 @@ async function* entriesIn(path: string, { host }: Context): AsyncGenerator<Input
       if (isFirst && typeof seq === 'number' && seq > 1)
         host.complain(`The input begins at entry ${seq} of its log; new entries get the next seqs of this log.`);
       isFirst = false;
-      yield { line, message: stringIn(fields, 'message', line), id: stringIn(fields, 'id', line) };
+      yield entryIn(fields, line);
     }
   } catch (error) {
     throw fileFailure(path, error);
@@ -63,11 +64,13 @@ function objectIn({ text, line }: Line): Fields {
   throw new InputError(line, `is ${typeOf(value)}, not an object with "id" and "message"`);
 }
 
-function stringIn(fields: Fields, name: string, line: number): string {
-  const value = fields[name];
-  if (typeof value === 'string') return value;
-  if (value !== undefined) throw new InputError(line, `has ${typeOf(value)} as "${name}", which must be a string`);
-  throw new InputError(line, `has no "${name}"; to store each line as a message, use rlog append < FILE`);
+function entryIn(fields: object, line: number): InputEntry {
+  const faults = fieldFaults(fields).map(({ path, message }) => `"${path}" ${message}`);
+  const entry = fields as EntryContent & { readonly id?: string };
+  if (entry.id !== undefined && faults.length === 0) return { line, id: entry.id, ...contentOf(entry) };
+  if (entry.id === undefined) faults.push('"id" must be given');
+  const hint = 'to store each line as a message, use rlog append < FILE';
+  throw new InputError(line, `is not an exported entry: ${faults.join(', ')}; ${hint}`);
 }
 
 function typeOf(value: unknown): string {

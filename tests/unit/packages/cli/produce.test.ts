@@ -76,8 +76,8 @@ describe.each([
 it.each([
   ['{"id":"b","message":"b",}', 'is not valid JSON'],
   ['null', 'is null, not an object'],
-  ['{"id":7,"message":"b"}', 'has a number as "id"'],
-  ['{"type":"paid"}', 'has no "message"; to store each line as a message, use rlog append'],
+  ['{"id":7,"message":"b"}', 'is not an exported entry: "id" must be a string'],
+  ['{"message":"b"}', 'is not an exported entry: "id" must be given; to store each line as a message, use rlog append'],
 ])('rlog import says why %s is no entry', async (line, cause) => {
   const { code, complaints } = await run(['import'], { input: [exported('a'), '', line, exported('c')] });
   expect([code, complaints, stored()]).toEqual([1, expect.stringContaining(`line 3 ${cause}`), ['a']]);
