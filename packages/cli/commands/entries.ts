@@ -4,7 +4,8 @@ import type { Entry } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
-import { defineCommand, given, type Local, numberField, seqIn } from '../command';
+import { defineCommand, given, type Local, numberField } from '../command';
+import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
 import { inOneLine } from '../output';
 
@@ -36,13 +37,13 @@ export const GET = defineCommand(
   defineProgram({
     does: 'Shows the message of one entry.',
     synopsis: ['rlog get SEQ [options]'],
-    options: {},
+    options: IDENTITY,
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
     notes: 'Exit code 1: this node shows no such entry.\n\nExample:\n  rlog get 7 --json',
   }),
-  async ({ operands }, { host, log, output }) => {
-    const seq = seqIn(operands[0]);
-    const entry = await log.get(seq);
+  async ({ values, operands }, { host, log, output }) => {
+    const { seq, entry: wanted } = entryIn(operands[0] ?? '', values);
+    const entry = await log.get(wanted);
     if (entry === null) {
       host.complain(`rlog: there is no entry ${seq}`);
       return EXIT.refused;

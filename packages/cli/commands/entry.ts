@@ -1,6 +1,7 @@
 /** `rlog await` and `rlog history`: what becomes of an entry, and what has. */
 import { defineProgram } from '#process/cli/program';
-import { CONCERN, defineCommand, given, seqIn } from '../command';
+import { CONCERN, defineCommand, given } from '../command';
+import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
 import { Waits } from '../waits';
 
@@ -8,17 +9,19 @@ export const AWAIT = defineCommand(
   defineProgram({
     does: 'Waits until enough nodes hold an entry.',
     synopsis: ['rlog await SEQ [--w W] [options]'],
-    options: CONCERN,
+    options: { ...CONCERN, ...IDENTITY },
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
-    notes: `Without --w it waits for a majority. Exit code 1: not so in time.
+    notes: `Without --w it waits for a majority. A failover can give the seq of an uncommitted entry to another
+entry, so pass the id or epoch that rlog append --json printed. Exit code 1: timed out, or the entry
+was lost.
 
 Example:
-  rlog await 7 --w all --timeout 5000`,
+  rlog await 7 --id order-18 --w all --timeout 5000`,
   }),
   async ({ values, operands }, context) => {
     const { log, output } = context;
-    const seq = seqIn(operands[0]);
-    const wait = log.waitFor(seq, given({ w: values['--w'], timeoutMs: values['--timeout'] }));
+    const { seq, entry } = entryIn(operands[0] ?? '', values);
+    const wait = log.waitFor(entry, given({ w: values['--w'], timeoutMs: values['--timeout'] }));
     const held = await new Waits(context).explained(wait, { seq });
     const state = held.committed ? 'committed' : 'not committed';
     const sentence = `Entry ${held.seq} is ${state}, and on ${held.acks.join(', ')}.`;
@@ -34,13 +37,13 @@ export const HISTORY = defineCommand(
   defineProgram({
     does: 'Shows what happened to an entry, in milliseconds since the master received it.',
     synopsis: ['rlog history SEQ [options]'],
-    options: {},
+    options: IDENTITY,
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
     notes: 'Exit code 1: there is no such entry, or its history is no longer kept.\n\nExample:\n  rlog history 7',
   }),
-  async ({ operands }, { host, log, output }) => {
-    const seq = seqIn(operands[0]);
-    const history = await log.history(seq);
+  async ({ values, operands }, { host, log, output }) => {
+    const { seq, entry } = entryIn(operands[0] ?? '', values);
+    const history = await log.history(entry);
     if (history === null) {
       host.complain(`rlog: there is no entry ${seq}, or its history is no longer kept`);
       return EXIT.refused;

@@ -224,6 +224,15 @@ describe('reading', () => {
     expect(await run(['await', '3', '--w', '2'])).toMatchObject({ code: 0, out: '3\tmaster,secondary-1\tcommitted\n' });
   });
 
+  it.each(['await', 'get', 'history'])('%s fails for an entry whose seq another one has taken', async (command) => {
+    master.biography = { requestId: null, storedMs: 1, publishedMs: 2, confirmedMs: null, acks: [], committedMs: 4 };
+    const lost = { code: 1, out: '', complaints: expect.stringContaining('(409)') };
+    expect(await run([command, '3', '--id', 'id-3'])).toMatchObject({ code: 0 });
+    expect(await run([command, '3', '--id', 'mine'])).toMatchObject(lost);
+    expect(await run([command, '3::mine'])).toMatchObject(lost);
+    expect(await run([command, '3:mine'])).toMatchObject({ code: 2 });
+  });
+
   it('shows the history of an entry', async () => {
     const acks = [{ node: 'secondary-1', ms: 4 }];
     master.biography = { requestId: null, storedMs: 1, publishedMs: 2, confirmedMs: null, acks, committedMs: 4 };

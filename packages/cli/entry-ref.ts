@@ -1,0 +1,29 @@
+/** Reads which entry a command means. A failover can give an uncommitted entry's seq to another one. */
+import type { Position } from '#client/position';
+import { option } from '#process/cli/program';
+import { textField } from '#process/setting-fields';
+import { parsePosition } from '#protocol/position';
+import { given, numberField, seqIn } from './command';
+import { WrongUse } from './outcome';
+
+export const IDENTITY = {
+  '--id': option('ID', 'fail unless the entry has this id', textField(null)),
+  '--epoch': option('N', 'fail unless the entry has this epoch; SEQ:EPOCH:ID gives all three', numberField(1)),
+};
+
+interface Identity {
+  readonly '--id': string | null;
+  readonly '--epoch': number | null;
+}
+
+/** `entry` is a bare seq unless an id or epoch was given. @throws WrongUse */
+export function entryIn(text: string, values: Identity): { readonly seq: number; readonly entry: number | Position } {
+  const seq = seqIn(text.split(':')[0]);
+  const flags = given({ id: values['--id'], epoch: values['--epoch'] });
+  const hasFlags = Object.keys(flags).length > 0;
+  if (!text.includes(':')) return { seq, entry: hasFlags ? { seq, ...flags } : seq };
+  if (hasFlags) throw new WrongUse('give either SEQ:EPOCH:ID, or --id and --epoch');
+  const entry = parsePosition(text);
+  if (entry === null) throw new WrongUse(`"${text}" is not a position: write SEQ:EPOCH:ID, SEQ:EPOCH or SEQ::ID`);
+  return { seq, entry };
+}
