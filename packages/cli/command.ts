@@ -18,7 +18,7 @@ const RETRY_MS = 2_000;
 /** A transfer of many entries should survive a slow failover or a restart of the master. */
 const BULK_RETRY_MS = 30_000;
 
-const JSON_OPTION = { '--json': flag('a line of JSON for each result') };
+const JSON_OPTION = { '--json': flag('print results and errors as JSON') };
 
 const LOG_OPTIONS = {
   ...NODE_OPTIONS,
@@ -130,12 +130,12 @@ export const numberField = (min: number) =>
 
 const W_OPTION = option(
   'W',
-  'the number of nodes that must hold it, "majority" or "all"',
+  'write concern: a number of nodes, "majority" or "all"',
   settingField<WriteConcern | null>((text) => {
     if (text === 'majority' || text === 'all') return { value: text };
     return /^[1-9][0-9]{0,8}$/.test(text)
       ? { value: Number(text) }
-      : wrong(text, 'must be a number from 1 on, "majority" or "all"');
+      : wrong(text, 'must be a positive integer, "majority" or "all"');
   }, null),
   { short: 'w' },
 );
@@ -143,7 +143,7 @@ const W_OPTION = option(
 /** `--w` and `--timeout`: for appends and for waits. */
 export const CONCERN = {
   '--w': W_OPTION,
-  '--timeout': option('MS', 'milliseconds to wait for them; left out: as long as it takes', numberField(0)),
+  '--timeout': option('MS', 'milliseconds to wait for the write concern (no limit)', numberField(0)),
 };
 
 /** The options that were given; null stands for one that was not. */
@@ -157,6 +157,6 @@ export function given<Options extends object>(
 /** The seq in an operand. */
 export function seqIn(text: string | undefined): number {
   if (text === undefined || !/^[1-9][0-9]{0,14}$/.test(text))
-    throw new WrongUse(`"${text}" is no seq: a number from 1 on`);
+    throw new WrongUse(`"${text}" is not a seq: expected a positive integer`);
   return Number(text);
 }

@@ -43,9 +43,9 @@ export async function compareLogs(
     const { entry } = first;
     onSeq(seq);
     for (const other of others)
-      if (!isDeepStrictEqual(entry, other.entry)) other.stop(`entry ${seq} is not that of ${first.name}`);
+      if (!isDeepStrictEqual(entry, other.entry)) other.stop(`entry ${seq} differs from the one on ${first.name}`);
     const before = ids.add(entry.id, seq);
-    if (before !== null) first.stop(`entries ${before} and ${seq} have one id`);
+    if (before !== null) first.stop(`entries ${before} and ${seq} have the same id`);
     await Promise.all([first, ...others].map((log) => log.advance()));
   }
 }

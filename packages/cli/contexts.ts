@@ -45,7 +45,7 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
     return { current, contexts: new Map(Object.entries(contexts)) };
   } catch (error) {
     if (systemErrorCode(error) === 'ENOENT') return NONE;
-    throw new WrongUse(`the contexts in ${file} cannot be read (${fileReason(error)}): mend or delete the file`);
+    throw new WrongUse(`the contexts in ${file} cannot be read (${fileReason(error)}): fix or delete the file`);
   }
 }
 

@@ -83,6 +83,6 @@ function notRunning(dataDir: string, cause: unknown): RlogError {
 }
 
 function unreadable(dataDir: string, cause: unknown): RlogError {
-  const detail = `${join(dataDir, 'control.json')} cannot be read (${fileReason(cause)}): it is for the user who started it`;
+  const detail = `${join(dataDir, 'control.json')} cannot be read (${fileReason(cause)}): run this as the user who started the cluster`;
   return new RefusedError({ status: 403, title: 'The cluster cannot be controlled', detail });
 }

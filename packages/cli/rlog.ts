@@ -64,7 +64,7 @@ const HELP = `rlog: a replicated log at the command line.
 ${[...PROGRAMS, ...COMMANDS].map(([name, { does }]) => `  ${name.padEnd(10)}  ${does}`).join('\n')}
 
 Commands that talk to the log take --url URL[,URL] (or RLOG_URL), --token TOKEN (or RLOG_TOKEN), --token-file
-FILE, --context NAME (or RLOG_CONTEXT) and --retry MS. All take --json. Without --url they find the cluster
+FILE, --context NAME (or RLOG_CONTEXT) and --retry MS. All take --json. Without --url they use the cluster
 that rlog up or npm start runs in this folder, else a node at http://127.0.0.1:8000.
 
 Examples:
@@ -73,8 +73,8 @@ Examples:
   rlog tail -f
   rlog status
 
-Exit codes: 0 done; 1 refused, or not found; 2 wrong use; 3 not known, the entry may be stored; 4 no node
-answers, and nothing is stored.`;
+Exit codes: 0 success; 1 refused or not found; 2 usage error; 3 outcome unknown, entries may be stored;
+4 no node is reachable, and the command stored nothing.`;
 
 /** Options that may stand before the command and have a value. */
 const WITH_VALUE = ['--url', '--token', '--token-file', '--context', '--retry', '--data'];

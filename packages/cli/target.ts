@@ -25,9 +25,9 @@ const urlsField = settingField<readonly string[] | null>((text) => {
 
 /** The nodes and their token, as a context saves them. */
 export const ADDRESS_OPTIONS = {
-  '--url': option('URL', 'a node; several, comma-separated, are tried in turn', urlsField, { isList: true }),
-  '--token': option('TOKEN', 'for nodes with a token', tokenField()),
-  '--token-file': option('FILE', 'the file that holds it', pathField()),
+  '--url': option('URL', 'node URLs, comma-separated; tried in order', urlsField, { isList: true }),
+  '--token': option('TOKEN', 'bearer token, if the nodes require one', tokenField()),
+  '--token-file': option('FILE', 'read the token from this file', pathField()),
 };
 
 export const NODE_OPTIONS = {
@@ -35,11 +35,11 @@ export const NODE_OPTIONS = {
   '--url': {
     ...ADDRESS_OPTIONS['--url'],
     help: `${ADDRESS_OPTIONS['--url'].help}
-(the cluster that runs in this folder, or with the data folder RLOG_DATA, else ${URL_DEFAULT})`,
+(default: the local cluster in ./data or RLOG_DATA, else ${URL_DEFAULT})`,
     variable: 'RLOG_URL',
   },
   '--token': { ...ADDRESS_OPTIONS['--token'], variable: 'RLOG_TOKEN' },
-  '--context': option('NAME', 'nodes and token as saved by rlog context', textField(null), {
+  '--context': option('NAME', 'use the URLs and token saved by rlog context', textField(null), {
     variable: 'RLOG_CONTEXT',
   }),
 };
@@ -68,7 +68,7 @@ export async function targetOf(values: NodeValues, environment: Environment): Pr
   const { '--url': urls, '--token': token, '--token-file': file, '--context': name } = values;
   const given = file === null ? token : await readToken(file);
   if (urls !== null && name === null) return { urls, token: given, names: NO_NAMES };
-  if (urls !== null) throw new WrongUse('--context and --url both say which nodes: give one of them');
+  if (urls !== null) throw new WrongUse('--context and --url are mutually exclusive');
   const context = await contextNamed(name, environment);
   if (context === null) {
     const names = new Map((await launchedNodes(environment)).map(({ id, url }) => [url, id]));

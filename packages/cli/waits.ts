@@ -19,7 +19,7 @@ interface Wanted {
 type ReasonOf = (master: MasterReport | null) => string | null;
 
 const NO_MASTER = 'no master answers';
-const AT_MAJORITY = 'the change is made once a majority of the nodes holds it, also if this command is ended';
+const AT_MAJORITY = 'the change commits once a majority of the nodes holds it, even if you interrupt this command';
 
 export class Waits {
   private isTold = false;

@@ -69,7 +69,7 @@ it('an append that waits for a stopped node names it, and on Ctrl-C its own id',
     if (text.includes('is not known to be on secondary-1')) append.kill('SIGINT');
   }
   expect(await ended).toEqual([3, null]);
-  const [, id = ''] = /To repeat it safely: --id (\S+)/.exec(said) ?? [];
+  const [, id = ''] = /To retry safely: --id (\S+)/.exec(said) ?? [];
   expect((await rlog('start')).code).toBe(0);
   const { stdout } = await rlog('append', 'waits', '--w', 'all', '--id', id);
   expect(stdout).toMatch(/^3\t/);
@@ -88,8 +88,10 @@ it('a paused node answers nothing and acks nothing, and goes on when it is resum
 
 it('doctor finds the cluster and its broker well, bench measures it, verify finds it equal', async () => {
   const { code, stdout } = await rlog('doctor');
-  expect(stdout).toMatch(/^broker\tok\tRabbitMQ \S+ lets this user in\.$/m);
-  expect(stdout).toMatch(/^broker\tok\tIt has the queues of 2 members, and this user has the rights of a node\.$/m);
+  expect(stdout).toMatch(/^broker\tok\tRabbitMQ \S+ accepts the login\.$/m);
+  expect(stdout).toMatch(
+    /^broker\tok\tIt has the queues of 2 members, and this user has the permissions of a node\.$/m,
+  );
   expect([code, stdout]).toEqual([0, expect.not.stringContaining('fault')]);
   const bench = await rlog('bench', '--yes', '--json', '--seconds', '0.5', '--w', 'all');
   expect(JSON.parse(bench.stdout)).toMatchObject({ failures: 0, latencyMs: { p99: expect.any(Number) } });

@@ -45,7 +45,7 @@ export async function verifyBackups(paths: readonly string[], { host, output }: 
       await output.row(
         found,
         [path, entries, log ?? '-', 'complete'],
-        `${path} is whole: ${entries} ${entries === 1 ? 'entry' : 'entries'} of log ${log}${from}.`,
+        `${path} is intact: ${entries} ${entries === 1 ? 'entry' : 'entries'} of log ${log}${from}.`,
       );
     } else {
       isSound = false;

@@ -15,13 +15,14 @@ const PROGRAM = defineProgram({
   synopsis: ['rlog append MESSAGE [options]', 'rlog append [options] < FILE'],
   options: {
     ...CONCERN,
-    '--id': option('ID', 'appended once at most, however often it is sent with this id', textField(null)),
+    '--id': option('ID', 'idempotency key: a retry with the same id stores nothing twice', textField(null)),
     '--expect': option('SEQ', 'append only if the last entry of the log has this seq', numberField(0)),
-    '--bulk': flag('all lines or none'),
+    '--bulk': flag('append the lines as consecutive entries; one refused line refuses all'),
   },
   operands: { min: 0, max: 1, rule: 'one message at most: put it in quotes' },
-  notes: `Writes the seq and the nodes that hold the entry. While it waits for nodes that are away, standard
-error names them; Ctrl-C then shows the id with which to repeat the append safely.
+  notes: `Prints each entry's seq and the nodes that acknowledged it. Lines are stored in input order, and the
+first bad line stops the input. Use --w majority to continue through a failover. If the outcome of
+a single append is unknown, the error shows the id for a safe retry.
 
 Examples:
   rlog append "hello" --w majority
@@ -70,7 +71,7 @@ function complain(error: RlogError, { host, output }: Context): void {
   const { id, stored, message } = error;
   host.complain(lineOf(error, output.isJson, { id }));
   if (stored !== false && !output.isJson && !message.includes(`id ${id}`))
-    host.complain(`It ${stored === true ? 'is' : 'may be'} in the log. To repeat it safely: --id ${id}`);
+    host.complain(`It ${stored === true ? 'is' : 'may be'} in the log. To retry safely: --id ${id}`);
 }
 
 function report(receipt: Receipt, { output }: Context): Promise<void> {
@@ -90,7 +91,7 @@ async function appendAll(options: AppendOptions, context: Context): Promise<numb
   const { host, log, output } = context;
   const messages: string[] = [];
   for await (const { text } of linesIn(host.input())) messages.push(text);
-  if (messages.length === 0) throw new WrongUse('standard input has no line');
+  if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options));
   const { first, last, acks } = receipt;
   await output

@@ -14,11 +14,11 @@ const MEBIBYTE = 2 ** 20;
 
 export const BACKUP = defineCommand(
   defineProgram({
-    does: 'Saves the log to a file, to restore it from.',
+    does: 'Writes a verified backup of the log to a file.',
     synopsis: ['rlog backup FILE [options]'],
     options: {
-      '--rate': option('MIB', 'at most so many MiB a second', numberField(1)),
-      '--since': option('EARLIER', 'only what came after this backup, which a restore then needs, too', pathField()),
+      '--rate': option('MIB', 'limit the download to this many MiB per second', numberField(1)),
+      '--since': option('EARLIER', 'incremental backup: only the records after the backup file EARLIER', pathField()),
       '--overwrite': flag('replace FILE if it exists'),
       '--allow-stale': ALLOW_STALE,
     },
@@ -69,21 +69,21 @@ const untilField = settingField<{ readonly seq: number } | { readonly time: Date
 
 export const RESTORE = defineLocal(
   defineProgram({
-    does: 'Makes the data folder of a node from a backup.',
+    does: 'Restores the data folder of a node from backups.',
     synopsis: ['rlog restore FILE… --data DIR [options]'],
     options: {
       '--data': option('DIR', 'the new folder (DATA_DIR of the node); must be empty', pathField()),
-      '--node': option('NAME', 'the node that will have it: its NODE_ID (master)', nameField('master')),
-      '--log-name': option(
-        'NAME',
-        'LOG_NAME of the node (that of the log in the backup)',
-        nameField<string | null>(null),
+      '--node': option('NAME', 'NODE_ID of the node that will use the folder (master)', nameField('master')),
+      '--log-name': option('NAME', 'LOG_NAME of the node (default: from the backup)', nameField<string | null>(null)),
+      '--until': option(
+        'SEQ|TIME',
+        'point-in-time restore: stop after this seq, or before the first later timestamp',
+        untilField,
       ),
-      '--until': option('SEQ|TIME', 'nothing after this entry, or from the first later one on', untilField),
-      '--same-log': flag('the lost log itself, not a new one; an operator has to force it'),
+      '--same-log': flag('keep the log id; the restored log then needs rlog force'),
     },
     operands: { min: 1, max: Number.POSITIVE_INFINITY, rule: 'the name of a backup is needed' },
-    notes: `A backup that was made with --since follows the one that it names there.
+    notes: `List the full backup first, then its incremental backups in order.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
 that this command shows, and the others with empty folders: docs/operations/backup-retention.md.
@@ -106,8 +106,8 @@ Examples:
     const sentence = `${directory} is the folder of ${node}: the log ${log}, ${keptEntries({ first, last })}.`;
     await output.row({ directory, node, log, logName, entries, first, last }, [directory, entries, log], sentence);
     const next = sameLog
-      ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog members force ${logName}`
-      : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same and empty folders.`;
+      ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
+      : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;
     await output.say(next);
     return EXIT.done;
   },

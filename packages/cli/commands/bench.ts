@@ -10,19 +10,19 @@ const PROGRESS_MS = 1_000;
 const PERCENTILES = { p50: 50, p90: 90, p99: 99, p999: 99.9, max: 100 };
 
 const PROGRAM = defineProgram({
-  does: 'Measures the log: appends a second, and how long they take.',
+  does: 'Measures append throughput and latency.',
   synopsis: ['rlog bench [--clients N | --rate N] [options]'],
   options: {
-    '--seconds': option('S', 'how long (10)', positiveField(10)),
-    '--clients': option('N', 'callers that append again once they are answered (64)', numberField(1)),
-    '--rate': option('N', 'instead: so many appends a second, answered or not', numberField(1)),
-    '--size': option('BYTES', 'of each message (100)', wholeNumberField({ min: 1, max: 2 ** 20, fallback: 100 })),
+    '--seconds': option('S', 'duration (10)', positiveField(10)),
+    '--clients': option('N', 'closed loop: number of concurrent callers (64)', numberField(1)),
+    '--rate': option('N', 'open loop: appends per second', numberField(1)),
+    '--size': option('BYTES', 'message size (100)', wholeNumberField({ min: 1, max: 2 ** 20, fallback: 100 })),
     ...CONCERN,
     '--yes': YES,
   },
-  notes: `The messages stay in the log: it asks first. All appends go through one client, which sends those of
-the same moment in one request, as a program that uses the client does. With --rate an append counts
-from the moment at which it was due. Ctrl-C ends it early, and shows what was measured until then.
+  notes: `The test messages stay in the log, so the command asks first. All appends share one client, which
+batches them. With --rate, latency counts from the scheduled send time, which avoids coordinated
+omission. Ctrl-C stops early and prints the results so far.
 Exit code 1: appends failed, or none was answered.
 
 Examples:

@@ -58,18 +58,18 @@ const SHELLS = Object.keys(SCRIPTS);
 /** @param commands all of them, this one too */
 export function completionOf(commands: () => Commands): Command {
   const program = defineProgram({
-    does: 'Writes the completion script of a shell.',
+    does: 'Prints a shell completion script.',
     synopsis: [`rlog completion ${SHELLS.join(' | ')}`],
     options: {},
     operands: { min: 1, max: 1, rule: `the name of a shell is needed: ${SHELLS.join(', ')}` },
     notes: `Examples:
   source <(rlog completion bash)                                  for this shell
-  echo 'source <(rlog completion bash)' >> ~/.bashrc              for every one
+  echo 'source <(rlog completion bash)' >> ~/.bashrc              for every new shell
   rlog completion fish > ~/.config/fish/completions/rlog.fish`,
   });
   const write = async (shell: string, { host }: Local) => {
     const script = Object.hasOwn(SCRIPTS, shell) ? SCRIPTS[shell] : undefined;
-    if (script === undefined) throw new WrongUse(`"${shell}" is none of ${SHELLS.join(', ')}`);
+    if (script === undefined) throw new WrongUse(`"${shell}" is not one of ${SHELLS.join(', ')}`);
     await host.write(script(commands()));
     return EXIT.done;
   };

@@ -15,7 +15,8 @@ interface Change {
 
 const CHANGES: Readonly<Record<string, (name: string, saved: Contexts, values: AddressValues) => Promise<Change>>> = {
   add: async (name, { current, contexts }, values) => {
-    if (!/^[\w.-]+$/.test(name)) throw new WrongUse(`"${name}" is no name: use letters, digits, ".", "-" and "_"`);
+    if (!/^[\w.-]+$/.test(name))
+      throw new WrongUse(`"${name}" is not a valid name: use letters, digits, ".", "-" and "_"`);
     const saved = { current: current ?? name, contexts: new Map(contexts).set(name, await contextIn(values)) };
     return { saved, state: saved.current === name ? 'saved and in use' : 'saved' };
   },
@@ -33,16 +34,16 @@ const WORDS = ['list', ...Object.keys(CHANGES)];
 
 export const CONTEXT = defineLocal(
   defineProgram({
-    does: 'Saves the nodes and the token of a log under a name.',
+    does: 'Manages named contexts: saved node URLs and tokens.',
     synopsis: [
-      'rlog context                         the saved ones; * marks the one in use',
-      'rlog context add NAME --url URL      saves one, or replaces it; the first is in use at once',
-      'rlog context use NAME                commands without --url and --context go there',
+      'rlog context                         lists the contexts; * marks the current one',
+      'rlog context add NAME --url URL      adds or replaces one; the first becomes current',
+      'rlog context use NAME                makes it the default for other commands',
       'rlog context remove NAME',
     ],
     options: ADDRESS_OPTIONS,
     operands: { min: 0, max: 2, rule: 'an action and a name at most' },
-    notes: `They are in rlog/contexts.json of the folder XDG_CONFIG_HOME (~/.config), which only you can read.
+    notes: `Contexts are stored in $XDG_CONFIG_HOME/rlog/contexts.json (~/.config), readable only by you.
 
 Examples:
   rlog context add prod --url https://log-1.example,https://log-2.example --token-file ~/.prod-token
@@ -53,7 +54,7 @@ Examples:
     const saved = await readContexts(host.environment);
     if (action === 'list') return list(saved, output);
     const change = Object.hasOwn(CHANGES, action) ? CHANGES[action] : undefined;
-    if (change === undefined) throw new WrongUse(`"${action}" is none of ${WORDS.join(', ')}`);
+    if (change === undefined) throw new WrongUse(`"${action}" is not one of ${WORDS.join(', ')}`);
     if (name === undefined) throw new WrongUse('the name of a context is needed');
     const { saved: next, state } = await change(name, saved, values);
     await writeContexts(host.environment, next);

@@ -45,27 +45,27 @@ function defineControl(action: 'stop' | 'start' | 'pause' | 'resume', words: Wor
 }
 
 export const STOP = defineControl('stop', {
-  does: 'Stops nodes of the cluster that runs here, in order.',
+  does: 'Shuts down nodes of the local cluster gracefully.',
   synopsis: 'rlog stop NODE … [--data DIR]',
   example: 'rlog stop secondary-1',
 });
 
 export const START = defineControl('start', {
-  does: 'Starts nodes of the cluster that runs here again.',
+  does: 'Restarts stopped nodes of the local cluster.',
   synopsis: 'rlog start [NODE …] [--data DIR]      without NODE: all that are down',
   example: 'rlog start secondary-1',
   unnamed: { state: 'stopped', none: 'No node is down.' },
 });
 
 export const PAUSE = defineControl('pause', {
-  does: 'Freezes nodes of the cluster that runs here, like machines that hang.',
+  does: 'Suspends nodes of the local cluster, to simulate a hang.',
   synopsis: 'rlog pause NODE … [--data DIR]',
   example: 'rlog pause master',
 });
 
 export const RESUME = defineControl('resume', {
-  does: 'Lets frozen nodes go on.',
-  synopsis: 'rlog resume [NODE …] [--data DIR]     without NODE: all that are frozen',
+  does: 'Resumes paused nodes of the local cluster.',
+  synopsis: 'rlog resume [NODE …] [--data DIR]     without NODE: all paused nodes',
   example: 'rlog resume master',
-  unnamed: { state: 'paused', none: 'No node is frozen.' },
+  unnamed: { state: 'paused', none: 'No node is paused.' },
 });

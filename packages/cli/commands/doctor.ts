@@ -11,16 +11,16 @@ import { EXIT, WrongUse } from '../outcome';
 
 export const DOCTOR = defineCommand(
   defineProgram({
-    does: 'Looks for what is wrong: nodes, broker, clocks, versions, disks.',
+    does: 'Diagnoses nodes, broker, clocks, versions and disks.',
     synopsis: ['rlog doctor [options]'],
     options: {
-      '--amqp': option('URL', 'look at this broker too: login, rights, queues', textField(null), {
+      '--amqp': option('URL', 'also check this broker: login, permissions, queues', textField(null), {
         variable: 'AMQP_URL',
       }),
-      '--amqp-ca': option('FILE', 'authorities of its certificate', pathField(), { variable: 'AMQP_CA_FILE' }),
+      '--amqp-ca': option('FILE', 'CA certificates for the broker', pathField(), { variable: 'AMQP_CA_FILE' }),
     },
-    notes: `Asks the given nodes, the master, and those that it names. It changes nothing.
-Exit codes: 0 all is well, or there are warnings only; 1 there is a fault; 4 no node answers.
+    notes: `Asks the given nodes, the master and all members. It changes nothing.
+Exit codes: 0 healthy, or warnings only; 1 a check failed; 4 no node is reachable.
 
 Examples:
   rlog doctor

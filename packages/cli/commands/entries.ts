@@ -9,8 +9,8 @@ import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
 import { inOneLine } from '../output';
 
-const FROM = option('SEQ', 'begin with this entry', numberField(1));
-const COMMITTED = flag('only entries that no failover can take back');
+const FROM = option('SEQ', 'start at this entry', numberField(1));
+const COMMITTED = flag('only committed entries, which survive any failover');
 /** As `tail` of the shell. */
 const LAST = 10;
 /** A tail survives the restart of a node. */
@@ -22,7 +22,7 @@ export const LIST = defineCommand(
     synopsis: ['rlog list [options]'],
     options: {
       '--from': FROM,
-      '--limit': option('N', 'at most so many entries', numberField(1)),
+      '--limit': option('N', 'maximum number of entries', numberField(1)),
       '--committed': COMMITTED,
     },
     notes: 'Examples:\n  rlog list --from 100 --limit 10\n  rlog list --json > log.ndjson',
@@ -39,7 +39,7 @@ export const GET = defineCommand(
     synopsis: ['rlog get SEQ [options]'],
     options: IDENTITY,
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
-    notes: 'Exit code 1: this node shows no such entry.\n\nExample:\n  rlog get 7 --json',
+    notes: 'Exit code 1: the node has no such entry.\n\nExample:\n  rlog get 7 --json',
   }),
   async ({ values, operands }, { host, log, output }) => {
     const { seq, entry: wanted } = entryIn(operands[0] ?? '', values);
@@ -56,13 +56,13 @@ export const GET = defineCommand(
 
 export const TAIL = defineCommand(
   defineProgram({
-    does: 'Shows the last entries, and with -f each new one as it comes.',
+    does: 'Shows the last entries, and follows the log with -f.',
     synopsis: ['rlog tail [-f] [options]'],
     options: {
-      '--follow': { ...flag('go on with each new entry; changes nodes without a gap or a repetition'), short: 'f' },
+      '--follow': { ...flag('follow the log; fails over between nodes without gaps or duplicates'), short: 'f' },
       '--lines': option(
         'N',
-        `so many of the last entries (${LAST})`,
+        `number of entries to show (${LAST})`,
         wholeNumberField({ min: 0, max: 1e9, fallback: LAST }),
         {
           short: 'n',
@@ -71,8 +71,8 @@ export const TAIL = defineCommand(
       '--from': FROM,
       '--committed': COMMITTED,
     },
-    notes: `When a failover takes entries back, a line on standard error says from which seq on; those that
-replace them follow. With --json it is a line like {"type":"reset","from":5}.
+    notes: `When a failover truncates entries, standard error names the first truncated seq, and the new entries
+follow. With --json, standard output gets a line like {"type":"reset","from":5}.
 
 Examples:
   rlog tail -f
@@ -85,7 +85,7 @@ Examples:
     for await (const event of connect(urls, TAIL_RETRY_MS).tail({ from, committed, signal: host.signal })) {
       if (event.type === 'entry') await output.row(event.entry, [event.entry.seq, event.entry.message]);
       else if (output.isJson) await output.row(event, []);
-      else host.complain(`rlog: the entries from ${event.from} on are gone (${event.reason})`);
+      else host.complain(`rlog: the entries from ${event.from} on were truncated (${event.reason})`);
     }
     return EXIT.done;
   },

@@ -7,7 +7,7 @@ import { Waits } from '../waits';
 
 export const AWAIT = defineCommand(
   defineProgram({
-    does: 'Waits until enough nodes hold an entry.',
+    does: 'Waits until an entry meets a write concern.',
     synopsis: ['rlog await SEQ [--w W] [options]'],
     options: { ...CONCERN, ...IDENTITY },
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },
@@ -35,7 +35,7 @@ const NOT_YET = Number.MAX_SAFE_INTEGER;
 
 export const HISTORY = defineCommand(
   defineProgram({
-    does: 'Shows what happened to an entry, in milliseconds since the master received it.',
+    does: 'Shows the replication timeline of an entry, in milliseconds.',
     synopsis: ['rlog history SEQ [options]'],
     options: IDENTITY,
     operands: { min: 1, max: 1, rule: 'the seq of an entry is needed' },

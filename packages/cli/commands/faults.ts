@@ -10,7 +10,7 @@ type Faults = Readonly<Record<string, number | boolean>>;
 
 export const FAULTS = defineCommand(
   defineProgram({
-    does: 'Shows the faults that a secondary injects, and changes them.',
+    does: 'Shows or sets fault injection on a secondary.',
     synopsis: ['rlog faults --url URL [NAME=VALUE …]', 'rlog faults --url URL off'],
     options: {},
     operands: { min: 0, max: 20, rule: 'each fault once' },
@@ -34,14 +34,16 @@ Examples:
 /** @throws RlogError that names the secondaries, where it is not one secondary that is asked */
 async function faultsNow(context: Context): Promise<Faults> {
   // Of several nodes, another one may answer each time.
-  if (context.urls.length > 1) throw await whichNode('Faults are those of one node', context);
+  if (context.urls.length > 1) throw await whichNode('Faults are set on one node at a time', context);
   try {
     return await context.log.call<Faults>('GET', '/faults');
   } catch (error) {
     if (!(error instanceof RefusedError) || error.status !== 404) throw error;
     const { node, role } = await context.log.health();
-    if (role === 'master') throw await whichNode(`${node} leads, and only secondaries have faults`, context);
-    throw new RlogError(`${node} takes no faults: it must run with FAULT_INJECTION=true`, false, { cause: error });
+    if (role === 'master') throw await whichNode(`${node} is the master, and only secondaries inject faults`, context);
+    throw new RlogError(`${node} has fault injection disabled: it must run with FAULT_INJECTION=true`, false, {
+      cause: error,
+    });
   }
 }
 
@@ -62,7 +64,7 @@ function changeIn(operands: readonly string[]): Faults {
   const pairs = operands.map((text) => {
     const [, name, value] = /^([A-Za-z]+)=(true|false|[0-9]+(?:\.[0-9]+)?)$/.exec(text) ?? [];
     if (name === undefined || value === undefined)
-      throw new WrongUse(`"${text}" is no fault: write NAME=VALUE, with a number, true or false`);
+      throw new WrongUse(`"${text}" is not a fault setting: write NAME=VALUE, with a number, true or false`);
     return [name, JSON.parse(value) as number | boolean] as const;
   });
   return Object.fromEntries(pairs);

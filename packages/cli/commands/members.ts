@@ -9,24 +9,24 @@ import { Waits } from '../waits';
 import { forceLog, showPlan } from './force';
 
 const PROGRAM = defineProgram({
-  does: 'Shows the members of the log, and changes them.',
+  does: 'Lists or changes the members, or transfers leadership.',
   synopsis: [
     'rlog members                      the members as the master sees them',
-    'rlog members add NODE             admits a new node, or one that was removed',
-    'rlog members remove NODE          for good, after a question; n is smaller at once',
-    'rlog members transfer [NODE]      a planned change of master; without NODE to the most up-to-date one',
-    'rlog members what-if NODE[,NODE]  what would be left if these nodes were lost now',
-    'rlog members force [LOG]          what a force would give up; with the name of the log: do it, after a question',
+    'rlog members add NODE             adds a new or previously removed node',
+    'rlog members remove NODE          removes a node and deletes its queue; asks first',
+    'rlog members transfer [NODE]      transfers leadership; by default to the most up-to-date node',
+    'rlog members what-if NODE[,NODE]  shows the effect of losing these nodes now',
+    'rlog members force [LOG]          rlog force LOG ("new": --new); without LOG, --dry-run',
   ],
   options: { '--yes': YES },
   operands: { min: 0, max: 2, rule: 'an action and a node at most' },
-  notes: `A force is the last resort when a majority of the voters is lost for good: docs/operations/recovery.md.
+  notes: `To recover from the permanent loss of a quorum, see docs/operations/recovery.md.
 
 Examples:
   rlog members what-if secondary-1,secondary-2
   rlog members transfer secondary-1
   rlog members remove secondary-2 --yes
-  rlog members force rlog --yes`,
+  rlog members add secondary-3`,
 });
 
 type Action = (node: string | undefined, context: Context, isSure: boolean) => Promise<void>;
@@ -42,18 +42,14 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     const member = await new Waits(context).changed(log.call<Member>('POST', '/members', { id: named(node) }));
     await output.row(member, [named(node), 'is a member'], `${node} is a member.`);
     if (member.lastSeenMs === null)
-      host.complain(`The master has not heard ${node} yet. Until it runs, appends with w=all wait for it.`);
+      host.complain(`The master has had no heartbeat from ${node} yet. Until it runs, appends with w=all wait for it.`);
   },
   remove: async (node, context, isSure) => {
     const { log, output } = context;
     const loss = `This removes ${named(node)}: its queue is deleted, and it no longer counts toward a quorum.`;
     if (!isSure) await confirmChange(loss, named(node), context);
     await new Waits(context).changed(log.call('DELETE', `/members/${encodeURIComponent(named(node))}`));
-    await output.row(
-      { id: node, removed: true },
-      [named(node), 'is no member any more'],
-      `${node} is no member any more.`,
-    );
+    await output.row({ id: node, removed: true }, [named(node), 'is no member any more'], `${node} was removed.`);
   },
   transfer: async (node, { log, output }) => {
     const { master, url } = await log.transfer(node);
@@ -89,7 +85,7 @@ export const MEMBERS = defineCommand(
   PROGRAM,
   async ({ values, operands: [name = 'list', node] }, context) => {
     const action = Object.hasOwn(ACTIONS, name) ? ACTIONS[name] : undefined;
-    if (action === undefined) throw new WrongUse(`"${name}" is none of ${WORDS.join(', ')}`);
+    if (action === undefined) throw new WrongUse(`"${name}" is not one of ${WORDS.join(', ')}`);
     await action(node, context, values['--yes']);
     return EXIT.done;
   },

@@ -12,11 +12,11 @@ const TITLES = ['node', 'role', 'state', 'head', 'commit', 'lag', 'exposed', 'qu
 
 export const STATUS = defineCommand(
   defineProgram({
-    does: 'Shows the nodes: state, positions, and what is not safe yet.',
+    does: 'Shows the role, state, commit position and lag of each node.',
     synopsis: ['rlog status [--watch] [options]'],
-    options: { '--watch': flag('again each second') },
-    notes: `Asks the given nodes, the master, and those that it names. "exposed" counts entries that are not on a
-majority yet, "queue" what waited at the broker for a secondary some seconds ago (with MANAGEMENT_URL).
+    options: { '--watch': flag('refresh every second') },
+    notes: `Asks the given nodes, the master and all members. "exposed" counts entries that are not on a
+majority yet, "queue" is the recent depth of a secondary's queue at the broker (needs MANAGEMENT_URL).
 Exit code 4: no node answers.
 
 Example:

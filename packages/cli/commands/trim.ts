@@ -7,13 +7,13 @@ import { Waits } from '../waits';
 
 export const TRIM = defineCommand(
   defineProgram({
-    does: 'Gives up the entries before one, for good.',
+    does: 'Permanently deletes the entries before a seq.',
     synopsis: ['rlog trim SEQ [options]'],
     options: { '--yes': YES },
     operands: { min: 1, max: 1, rule: 'the seq of the first entry to keep is needed' },
-    notes: `All nodes give them up, once they are committed. Their ids stay known: a repeated append is still
-found. Each node frees its disk in files of 64 MiB. To trim by itself, a master has RETENTION_ENTRIES and
-its like: docs/operations/backup-retention.md.
+    notes: `Only committed entries can be trimmed. Their ids are kept, so retries are still deduplicated. Each
+node frees disk space in segments of 64 MiB. For automatic retention, see
+docs/operations/backup-retention.md.
 
 Example:
   rlog trim 1000000`,

@@ -14,17 +14,17 @@ const PROGRESS_EVERY = 256;
 
 export const VERIFY = defineCommand(
   defineProgram({
-    does: 'Reads all nodes and compares: one order, no gap, no duplicate. Or verifies backups.',
+    does: 'Checks that all nodes hold the same log, or verifies backups.',
     synopsis: [
       'rlog verify [options]',
-      'rlog verify FILE…        reads every record of backups, or in the data folders of nodes; no node is asked',
+      'rlog verify FILE…        checks every record of backup files or data folders, offline',
     ],
 
-    options: { '--committed': flag('only entries that no failover can take back') },
+    options: { '--committed': flag('only committed entries, which survive any failover') },
     operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '' },
-    notes: `Reads the given nodes, the master, and those that it names. A node that lags holds the beginning of
-the log, which is no fault. Exit codes: 1 a fault was found; 4 no fault, but a node could not be read, or no
-master says which nodes there are.
+    notes: `Reads the given nodes, the master and all members. A lagging node passes if it holds a prefix of the
+log. Exit codes: 1 a difference, gap, duplicate or damage was found; 4 the check is incomplete,
+because a node could not be read or no master listed the members.
 
 Examples:
   rlog verify --url http://127.0.0.1:8000
@@ -65,7 +65,7 @@ function soundness(count: number): string {
 
 /** Why the nodes that were read are not known to be all. */
 function shortfall(unread: readonly string[], count: number): string {
-  if (unread.length === 0) return 'No master says which nodes there are: others may not have been compared.';
+  if (unread.length === 0) return 'No master listed the members: other nodes may not have been compared.';
   return `Only ${count - unread.length} of ${count} nodes were compared. Not read: ${unread.join(', ')}.`;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Looks at the broker as a node would: whether it lets this user in, whether the user may do what a node
+ * Looks at the broker as a node would: whether it accepts the login, whether the user may do what a node
  * does with the objects of the log, and whether these are there. What it declares is gone with its
  * connection.
  */
@@ -38,7 +38,7 @@ async function examineBroker(url: string, question: BrokerQuestion): Promise<rea
   const session = new AmqpSession(opened, opened);
   try {
     const { product, version } = opened.model.connection.serverProperties;
-    return [finding('ok', `${product} ${version} lets this user in.`), ...(await examineObjects(session, question))];
+    return [finding('ok', `${product} ${version} accepts the login.`), ...(await examineObjects(session, question))];
   } finally {
     await session.close(CLOSE_MS_MAX);
   }
@@ -54,7 +54,7 @@ async function examineObjects(session: AmqpSession, { logName, members }: Broker
       return [`${node} has no queue`, look] as const;
     }),
     [
-      'this user lacks a right that a node needs',
+      'this user lacks a permission that a node needs',
       async (channel) => {
         await channel.declareQueue(own, { durable: false, exclusive: true, autoDelete: true, arguments: {} });
         await channel.bindQueue(own, names.controlExchange);
@@ -65,10 +65,12 @@ async function examineObjects(session: AmqpSession, { logName, members }: Broker
   const faults: Finding[] = [];
   for (const [what, step] of steps) {
     const result = await settled(() => session.onThrowAwayChannel('doctor', step));
-    if (result instanceof AmqpError) faults.push(finding('fault', `There ${what}: ${result.message}.`));
+    if (result instanceof AmqpError) faults.push(finding('fault', `At the broker, ${what}: ${result.message}.`));
   }
   if (faults.length > 0) return faults;
-  return [finding('ok', `It has the queues of ${members.length} members, and this user has the rights of a node.`)];
+  return [
+    finding('ok', `It has the queues of ${members.length} members, and this user has the permissions of a node.`),
+  ];
 }
 
 function finding(result: Finding['result'], says: string): Finding {

@@ -50,7 +50,7 @@ const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node th
 const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
   ['log', logSymptoms, ([node], { all }) => `${all} follow the log ${node?.health.log ?? '(none has begun)'}.`],
   ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
-  ['broker', brokerSymptoms, (_, { every }) => `${every} has a session; no queue overflows, and no policy limits one.`],
+  ['broker', brokerSymptoms, (_, { every }) => `${every} is connected; no queue overflows, and no policy limits one.`],
   ['clock', clockSymptoms, () => 'The clocks agree with that of this machine.'],
   ['version', versionSymptoms, ([node], { all }) => `${all} run version ${node?.health.version}.`],
   ['disk', diskSymptoms, (nodes) => `The fullest disk has ${leastFree(nodes)} free.`],
@@ -83,9 +83,9 @@ function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
 
 function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<Symptoms> {
   const masters = nodes.filter(({ health }) => health.role === 'master');
-  if (masterOf(nodes) === null && silent === 0) yield ['fault', 'None of the nodes leads: nothing can be appended.'];
+  if (masterOf(nodes) === null && silent === 0) yield ['fault', 'No node is the master: nothing can be appended.'];
   if (masterOf(nodes) === null && silent > 0)
-    yield ['fault', 'None of the nodes that answer leads. One that does not answer may.'];
+    yield ['fault', 'No reachable node is the master; an unreachable one may be.'];
   for (const { name, health } of masters) {
     const { status, waitingFor, unsurvivable, secondaries = [] } = health;
     const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';
@@ -99,8 +99,8 @@ function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<S
 function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   for (const { name, health } of nodes) {
     const { broker, warning, secondaries = [] } = health;
-    if (!broker.connected) yield ['fault', `${name} has no session with it${reason(broker.trouble)}.`];
-    if (broker.blocked) yield ['fault', `It takes nothing from ${name}: its memory or disk alarm is on.`];
+    if (!broker.connected) yield ['fault', `${name} is not connected to the broker${reason(broker.trouble)}.`];
+    if (broker.blocked) yield ['fault', `The broker blocks publishing by ${name}: its memory or disk alarm is on.`];
     if (broker.policies !== undefined) yield ['warning', `Its policies are ${broker.policies}.`];
     // Sentences of the node: refused queues, harmful policies, settings that endanger the log.
     if (warning !== undefined) yield ['warning', `${name} warns: ${warning}.`];
@@ -118,7 +118,7 @@ function* clockSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
     if (aheadMs === null || Math.abs(aheadMs) <= CLOCK_MS_MAX) continue;
     const seconds = Math.round(Math.abs(aheadMs) / 1_000);
     const direction = aheadMs > 0 ? 'ahead of' : 'behind';
-    yield ['warning', `${name} is ${seconds} s ${direction} this machine. Order is safe; times of entries are not.`];
+    yield ['warning', `${name} is ${seconds} s ${direction} this machine. This affects timestamps, not order.`];
   }
 }
 
@@ -126,14 +126,17 @@ function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   const versions = new Set(nodes.map(({ health }) => health.version));
   if (versions.size < 2) return;
   const each = nodes.map(({ name, health }) => `${name} ${health.version}`);
-  yield ['warning', `The nodes run different versions: ${each.join(', ')}. That is meant for an upgrade only.`];
+  yield [
+    'warning',
+    `The nodes run different versions: ${each.join(', ')}. That is expected only during a rolling upgrade.`,
+  ];
 }
 
 function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   for (const { name, disk } of nodes) {
     if (disk === null || disk.freeBytes >= ROOM * disk.freeBytesMin) continue;
     const isFull = disk.freeBytes < disk.freeBytesMin;
-    const consequence = isFull ? 'it takes no entry' : `below ${sizeOf(disk.freeBytesMin)} it takes no entry`;
+    const consequence = isFull ? 'it refuses appends' : `below ${sizeOf(disk.freeBytesMin)} it refuses appends`;
     yield [isFull ? 'fault' : 'warning', `${name} has ${sizeOf(disk.freeBytes)} free: ${consequence}.`];
   }
 }

@@ -20,7 +20,7 @@ describe('a comparison finds', () => {
 
   it('an id that has two entries', async () => {
     const [log] = await compare([[1, 2, 3]], (seq) => (seq === 3 ? '1' : String(seq)));
-    expect(log?.fault).toBe('entries 1 and 3 have one id');
+    expect(log?.fault).toBe('entries 1 and 3 have the same id');
   });
 
   it('nothing in logs that begin and end at different entries', async () => {

@@ -112,7 +112,7 @@ describe('rlog append', () => {
       3,
       `rlog: still waiting: entry 1 is not known to be on secondary-1 (Unhealthy)
 rlog: the call was aborted
-It may be in the log. To repeat it safely: --id a
+It may be in the log. To retry safely: --id a
 `,
     ]);
   });
@@ -128,17 +128,17 @@ describe('wrong use ends with 2', () => {
   it.each([
     [['apend', 'a'], 'did you mean append?'],
     [['append', 'a', 'b'], 'one message at most'],
-    [['append', 'a', '--w', '0'], '--w must be a number from 1 on'],
+    [['append', 'a', '--w', '0'], '--w must be a positive integer'],
     [['append', '--id', 'a'], '--id is for one message'],
-    [['get', 'x'], '"x" is no seq'],
+    [['get', 'x'], '"x" is not a seq'],
     [['list', '--form', '1'], 'unknown option --form; did you mean --from?'],
     [['list', '--url', 'ftp://a'], '--url must be http'],
     [['list', '--token-file', '/none'], 'the token file /none cannot be read: there is no such file or folder'],
-    [['members', 'kill'], '"kill" is none of list'],
-    [['faults', 'delay'], '"delay" is no fault'],
+    [['members', 'kill'], '"kill" is not one of list'],
+    [['faults', 'delay'], '"delay" is not a fault setting'],
     [['bench', '--rate', '5', '--clients', '5'], 'give one'],
     [['bench'], 'add --yes'],
-    [['completion', 'tcsh'], '"tcsh" is none of bash, zsh, fish'],
+    [['completion', 'tcsh'], '"tcsh" is not one of bash, zsh, fish'],
     [['stop'], 'the name of a node is needed'],
     [['upp'], 'did you mean up?'],
     [[], 'rlog COMMAND'],
@@ -296,8 +296,11 @@ describe('a command that looks at all nodes, and is given a secondary', () => {
 
   it('says that the others are not known, where it names none', async () => {
     secondary.master = null;
-    expect(await ask('doctor')).toMatchObject({ code: 1, out: expect.stringContaining('None of the nodes leads') });
-    expect(await ask('verify')).toMatchObject({ code: 4, out: expect.stringContaining('No master says which nodes') });
+    expect(await ask('doctor')).toMatchObject({ code: 1, out: expect.stringContaining('No node is the master') });
+    expect(await ask('verify')).toMatchObject({
+      code: 4,
+      out: expect.stringContaining('No master listed the members'),
+    });
   });
 
   it('names the master when it does not answer', async () => {
@@ -313,7 +316,7 @@ describe('rlog members', () => {
     expect(await run(['members', 'add', 'b'])).toMatchObject({
       code: 0,
       out: 'b\tis a member\n',
-      complaints: 'The master has not heard b yet. Until it runs, appends with w=all wait for it.\n',
+      complaints: 'The master has had no heartbeat from b yet. Until it runs, appends with w=all wait for it.\n',
     });
     expect((await run(['members'])).out).toBe('b\tUnknown\t-\t0\t0\n');
     expect(await run(['members', 'remove', 'b', '--yes'])).toMatchObject({ code: 0, questions: [] });
@@ -343,7 +346,7 @@ describe('rlog members', () => {
   });
 });
 
-const MADE = 'the change is made once a majority of the nodes holds it, also if this command is ended. ';
+const MADE = 'the change commits once a majority of the nodes holds it, even if you interrupt this command. ';
 
 it.each([
   [['trim', '5', '--yes'], '5\n', 'no-quorum', MADE],
@@ -409,10 +412,10 @@ it('rlog faults names the secondaries where none is asked, or several nodes', as
   master.health = () => ({ ...health, secondaries: [{ ...member, acked: 0, lag: 0 }] });
   expect(await run(['faults', 'delayMs=5'])).toMatchObject({
     code: 1,
-    complaints: `rlog: master leads, and only secondaries have faults: add --url ${atSecondary} (secondary-1)\n`,
+    complaints: `rlog: master is the master, and only secondaries inject faults: add --url ${atSecondary} (secondary-1)\n`,
   });
   const both = await run(['faults', 'delayMs=5', '--url', `${atMaster},${atSecondary}`]);
-  expect(both.complaints).toBe(`rlog: Faults are those of one node: add --url ${atSecondary} (secondary-1)\n`);
+  expect(both.complaints).toBe(`rlog: Faults are set on one node at a time: add --url ${atSecondary} (secondary-1)\n`);
   expect(secondary.settings.delayMs).toBe(0);
 });
 
@@ -431,7 +434,10 @@ describe('rlog verify', () => {
     master.reader.moveHead(9);
     secondary.reader.moveHead(9);
     secondary.reader.messageOf = (seq) => (seq < 5 ? `Msg${seq}` : 'other');
-    expect(await verify()).toMatchObject({ code: 1, out: expect.stringContaining('entry 5 is not that of master') });
+    expect(await verify()).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('entry 5 differs from the one on master'),
+    });
   });
 
   it('ends with 4 when a node cannot be read', async () => {

@@ -248,7 +248,7 @@ describe('rlog restore', () => {
       'drill',
     );
     expect(out).toContain('Start a with LOG_ID=0000000000000001');
-    expect(out).toContain('rlog members force drill');
+    expect(out).toContain('rlog force drill');
     expect((await inspectStore(nodeFileSystem, restored()))?.logName).toBe('drill');
   });
 

@@ -58,7 +58,7 @@ it('where nothing says which nodes, they are those of the cluster that runs here
 it('a token of a context goes to no other node', async () => {
   await context('add', 'prod', '--url', 'https://a', '--token', 'secret');
   expect(await target({ '--url': ['http://other'] })).toMatchObject({ urls: ['http://other'], token: null });
-  await expect(target({ '--url': ['http://other'], '--context': 'prod' })).rejects.toThrow('give one of them');
+  await expect(target({ '--url': ['http://other'], '--context': 'prod' })).rejects.toThrow('mutually exclusive');
 });
 
 it('a context that is named goes before the variables, and --url before all', async () => {
@@ -77,9 +77,9 @@ it('says what is wrong', async () => {
   };
   expect(await complaint('use', 'x')).toEqual([2, 'there is no context x']);
   expect(await complaint('add', 'x')).toEqual([2, '--url is needed: the nodes of the log']);
-  expect(await complaint('add', 'a b', '--url', 'http://a')).toEqual([2, expect.stringContaining('is no name')]);
+  expect(await complaint('add', 'a b', '--url', 'http://a')).toEqual([2, expect.stringContaining('is not a valid name')]);
   await context('add', 'prod', '--url', 'http://a');
   await expect(target({ '--context': 'prd' })).rejects.toThrow('did you mean prod?');
   writeFileSync(join(home, '.config/rlog/contexts.json'), '{');
-  expect(await complaint()).toEqual([2, expect.stringContaining('mend or delete the file')]);
+  expect(await complaint()).toEqual([2, expect.stringContaining('fix or delete the file')]);
 });

@@ -43,8 +43,8 @@ it.each<[string, Examined[], string]>([
     [node('master'), node('a', { log: 'b2' })],
     'log fault: The nodes hold different logs: master a1, a b2.',
   ],
-  ['no master', [node('a')], 'state fault: None of the nodes leads'],
-  ['a master that only stands by', [node('master', { status: 'standby' })], 'state fault: None of the nodes leads'],
+  ['no master', [node('a')], 'state fault: No node is the master'],
+  ['a master that only stands by', [node('master', { status: 'standby' })], 'state fault: No node is the master'],
   [
     'a recovery',
     [node('master', { status: 'recovering', waitingFor: '1 more vote' })],
@@ -58,9 +58,9 @@ it.each<[string, Examined[], string]>([
   [
     'a lost session',
     [node('master'), node('a', { broker: { connected: false, blocked: false, trouble: 'refused' } })],
-    'broker fault: a has no session with it: refused.',
+    'broker fault: a is not connected to the broker: refused.',
   ],
-  ['an alarm', [node('master', { broker: { connected: true, blocked: true } })], 'broker fault: It takes nothing'],
+  ['an alarm', [node('master', { broker: { connected: true, blocked: true } })], 'broker fault: The broker blocks'],
   [
     'a harmful policy',
     [node('master', { warning: 'the policy p limits' })],
@@ -75,12 +75,12 @@ it.each<[string, Examined[], string]>([
   [
     'a disk that is nearly full',
     [node('master', {}, { disk: { freeBytes: 1.5 * GIBIBYTE, freeBytesMin: GIBIBYTE } })],
-    'disk warning: master has 1.5 GiB free: below 1.0 GiB it takes no entry.',
+    'disk warning: master has 1.5 GiB free: below 1.0 GiB it refuses appends.',
   ],
   [
     'a full disk',
     [node('master', {}, { disk: { freeBytes: 2 ** 20, freeBytesMin: GIBIBYTE } })],
-    'disk fault: master has 1 MiB free: it takes no entry.',
+    'disk fault: master has 1 MiB free: it refuses appends.',
   ],
 ])('finds %s', (_, nodes, expected) => {
   expect(faultsOf(...nodes)).toEqual([expect.stringContaining(expected)]);
@@ -89,13 +89,13 @@ it.each<[string, Examined[], string]>([
 it('does not say that nothing leads while a node does not answer', () => {
   expect(faultsOf(node('a'), { ...node('master'), health: null, trouble: 'gone' })).toEqual([
     'nodes fault: master: gone.',
-    'state fault: None of the nodes that answer leads. One that does not answer may.',
+    'state fault: No reachable node is the master; an unreachable one may be.',
   ]);
 });
 
 it('calls well only the nodes that answer', () => {
   const said = judge([node('master'), { ...node('a'), health: null, trouble: 'gone' }]).map(({ says }) => says);
-  expect(said).toEqual(expect.arrayContaining([expect.stringMatching(/^Every node that answers has a session;/)]));
+  expect(said).toEqual(expect.arrayContaining([expect.stringMatching(/^Every node that answers is connected;/)]));
   expect(said.join('\n')).not.toMatch(/All nodes (?!that answer)|Every node (?!that answers)/);
 });
 
