@@ -117,9 +117,9 @@ test('an id that is longer than an AMQP property is in the body alone', async ()
 });
 
 test.each([
-  ['a lower epoch', ['2b', '3c', '4d'], [1, 2, 3]],
-  ['a higher epoch', [], [3]],
-])('a forced branch with %s and fewer entries resets readers at once, and only once', async (_, reigns, repeated) => {
+  ['a lower epoch', ['2b', '3c', '4d']],
+  ['a higher epoch', []],
+])('a forced branch with %s and fewer entries resets readers at once, and only once', async (_, reigns) => {
   reader.moveHead(3);
   for (const reign of reigns) reader.beginReign(reign);
   reader.moveHead(8);
@@ -132,9 +132,9 @@ test.each([
   startMaster();
   const ofBranch = () =>
     published().flatMap(({ properties: { headers } }) => (headers.log === '1a/5e' ? headers.seq : []));
-  await eventually('the branch is in the stream', () => expect(ofBranch()).toEqual(repeated));
+  await eventually('the branch is in the stream', () => expect(ofBranch()).toEqual([3]));
   await endMaster();
   reader.moveHead(4);
   startMaster();
-  await eventually('it continues', () => expect(ofBranch()).toEqual([...repeated, 4]));
+  await eventually('it continues', () => expect(ofBranch()).toEqual([3, 4]));
 });
