@@ -82,8 +82,3 @@ export interface Row {
   readonly title: string;
   measure(context: BenchContext): Promise<Measurement>;
 }
-
-/** Three digits are all that a shared machine can tell. */
-export function digits(value: number): number {
-  return Number(value.toPrecision(3));
-}

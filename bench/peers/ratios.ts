@@ -2,8 +2,10 @@
  * Our cluster beside each peer, a ratio for each load: the median of our rounds, divided by the
  * median of the peer's. Of a peer's clients the better one counts, load by load.
  */
+
+import { digits } from '../digits';
 import { median } from '../load/histogram';
-import { digits, type RowResult } from '../row';
+import type { RowResult } from '../row';
 import { LOAD_NAMES, type LoadName, type PeerRatio, type RoundMeasured, type SystemResult } from './peer';
 
 interface LoadShown {

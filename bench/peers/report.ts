@@ -2,9 +2,10 @@
  * The comparison as a person reads it: the ratios, the numbers behind them, and how each system was
  * configured. Of several rounds the medians.
  */
+
+import { digits } from '../digits';
 import { median } from '../load/histogram';
 import { markOf, tableLines } from '../report/report';
-import { digits } from '../row';
 import type { PeerRatio, PeersRun, RoundMeasured, SystemResult } from './peer';
 import { LOADS } from './ratios';
 

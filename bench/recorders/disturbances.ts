@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { digits } from '../row';
+import { digits } from '../digits';
 import type { Pauses } from './pauses';
 import { recordOf } from './preload';
 

@@ -3,7 +3,7 @@
  * cut into steps that follow one another, so that their means add up to the whole. For w=2 the way
  * leads over the secondary whose ack came first.
  */
-import { digits } from '../row';
+import { digits } from '../digits';
 import type { Row } from './step-recorder';
 
 /** Milliseconds. */

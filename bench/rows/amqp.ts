@@ -2,9 +2,10 @@
 import { connect } from 'amqplib';
 import { topologyOf } from '#protocol/topology';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { median } from '../load/histogram';
 import { inClosedLoop, MESSAGE, type Measured } from '../load/load';
-import { type BenchContext, digits, type Row, type RowResult } from '../row';
+import type { BenchContext, Row, RowResult } from '../row';
 import { append, cpuNote } from './appends';
 
 const CLIENTS = 64;

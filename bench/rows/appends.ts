@@ -2,11 +2,12 @@
  * Appending: one entry a request and a hundred, many clients and one, and what changes the rate.
  */
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { gatheredLoop } from '../load/gathered';
 import { median } from '../load/histogram';
 import { type HttpConnection, requestOf, targetOf } from '../load/http-connection';
 import { closedLoop, linesOf, type Measured, ONE_APPEND, openAll, openLoop } from '../load/load';
-import { type BenchContext, digits, type LimitName, type Measurement, type Row, type Series } from '../row';
+import type { BenchContext, LimitName, Measurement, Row, Series } from '../row';
 
 const CLIENTS = 64;
 const LINES = 100;

@@ -3,9 +3,10 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCommand } from '#launcher/broker/command';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { fill } from '../load/fill';
 import { median } from '../load/histogram';
-import { type BenchContext, digits, type Row, type RowResult } from '../row';
+import type { BenchContext, Row, RowResult } from '../row';
 import { append } from './appends';
 
 const ENTRIES = 1_000_000;

@@ -5,11 +5,12 @@
 import type { Browser, Page } from 'playwright-core';
 import { launchBrowser } from '#tools/browser';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { median } from '../load/histogram';
 import { requestOf, targetOf } from '../load/http-connection';
 import { linesOf, openLoop } from '../load/load';
 import { watchState } from '../load/read-stream';
-import { type BenchContext, digits, type Row, type RowResult } from '../row';
+import type { BenchContext, Row, RowResult } from '../row';
 import { append } from './appends';
 
 const ENTRIES_PER_SECOND = 5_000;

@@ -6,7 +6,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BenchCluster } from '../cluster';
 import { eventually } from '../cluster';
-import { digits, type Row, type RowResult } from '../row';
+import { digits } from '../digits';
+import type { Row, RowResult } from '../row';
 
 /** What `npm start -- --equal` sets. */
 const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };

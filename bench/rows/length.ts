@@ -1,8 +1,9 @@
 /** What a long log costs: memory, a start, the rate of appends. */
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { fill } from '../load/fill';
 import { median } from '../load/histogram';
-import { digits, type Row, type RowResult } from '../row';
+import type { Row, RowResult } from '../row';
 import { append } from './appends';
 import { entriesFor } from './reading';
 

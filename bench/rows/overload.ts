@@ -4,9 +4,10 @@
  * how far memory grows and how soon it is over.
  */
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { type HttpConnection, requestOf, targetOf } from '../load/http-connection';
 import { linesOf, openAll } from '../load/load';
-import { type BenchContext, digits, type Row } from '../row';
+import type { BenchContext, Row } from '../row';
 
 const LINES = 100;
 /** As many as carry the best rate, and ten times as many. */

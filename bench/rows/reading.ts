@@ -3,12 +3,13 @@
  */
 import { connect } from 'node:net';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { appendLines, fill } from '../load/fill';
 import { median } from '../load/histogram';
 import { requestOf, type Target, targetOf } from '../load/http-connection';
 import { closedLoop } from '../load/load';
 import { type Counted, countLines } from '../load/read-stream';
-import { type BenchContext, digits, type Row } from '../row';
+import type { BenchContext, Row } from '../row';
 import { append, appendOf } from './appends';
 
 /** Odd, so that one of them has the median. */

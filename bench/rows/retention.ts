@@ -5,10 +5,11 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { median } from '../load/histogram';
 import { requestOf, targetOf } from '../load/http-connection';
 import { linesOf, openLoop } from '../load/load';
-import { type BenchContext, digits, type Measurement, type Row } from '../row';
+import type { BenchContext, Measurement, Row } from '../row';
 
 const MIB = 2 ** 20;
 const SECONDARIES = 2;

@@ -4,12 +4,13 @@
  */
 import { statfsSync } from 'node:fs';
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
 import { median } from '../load/histogram';
 import { requestOf, targetOf } from '../load/http-connection';
 import { openLoop } from '../load/load';
 import { MachineWatch, worstPauses } from '../recorders/disturbances';
 import { recorderEnv } from '../recorders/preload';
-import { type BenchContext, digits, type Measurement, type Row, type RowResult, type Series } from '../row';
+import type { BenchContext, Measurement, Row, RowResult, Series } from '../row';
 import { append, appendOf } from './appends';
 
 const MIB = 2 ** 20;

@@ -1,6 +1,9 @@
 /**
  * Counts observed numbers in buckets (Prometheus: histogram). An observation is some comparisons and
  * additions and allocates nothing, so it may be made for every request and every group of records.
+ *
+ * prom-client's Histogram has no weighted observation, which the lines of a bulk append need, and
+ * would tie the store to a registry. prom-client only renders these counts.
  */
 
 /** Bounds for durations in seconds, from a sync of a fast disk to a client that waits for a node. */
