@@ -5,6 +5,7 @@
  *         └──no answer, or silence──▶ waiting ──after a pause that grows──▶ connecting
  *         └──the node asks for a token──▶ refused, until another stream is begun with one
  */
+import { createParser } from 'eventsource-parser';
 import type { StateEvent } from '#node/state/report';
 import { type KnownState, withEvent } from './known-state';
 
@@ -97,13 +98,16 @@ export class StateStream {
 async function* eventsOf(body: ReadableStream<Uint8Array>): AsyncGenerator<StateEvent | null> {
   const reader = body.getReader();
   const decoder = new TextDecoder();
-  let text = '';
+  const events: (StateEvent | null)[] = [];
+  const parser = createParser({
+    onEvent: ({ data }) => events.push(JSON.parse(data) as StateEvent),
+    onComment: () => events.push(null),
+  });
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return;
-    const parts = (text + decoder.decode(value, { stream: true })).split('\n\n');
-    text = parts.pop() ?? '';
-    for (const part of parts) yield part.startsWith('data: ') ? (JSON.parse(part.slice(6)) as StateEvent) : null;
+    parser.feed(decoder.decode(value, { stream: true }));
+    yield* events.splice(0);
   }
 }
 

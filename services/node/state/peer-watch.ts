@@ -10,6 +10,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
+import { createParser } from 'eventsource-parser';
 import { type AskNode, urlAt } from '#node/peers/ask-node';
 import type { ReportChange, StateEvent } from './report';
 
@@ -77,16 +78,14 @@ export class PeerWatch {
 
   private async take(answer: IncomingMessage, timer: NodeJS.Timeout): Promise<boolean> {
     const { node, changed } = this.options;
-    let text = '';
+    const events: string[] = [];
+    // Past the limit, the next `feed` throws.
+    const parser = createParser({ maxBufferSize: EVENT_CHARACTERS_MAX, onEvent: ({ data }) => events.push(data) });
     let count = 0;
     for await (const chunk of answer.setEncoding('utf8')) {
       timer.refresh();
-      const events = (text + chunk).split('\n\n');
-      text = events.pop() ?? '';
-      if (text.length > EVENT_CHARACTERS_MAX) return false;
-      for (const event of events) {
-        const data = /^data: (.*)$/m.exec(event)?.[1];
-        if (data === undefined) continue;
+      parser.feed(chunk as string);
+      for (const data of events.splice(0)) {
         const change = (JSON.parse(data) as StateEvent).nodes[node];
         // Another node has the address now.
         if (change === undefined) return false;
