@@ -1,7 +1,6 @@
 /**
  * The echo: `POST /echo` answers with the message that it got. The smallest service on the stack
- * that the log's nodes use; its bodies are read by koa-bodyparser, those of the log by hand
- * (shared/http/body/json.ts says why).
+ * that the log's nodes use.
  */
 
 import Router from '@koa/router';
@@ -10,6 +9,7 @@ import bodyParser from 'koa-bodyparser';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { createHttpApp, requestIdOf } from '#http/app';
+import { createJsonBodyReader } from '#http/body/json';
 import { addProbeRoutes } from '#http/probe-routes';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
@@ -22,6 +22,18 @@ const bodySchema = z.strictObject(
   { error: 'the body must be a JSON object' },
 );
 
+const readCompressed = createJsonBodyReader({ bytesMax: BODY_BYTES_MAX });
+
+/** Keeps compressed bodies from koa-bodyparser: shared/http/body/small-json.ts says why. */
+async function parseCompressed(ctx: Koa.Context, next: Koa.Next): Promise<void> {
+  if (ctx.get('content-encoding') !== '') {
+    const body = await readCompressed(ctx);
+    if ('problem' in body) return sendProblem(ctx, body.problem);
+    Object.assign(ctx.request, { body: body.value });
+  }
+  await next();
+}
+
 interface EchoAppOptions {
   readonly logger: Logger;
   /** Aborts when the server stops: `HttpServer.stopping`. */
@@ -32,7 +44,7 @@ export function createEchoApp({ logger, stopping }: EchoAppOptions): Koa {
   const router = new Router();
   const parse = bodyParser({ enableTypes: ['json'], jsonLimit: String(BODY_BYTES_MAX), strict: false });
   addProbeRoutes(router, () => ({ ready: true }));
-  router.post('/echo', parse, (ctx) => {
+  router.post('/echo', parseCompressed, parse, (ctx) => {
     const read = bodySchema.safeParse(ctx.request.body);
     if (!read.success) {
       sendProblem(ctx, invalidRequest(requestFaults(read.error, bodySchema)));
