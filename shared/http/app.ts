@@ -71,7 +71,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   app.on(READER_STALLED, (ctx: Context) => logStalledReader(logger, ctx));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
   const headers = new AnswerHeaders(http?.corsOrigins ?? []);
-  const edge: Edge = { ...options, headers, guard: guardOf(options), exact: exactRoutes(router), stalledMs };
+  const edge: Edge = { ...options, headers, guard: guardOf(options), append: appendHandler(router), stalledMs };
   app.use((ctx, next) => answer(edge, ctx, next));
   app.use(refuseQueries(router));
   app.use(router.routes());
@@ -82,7 +82,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
 interface Edge extends HttpAppOptions {
   readonly headers: AnswerHeaders;
   readonly guard: Guard;
-  readonly exact: ExactRoutes;
+  readonly append: Middleware | null;
   readonly stalledMs: number;
 }
 
@@ -97,23 +97,16 @@ function guardOf(options: HttpAppOptions): Guard {
   return () => null;
 }
 
-/** The handlers of routes by method, then by URL: one map would need a new text for each request. */
-type ExactRoutes = ReadonlyMap<string | undefined, ReadonlyMap<string | undefined, Middleware>>;
+const APPEND_PATH = '/messages';
 
 /**
- * The handlers of the routes without parameters. The router tries the regular expression of every
- * route and composes a chain for every request; it gets what is not here: a query, a parameter,
- * another way to write a path. The router must have no middleware of its own (`router.use`): it
- * would be passed by.
+ * The handler of a plain `POST /messages`, the only request that bypasses the router, which tries
+ * every route and composes a chain per request. Null: there is none, or middleware applies to it.
  */
-function exactRoutes(router: Router): ExactRoutes {
-  const plain = router.stack.filter(({ paramNames, stack }) => paramNames.length === 0 && stack.length === 1);
-  const handlersOf = (method: string) =>
-    plain
-      .filter(({ methods }) => methods.includes(method))
-      .map(({ path, stack }) => [String(path), stack[0] as Middleware] as const);
-  const methods = new Set(plain.flatMap((route) => route.methods));
-  return new Map([...methods].map((method) => [method, new Map(handlersOf(method))]));
+function appendHandler(router: Router): Middleware | null {
+  const { route, pathAndMethod } = router.match(APPEND_PATH, 'POST');
+  const chain = pathAndMethod.flatMap(({ stack }) => stack);
+  return route && chain.length === 1 ? (chain[0] as Middleware) : null;
 }
 
 /** The id of this request, which its answer carries as X-Request-Id. */
@@ -145,15 +138,14 @@ async function answer(edge: Edge, ctx: Context, next: Next): Promise<void> {
   send(edge, ctx);
 }
 
-function handle({ headers, guard, exact }: Edge, ctx: Context, next: Next): unknown {
+function handle({ headers, guard, append }: Edge, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
   const refusal = guard(ctx);
   if (refusal !== null) return sendRefusal(ctx, refusal);
-  const handler = exact.get(ctx.req.method)?.get(ctx.req.url);
-  if (handler === undefined) return next();
+  if (append === null || ctx.req.method !== 'POST' || ctx.req.url !== APPEND_PATH) return next();
   // As the router names the route that it found.
   (ctx as { _matchedRoute?: string | undefined })._matchedRoute = ctx.req.url;
-  return handler(ctx, next);
+  return append(ctx, next);
 }
 
 /** Writes a text, or sets the headers of the body that Koa writes. A tail has sent its own. */

@@ -8,8 +8,8 @@
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
-import { createJsonBodyReader, SMALL_BODY_BYTES_MAX } from '#http/body/json';
 import type { BodyBounds } from '#http/body/raw';
+import { createSmallBodyReader } from '#http/body/small-json';
 import type { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
@@ -63,13 +63,13 @@ export function addMemberRoutes(router: Router, options: MemberRoutesOptions): v
     if (change.outcome === 'done') ctx.status = 204;
     else sendUnchanged(ctx, id, change);
   });
-  const readBody = createJsonBodyReader({ ...bounds, bytesMax: Math.min(bounds.bytesMax, SMALL_BODY_BYTES_MAX) });
+  const readBody = createSmallBodyReader(bounds);
   addAdmitRoute(router, options, readBody);
   addTransferRoute(router, options, readBody);
   addForceRoutes(router, options, readBody);
 }
 
-type BodyReader = ReturnType<typeof createJsonBodyReader>;
+type BodyReader = ReturnType<typeof createSmallBodyReader>;
 
 /** The body of `POST /members`. */
 export const ADMIT = z.strictObject(

@@ -1,8 +1,8 @@
 /** Serves `POST /log/trim`: gives up the beginning of the log. */
 import type Router from '@koa/router';
 import { z } from 'zod';
-import { createJsonBodyReader, SMALL_BODY_BYTES_MAX } from '#http/body/json';
 import type { BodyBounds } from '#http/body/raw';
+import { createSmallBodyReader } from '#http/body/small-json';
 import type { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
@@ -26,7 +26,7 @@ export function addTrimRoute(
   router: Router,
   { master, waits, bounds }: { readonly master: MasterPort; readonly waits: Places; readonly bounds: BodyBounds },
 ): void {
-  const readBody = createJsonBodyReader({ ...bounds, bytesMax: Math.min(bounds.bytesMax, SMALL_BODY_BYTES_MAX) });
+  const readBody = createSmallBodyReader(bounds);
   router.post('/log/trim', async (ctx) => {
     const body = await readBody(ctx);
     if ('problem' in body) return sendProblem(ctx, body.problem);

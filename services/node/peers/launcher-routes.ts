@@ -6,7 +6,8 @@
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
-import { createJsonBodyReader, type JsonBodyReader, SMALL_BODY_BYTES_MAX } from '#http/body/json';
+import type { JsonBodyReader } from '#http/body/json';
+import { createSmallBodyReader } from '#http/body/small-json';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
 import type { Launcher } from './launcher';
@@ -28,7 +29,7 @@ interface LauncherParts {
 
 /** Adds both routes. */
 export function addLauncherRoutes(router: Router, parts: LauncherParts): void {
-  const readBody = createJsonBodyReader({ bytesMax: SMALL_BODY_BYTES_MAX, stalledMs: parts.stalledMs });
+  const readBody = createSmallBodyReader({ stalledMs: parts.stalledMs });
   for (const to of ['stop', 'start'] as const)
     router.post(`/nodes/:node/${to}`, (ctx) => turn(ctx, to, { ...parts, readBody }));
 }

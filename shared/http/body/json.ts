@@ -6,8 +6,8 @@
  * replace them by U+FFFD and a message must be read back as it was sent. Nothing keeps the body
  * alive once it is parsed: its client may wait for an hour.
  *
- * koa-bodyparser was rejected: it costs another middleware layer for each small append, and it
- * returns text in which invalid bytes are already replaced.
+ * Appends use this reader: koa-bodyparser, which serves the other routes (small-json.ts), replaces
+ * invalid bytes and has no budget for concurrent bodies.
  */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
@@ -17,13 +17,10 @@ import { type BodyBounds, readRawBody } from './raw';
 import { hasBody } from './rest';
 
 /** The parsed body, or the problem to answer with. */
-type JsonBody = { readonly value: unknown } | { readonly problem: Problem };
+export type JsonBody = { readonly value: unknown } | { readonly problem: Problem };
 
 /** Reads the body of a request. Never rejects for a fault of the body. */
 export type JsonBodyReader = (ctx: Context) => Promise<JsonBody>;
-
-/** Largest body of a route whose body is a few names and numbers. */
-export const SMALL_BODY_BYTES_MAX = 64 * 1024;
 
 /** A reader that refuses bodies of more than `bytesMax` bytes after decompression (413). */
 export function createJsonBodyReader(bounds: BodyBounds): JsonBodyReader {
@@ -40,14 +37,18 @@ export function createJsonBodyReader(bounds: BodyBounds): JsonBodyReader {
 }
 
 function parse(bytes: Buffer): JsonBody {
-  if (bytes.length === 0) return { problem: invalidRequest([{ path: '', message: 'the body is empty' }]) };
-  if (!isUtf8(bytes)) return { problem: invalidRequest([{ path: '', message: 'the body is not UTF-8' }]) };
+  if (bytes.length === 0) return invalidBody('empty');
+  if (!isUtf8(bytes)) return invalidBody('not UTF-8');
   try {
     return { value: JSON.parse(textOf(bytes)) };
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    return { problem: invalidRequest([{ path: '', message: `the body is not JSON: ${why}` }]) };
+    return invalidBody(`not JSON: ${why}`);
   }
+}
+
+export function invalidBody(what: string): JsonBody {
+  return { problem: invalidRequest([{ path: '', message: `the body is ${what}` }]) };
 }
 
 /** The text of a body in UTF-8, without the byte order mark that some editors put before it. */
@@ -56,7 +57,7 @@ export function textOf(bytes: Buffer): string {
   return bytes.toString('utf8', isMarked ? 3 : 0);
 }
 
-function contentTypeProblem(request: IncomingMessage): Problem | null {
+export function contentTypeProblem(request: IncomingMessage): Problem | null {
   const contentType = request.headers['content-type'];
   if (contentType === 'application/json') return null;
   if (contentType === undefined && !hasBody(request)) return null;

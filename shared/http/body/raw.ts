@@ -158,17 +158,17 @@ const NO_ROOM: Problem = {
 };
 
 /** The connection is closed: what is still to come of the body would be taken for a request. */
-function stalled(ms: number): Problem {
+export function stalled(ms: number): Problem {
   const detail = `the body made no progress for ${ms} ms; send it again`;
   return { kind: PROBLEM_KINDS.requestTimeout, detail, headers: { Connection: 'close' } };
 }
 
-function tooLarge(bytesMax: number): Problem {
+export function tooLarge(bytesMax: number): Problem {
   const detail = `the body is larger than ${bytesMax} bytes, the limit of this node`;
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { bytesMax } };
 }
 
-function broken(): Problem {
+export function broken(): Problem {
   return invalidRequest([{ path: '', message: 'the body is incomplete, or does not match its Content-Encoding' }]);
 }
 

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import { createEchoApp } from '#services/echo/http-app';
 import { EchoError, sendEcho } from '#services/echo/send-echo';
 import { HttpService, LogLines } from '#tests/support/http/http-service';
@@ -22,6 +23,14 @@ describe('the echo', () => {
     const answer = await service.send('POST', '/echo', body);
     expect(answer.status).toBe(400);
     expect(answer.json()).toMatchObject({ type: '/problems/invalid-request' });
+  });
+
+  it.each([
+    [200, gzipSync('{"message":"hello"}')],
+    [413, Buffer.concat([gzipSync(' '.repeat(2 ** 20 + 20_000)).subarray(0, -8), Buffer.alloc(8)])],
+  ])('of a compressed body, valid or large and corrupt, is answered %i', async (status, body) => {
+    const headers = { 'content-type': 'application/json', 'content-encoding': 'gzip' };
+    expect(await service.ask({ method: 'POST', path: '/echo', headers, body })).toMatchObject({ status });
   });
 
   it('without a server names the address and what to do', async () => {

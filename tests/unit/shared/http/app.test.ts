@@ -175,3 +175,18 @@ describe('a service with a token', () => {
     expect((await service.ask({ path: '/nothing' })).status).toBe(401);
   });
 });
+
+test.each(['/thing', '/messages'])('middleware of the router runs for POST %s', async (path) => {
+  const router = new Router();
+  router.use((ctx) => {
+    ctx.status = 403;
+  });
+  router.post(path, (ctx) => {
+    ctx.status = 201;
+  });
+  const service = await HttpService.start(({ stopping }) =>
+    createHttpApp({ logger: new LogLines().logger, router, stopping }),
+  );
+  const { status } = await service.ask({ method: 'POST', path }).finally(() => service.stop());
+  expect(status).toBe(403);
+});
