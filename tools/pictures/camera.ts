@@ -3,14 +3,12 @@ import { writeFileSync } from 'node:fs';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { launchBrowser } from '../browser';
 import { writeFontSettings } from './fonts';
-import { readPng, writePng } from './png';
+import { packPng, type Screenshot } from './png';
 
 /** Sharp on screens with small pixels, too. */
 const SHARPNESS = 2;
 /** Between two pictures of a film, in ms, where the machine is fast enough. */
 const FRAME_MS = 100;
-/** The end of a film is seen for so long before it begins again, in ms. */
-const REST_MS = 2500;
 /** A film is a picture for a page of text. */
 const BYTES_MAX = 300_000;
 
@@ -20,11 +18,6 @@ export interface Clip {
   readonly y: number;
   readonly width: number;
   readonly height: number;
-}
-
-interface Screenshot {
-  readonly png: Buffer;
-  readonly atMs: number;
 }
 
 export class Camera {
@@ -86,11 +79,7 @@ export async function clipOf(page: Page, parts: readonly Locator[]): Promise<Cli
 }
 
 function write(file: string, screenshots: readonly Screenshot[]): void {
-  const shots = screenshots.map(({ png, atMs }, at) => ({
-    picture: readPng(png),
-    durationMs: Math.round((screenshots[at + 1]?.atMs ?? atMs + REST_MS) - atMs),
-  }));
-  const content = writePng(shots);
+  const content = packPng(screenshots);
   if (content.length > BYTES_MAX) throw new Error(`${file} would have ${content.length} bytes, more than ${BYTES_MAX}`);
   writeFileSync(file, content);
   process.stderr.write(`${file}: ${Math.round(content.length / 1000)} kB\n`);
