@@ -1,0 +1,215 @@
+/** Creates the parts of a master and connects them: core, requests, broker edge and driver. */
+import type { LogReader } from '#http/reading/log-reader';
+import type { Staleness } from '#http/reading/staleness';
+import { StoreReader } from '#http/reading/store-reader';
+import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import type { NodeContext } from '#node/opening';
+import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
+import type { EntryContent } from '#protocol/entry';
+import { isInMemory } from '#protocol/store-kind';
+import { topologyOf } from '#protocol/topology';
+import { BackupSource } from '#storage/backup/source';
+import type { LogStore } from '#storage/log-store';
+import { AppendRequests } from './append-requests';
+import { AppendQueue } from './broker/appends/queue';
+import { CommittedStream } from './broker/committed/stream';
+import { MasterBroker } from './broker/master-broker';
+import { QueueWatch } from './broker/queue-watch';
+import type { MasterSettings } from './config';
+import type { MasterEvent, Trim } from './core/events';
+import { MasterMachine } from './core/master';
+import type { MasterCoreSettings as CoreSettings } from './core/settings';
+import type { MasterView } from './core/view';
+import { MasterDriver } from './driver';
+import { EntryHistory } from './history/entry-history';
+import { RecordedMachine } from './history/recorded-machine';
+import { AppendMeter } from './metrics/append-meter';
+import { OperatorRequests } from './operator-requests';
+import { OutdatedNodes } from './outdated-nodes';
+import type { MasterPort } from './ports';
+import { ReadRequests } from './read-requests';
+import { Retention } from './retention/retention';
+import { VoterClocks } from './retention/voter-clocks';
+import { MasterTracing } from './tracing';
+
+type Context = NodeContext<MasterSettings>;
+type Core = ReturnType<typeof createCore>;
+export type MasterParts = ReturnType<typeof createParts>;
+
+/** The parts that earlier ones call. Not to be used before `createParts` has returned. */
+type Late = () => { readonly requests: AppendRequests; readonly broker: MasterBroker; readonly driver: MasterDriver };
+
+export function createParts(context: Context) {
+  const { settings, store } = context;
+  const late: Late = () => all;
+  const core = createCore(context, late);
+  const { view, reader } = core;
+  const { requests, operators, reads, appends } = createRequests(core, context, late);
+  const { broker, outdated, clocks } = createBroker(core, context, late);
+  const queues = createQueueWatch(view, context);
+  const { retention: bounds } = settings;
+  const stream = createStream(reader, context);
+  const trim = async (before: number): Promise<Trim> => {
+    const published = Math.max(stream?.published ?? before, view.first - 1);
+    const isCommitted = before - 1 <= view.commit;
+    if (view.phaseName === 'reigning' && isCommitted && before - 1 > published)
+      return { outcome: 'not-published', published };
+    return operators.trim(before);
+  };
+  const retention =
+    bounds === null ? null : new Retention({ node: settings.nodeId, bounds, store, reader, view, clocks, trim });
+  const backups = new BackupSource({ ...context, view });
+  const driven = { ...core, backups, broker, queues, retention, requests, reads, operators };
+  const all = { ...driven, driver: new MasterDriver({ ...context, ...driven }), appends, outdated, stream, trim };
+  return all;
+}
+
+function createCore(context: Context, late: Late) {
+  const { settings, store, logger } = context;
+  const { opened: outline, promised, checksum, baseIndex } = store;
+  const ids = {
+    seqOfId: (id: string) => late().requests.seqOfId(id),
+    hadText: (id: string, content: EntryContent) => late().requests.hadText(id, content),
+  };
+  const history = new EntryHistory(Math.max(1, settings.historyEntries));
+  const start = { outline, promised, checksum, baseIndex, ...ids };
+  const machine =
+    settings.historyEntries === 0
+      ? new MasterMachine(coreSettings(settings, store), start)
+      : new RecordedMachine(coreSettings(settings, store), start, history);
+  const { view } = machine;
+  const reader = createReader(view, context);
+  const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
+  return { machine, view, history, reader, dispatch, tracing: MasterTracing.create(view, logger) };
+}
+
+function createRequests({ reader, dispatch, tracing }: Core, context: Context, late: Late) {
+  const { settings, store } = context;
+  const appends = new AppendMeter(settings.defaultWriteConcern);
+  const requests = new AppendRequests({
+    tracing,
+    store,
+    meter: appends,
+    reader,
+    dispatch,
+    onDamage: context.restart,
+    limit: {
+      knownBytes: () => late().broker.sizes.limit.knownBytes,
+      isKnown: (bytes) => late().broker.sizes.limit.isKnown(bytes),
+      learn: (bytes) => late().broker.sizes.learn(bytes),
+    },
+  });
+  const operators = new OperatorRequests({
+    next: () => requests.next(),
+    dispatch,
+    confirmLock: () => late().broker.confirmLock(),
+  });
+  const reads = new ReadRequests({ next: () => requests.next(), dispatch });
+  return { requests, operators, reads, appends };
+}
+
+function createBroker({ view, dispatch, tracing }: Core, context: Context, late: Late) {
+  const { settings, logger } = context;
+  const outdated = new OutdatedNodes(logger);
+  const clocks = new VoterClocks();
+  const broker = new MasterBroker(
+    {
+      tracing,
+      ...edgeOptionsOf(settings, context.brokers),
+      queueType: settings.queueType,
+      queueMaxBytes: settings.queueBytesMax,
+      members: () => view.members,
+      hasOwnQueue: settings.promotable,
+      holdsLog: () => view.holdsLog,
+      worksAlone: () => view.worksAlone(performance.now()),
+      controlExpiresMs: missedHeartbeatsMs(settings),
+    },
+    {
+      locked: () => dispatch({ type: 'locked' }),
+      up: (state) => late().driver.becomeUp(state),
+      down: () => dispatch({ type: 'down' }),
+      blockedChanged: (reason) => dispatch({ type: 'blocked', blocked: reason !== null }),
+      troubleChanged: (reason) => dispatch({ type: 'brokerTrouble', reason }),
+      messageLimitChanged: (bytesMax) => dispatch({ type: 'messageLimit', bytesMax }),
+      message: (message, replyTo, sentAt) => {
+        if ('node' in message) outdated.noteUpgraded(message.node);
+        if (message.type === 'heartbeat' && sentAt !== null && view.members.includes(message.node))
+          clocks.record(message.node, sentAt, performance.now());
+        late().driver.receive(message, replyTo);
+      },
+      malformed: (what) => outdated.noteMalformed(what),
+      callbackThrew: context.fail,
+      trace: traceTo(logger),
+    },
+  );
+  return { broker, outdated, clocks };
+}
+
+/** The stream of committed entries; null when the settings ask for none. */
+function createStream(reader: LogReader, context: Context): CommittedStream | null {
+  const { committedStream: bounds } = context.settings;
+  return bounds === null ? null : new CommittedStream({ ...besideParts(context), reader, bounds });
+}
+
+/** The queue that takes appends; null when the settings ask for none. */
+export function createAppendQueue(
+  master: MasterPort,
+  { seqOfId }: AppendRequests,
+  context: Context,
+): AppendQueue | null {
+  const { settings } = context;
+  return settings.appendQueue ? new AppendQueue({ ...besideParts(context), ...settings, master, seqOfId }) : null;
+}
+
+/** What every work at the broker beside the log itself needs. */
+function besideParts({ settings, logger, fail }: Context) {
+  return { topology: topologyOf(settings.logName), trace: traceTo(logger), fail };
+}
+
+function createReader(view: MasterView, { store, restart }: Context): StoreReader {
+  const position = () => {
+    const { firstVisible: first, head, commit, epoch, outline, phaseName } = view;
+    const logHead = phaseName === 'reigning' ? head : null;
+    return { first, head, commit, epoch: epoch.epoch, log: outline.identity, logHead };
+  };
+  const foreign = () => {
+    const { identity: log, head: lastSeq } = view;
+    return log === null || view.anotherLog(performance.now()) === null ? null : { log, lastSeq };
+  };
+  const staleness = (): Staleness | null => {
+    if (view.phaseName !== 'reigning') return 'no-master';
+    return view.quorum.ok && !view.isCutOff ? null : 'no-quorum';
+  };
+  return new StoreReader(store, view.outline, position, restart, foreign, staleness);
+}
+
+/** Null: no management API is known. */
+function createQueueWatch(view: MasterView, { settings, logger }: Context): QueueWatch | null {
+  const { managementUrl, urls } = settings.broker;
+  if (managementUrl === null) return null;
+  const topology = topologyOf(settings.logName);
+  return new QueueWatch({
+    managementUrl,
+    amqpUrl: urls[0] ?? '',
+    queueOf: (node) => topology.entriesQueue(node),
+    otherQueues: () => [topology.repliesQueue, ...view.members.map((node) => topology.controlQueue(node))],
+    appendQueues: settings.appendQueue ? topology : null,
+    queueBytesMax: settings.queueBytesMax,
+    members: () => (view.phaseName === 'reigning' ? view.members : []),
+    logger,
+    now: () => performance.now(),
+  });
+}
+
+/**
+ * What the core is told of the settings: a standby, and a node that follows a log by its id, begin
+ * none. A permission in this very folder says what LOG_ID=new says, once.
+ */
+function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
+  const logId = namedLogId(settings);
+  const mode = settings.logId === 'new' || store.mayBegin ? 'new' : 'auto';
+  const birth = settings.standby || logId !== null ? 'never' : mode;
+  const { nodeId: node, retention } = settings;
+  const idRetention = retention?.ids ?? null;
+  return { ...settings, idRetention, node, store: store.storeId, birth, logId, inMemory: isInMemory(store.kind) };
+}
