@@ -2,9 +2,10 @@
  * Keeps batches within what the broker takes in one message, and names the record that is larger
  * than that alone: neither it nor what follows it reaches a node that lacks it.
  */
-import type { Trace } from '#amqp/link';
+
 import { MessageLimit } from '#amqp/message-limit';
 import type { AmqpSession } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 import type { LogRecord } from '#protocol/record';
 import { fittingRecords, messageBytesOf } from '#protocol/wire/batch-size';
 import type { EntriesMessage } from '#protocol/wire/messages';

@@ -4,7 +4,7 @@
  * last stays in force.
  */
 import { readCertificates } from '#process/certificate-files';
-import type { Trace } from './link';
+import type { Trace } from './trace';
 
 /** The authorities in one file. */
 export class Authorities {

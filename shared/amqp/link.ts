@@ -23,11 +23,7 @@ import { AmqpConnection, closedHere } from './connection';
 import { AmqpError, amqpErrorOf, describeUrl } from './error';
 import { isConnectionLimit } from './refusal';
 import { AmqpSession, pause } from './session';
-
-/** Levels of the lines that a link logs. */
-export type TraceLevel = 'debug' | 'info' | 'warn' | 'error';
-/** Logs a constant sentence with the facts as fields. */
-export type Trace = (level: TraceLevel, event: LogEvent, fields: Readonly<Record<string, unknown>>) => void;
+import type { Trace } from './trace';
 
 interface LinkOptions {
   readonly brokers: BrokerAddresses;

@@ -12,10 +12,10 @@ import { type Identity, isForeign, logIdOf, longerOf } from '#protocol/identity'
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { hasBeginPermission } from './begin-permission';
-import { BASE, NO_BASE, readBase } from './disk/base';
+import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
 import { errorCode, type FileSystem } from './disk/file-system';
-import { isRenewalAsked, MANIFEST, MARKER, readManifest, readPromise, type StorePlace } from './disk/files';
+import { BASE, isRenewalAsked, MANIFEST, MARKER, readManifest, readPromise, type StorePlace } from './disk/files';
 import { IDS, idsUpTo } from './disk/ids/runs';
 import { runningHolderOf } from './disk/lock/lock-holder';
 import { readSalvage, type Salvage, setAsideAmong } from './disk/salvage';

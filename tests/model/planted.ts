@@ -2,26 +2,13 @@
  * Changes of the rules, each of which loses or mixes something. The search must find every one of
  * them, or it proves nothing.
  */
+
 import { includesVoter } from '#protocol/voters';
 import { majority } from '#protocol/write-concern';
-import type { Broken } from './invariants';
 import { PLANTED_TRIMS } from './planted/trims';
-import { REAL_RULES, type Rules } from './rules';
-import { type Setup, SMALL } from './setups';
-import type { Start } from './steps/starts';
-
-export interface PlantedChange {
-  readonly name: string;
-  readonly rules: Rules;
-  readonly setup: Setup;
-  readonly start: Start;
-  readonly depth: number;
-  /** As for a search: what a force gives up by itself is not looked at. */
-  readonly isExcused?: boolean;
-  /** What it breaks, and under what circumstances at most: none that the documents except. */
-  readonly breaks: Broken['rule'];
-  readonly under: Broken['circumstances'];
-}
+import type { PlantedChange } from './planted-change';
+import { REAL_RULES } from './rules';
+import { SMALL } from './setups';
 
 const most = { ...SMALL.most, losses: 1, entries: 2 };
 

@@ -2,7 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ClusterSource } from '../model/source';
 import { sentence } from '../page/format';
-import type { Setup } from './cluster/sizes';
+import type { Setup } from './cluster/setup';
 import { BrokerControls } from './controls/broker-controls';
 import { ClusterForm } from './controls/cluster-form';
 import { LastSteps } from './controls/last-steps';

@@ -3,6 +3,7 @@
  * the machine.
  */
 
+import type { ForcePlan } from '#master/core/election/force';
 import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
@@ -13,8 +14,18 @@ import { REPLIES } from './broker';
 import type { Connection } from './connection';
 import type { DiskModel } from './disk';
 import { type Envelope, pack, unpack } from './envelope';
+import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
-import type { World } from './world';
+
+interface MasterHost extends ProcessHost {
+  readonly timestamp: string;
+  clockOf(node: string): number;
+  nextRequest(): number;
+  deleteQueue(node: string): void;
+  forced(request: number, plan: ForcePlan): void;
+  memberChanged(request: number, outcome: string): void;
+  transferred(process: SimProcess, effect: Extract<MasterEffect, { do: 'transfer' }>): void;
+}
 
 interface Ask {
   readonly entries: readonly NewEntry[];
@@ -27,7 +38,7 @@ interface Ask {
 const YIELD_MS = 1_500;
 const YIELD_TO_OTHERS_MS = 10_000;
 
-export class MasterProcess extends SimProcess {
+export class MasterProcess extends SimProcess<MasterHost> {
   private readonly told = new Map<number, (answer: Answer, request: number) => void>();
   private readonly trims = new Map<number, (trim: Trim) => void>();
   private readonly reads = new Map<number, (answer: ReadIndex) => void>();
@@ -39,7 +50,7 @@ export class MasterProcess extends SimProcess {
   private readonly pending = new Set<number>();
 
   constructor(
-    world: World,
+    world: MasterHost,
     node: string,
     disk: DiskModel,
     readonly machine: MasterMachine,

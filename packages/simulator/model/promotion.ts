@@ -5,8 +5,7 @@
 import { Succession } from '#promotable/core/succession';
 import { MasterProcess } from './master-process';
 import { SecondaryProcess } from './secondary-process';
-import type { SimProcess } from './sim-process';
-import type { World } from './world';
+import type { ProcessHost, SimProcess } from './sim-process';
 
 /** Longest time that a change of role takes, in milliseconds. */
 const CHANGE_MS = 200;
@@ -16,7 +15,7 @@ export class Promotion {
   private isLooking = false;
 
   constructor(
-    private readonly world: World,
+    private readonly world: ProcessHost,
     node: string,
     isFounder: boolean,
   ) {

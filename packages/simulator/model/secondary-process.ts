@@ -12,8 +12,8 @@ import { REPLIES } from './broker';
 import type { Connection } from './connection';
 import type { DiskModel } from './disk';
 import { type Envelope, unpack } from './envelope';
+import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
-import type { World } from './world';
 
 /**
  * How long the node id is left to others, as services/secondary/broker/secondary-broker.ts does it.
@@ -38,7 +38,7 @@ export class SecondaryProcess extends SimProcess {
   private withdrawals = 0;
 
   constructor(
-    world: World,
+    world: ProcessHost,
     node: string,
     disk: DiskModel,
     private readonly core: SecondaryCore,

@@ -7,10 +7,35 @@ import type { Identity } from '#protocol/identity';
 import { LogOutline, type OutlineView } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Timeline } from '#simulator/timeline';
+import type { BrokerModel } from './broker';
 import type { Connection } from './connection';
 import type { DiskModel } from './disk';
 import { type Envelope, pack } from './envelope';
-import type { World } from './world';
+import type { Faults } from './faults';
+
+/** The part of the world (world.ts) that a process uses. */
+export interface ProcessHost {
+  readonly now: number;
+  readonly timeline: Timeline;
+  readonly random: SeededRandom;
+  readonly faults: Faults;
+  readonly broker: BrokerModel;
+  readonly processes: ReadonlyMap<string, SimProcess>;
+  readonly options: { readonly asBytes: boolean; readonly tickMs: number; readonly isPromotable?: boolean };
+  step<Effect extends { do: string }>(
+    process: SimProcess,
+    event: { type: string },
+    run: (now: number) => Effect[],
+  ): Effect[];
+  ticked(process: SimProcess): void;
+  changeRole(process: SimProcess, role: 'master' | 'secondary', delayMs: number): void;
+  installSnapshot(process: SimProcess): void;
+  isBarred(node: string): boolean;
+  halted(node: string, why: string): void;
+  renewStore(node: string): void;
+}
 
 /** What every machine shows of itself. */
 export interface Shown {
@@ -40,7 +65,7 @@ interface Serving {
   readonly limit: number;
 }
 
-export abstract class SimProcess {
+export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
   isAlive = true;
   /** Since when the session stands and says what it has to; null: it does not. */
   private upSince: number | null = null;
@@ -56,7 +81,7 @@ export abstract class SimProcess {
   snapshot: readonly LogRecord[] = [];
 
   constructor(
-    protected readonly world: World,
+    protected readonly world: Host,
     readonly node: string,
     readonly disk: DiskModel,
   ) {}

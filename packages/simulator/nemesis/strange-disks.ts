@@ -9,11 +9,27 @@ import { withNodes } from '#protocol/nodes';
 import { controlRecord, entryRecords, type LogRecord } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { type Losses, logsOf, mayBeginBeside, mayLose } from '../checks/ledger';
+import type { PromiseLedger } from '../checks/promise-ledger';
 import { Violation } from '../checks/violation';
 import type { DiskSnapshot } from '../model/disk';
 import type { MasterProcess } from '../model/master-process';
-import type { Nemesis } from './nemesis';
-import type { WildAction } from './profile';
+import type { World } from '../model/world';
+import type { Profile, WildAction } from './profile';
+
+/** The part of the nemesis (nemesis.ts) that these actions use. */
+interface Nemesis {
+  readonly world: World;
+  readonly profile: Profile;
+  readonly ledger: PromiseLedger;
+  readonly nodes: readonly string[];
+  readonly events: { lost(node: string): void };
+  some(): number;
+  plan(ms: number, run: () => void): void;
+  note(what: string, node: string): void;
+  start(node: string): void;
+  end(node: string): void;
+  takeStore(node: string, how: 'wipe' | 'damage'): void;
+}
 
 /** An operator asks again so often, and so many times, whether a force is ready. */
 const ASK_AGAIN_MS = 500;

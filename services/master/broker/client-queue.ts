@@ -4,8 +4,8 @@
  */
 import type { QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import type { Trace } from '#amqp/link';
 import type { AmqpSession } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 
 /**
  * Rejects with an `AmqpError` when there is no such queue and none can be declared.

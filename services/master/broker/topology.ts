@@ -19,9 +19,9 @@
 
 import type { AmqpChannel, QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import type { Trace } from '#amqp/link';
 import { probeQueue } from '#amqp/probe';
 import type { AmqpSession } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 import { entriesQueueArguments, type QueueType, type Topology } from '#protocol/topology';
 
 /**

@@ -15,8 +15,8 @@
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
 import { type AmqpError, amqpErrorOf } from '#amqp/error';
-import type { Trace } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 import type { WaitingClient } from '#http/wait-signal';
 import type { LogEvent } from '#protocol/log-events';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';

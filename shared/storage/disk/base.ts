@@ -10,11 +10,8 @@
  * truncation can reach it.
  */
 import type { OutlineFacts } from '#protocol/log/outline';
-import type { StorePlace } from './files';
+import { BASE, type StorePlace } from './files';
 import { readSmallFile, replaceSmallFile } from './small-file';
-
-/** File name of the base. */
-export const BASE = 'base.json';
 
 /** A point between two records. */
 export interface LogPoint {

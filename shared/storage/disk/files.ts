@@ -19,7 +19,6 @@ import { extendsLog, type Identity } from '#protocol/identity';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { removeBeginPermission } from '../begin-permission';
 import { damagedFault, laterVersionFault } from '../storage-fault';
-import { BASE } from './base';
 import type { FileSystem } from './file-system';
 import { firstIndexOf } from './segments/segment';
 import { SyncMarker } from './segments/sync-marker';
@@ -32,6 +31,8 @@ const TRIMMED_FORMAT = 2;
 
 /** File name of the manifest, `Manifest`. */
 export const MANIFEST = 'store.json';
+/** File name of the base. */
+export const BASE = 'base.json';
 const PROMISE = 'promise.json';
 /** File name of the synced marker (segments/sync-marker.ts). */
 export const MARKER = 'synced';

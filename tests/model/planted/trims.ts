@@ -1,5 +1,5 @@
 /** Changes of the rules by which a log loses its beginning, each of which loses more than that. */
-import type { PlantedChange } from '../planted';
+import type { PlantedChange } from '../planted-change';
 import { REAL_RULES } from '../rules';
 import { SMALL } from '../setups';
 

@@ -2,7 +2,7 @@
 
 import type { ProfileWish } from '#simulator/nemesis/profile';
 import { type Failure, simulate } from '#simulator/simulation';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 
 export const FIRST_SEED = 50_000;
 

@@ -13,7 +13,7 @@ import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
 import { Ballot } from '#secondary/core/voting/ballot';
 import { REAL_CORES } from '#simulator/model/world';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 import { replace, secondariesThat } from './planting';
 
 class LeadsAtOnce extends MasterMachine {

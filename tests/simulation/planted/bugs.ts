@@ -35,30 +35,15 @@ import { type SecondaryParts, secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
 import type { DiskModel } from '#simulator/model/disk';
 import { type Cores, REAL_CORES } from '#simulator/model/world';
-import type { Schedule } from '#simulator/nemesis/profile';
 import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LIST_BUGS } from './lists';
+import type { PlantedBug } from './planted-bug';
 import { replace, secondariesThat } from './planting';
 import { PLANTED_READINESS_BUGS } from './readiness';
 import { PLANTED_READ_BUGS } from './reads';
 import { PLANTED_ROLE_BUGS } from './roles';
 import { PLANTED_TRIM_BUGS } from './trims';
-
-export interface PlantedBug {
-  readonly name: string;
-  /** Within how many seeds it has to be found. */
-  readonly seeds: number;
-  /** A schedule that is known to bring it out; left out: any. */
-  readonly schedule?: Schedule;
-  /** Only a run at the borders of a log's life can show it. */
-  readonly wild?: true;
-  /** It is shown only, or soonest, where any node may lead, or (false) where roles are fixed. */
-  readonly promotable?: boolean;
-  readonly cores?: Cores;
-  /** Puts the bug into a leaf of all machines; returns what takes it out again. */
-  readonly plant?: () => () => void;
-}
 
 /** What is handed to the store is acked at once. */
 const acksBeforeStore = secondariesThat((step, { log, reporter }) => (now, event) => {

@@ -8,7 +8,7 @@ import { Reign } from '#master/core/leadership/reign';
 import { nextConfiguration, type WantedConfiguration } from '#master/core/members/configuration-change';
 import { Membership } from '#master/core/members/membership';
 import type { MembersControl } from '#protocol/record';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
 
 type Next = (list: MembersControl, wish: WantedConfiguration) => MembersControl | null;

@@ -1,6 +1,6 @@
 /** Planted bugs in the rules by which nodes report ready. */
 import { SecondaryView } from '#secondary/core/view';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
 
 export const PLANTED_READINESS_BUGS: readonly PlantedBug[] = [

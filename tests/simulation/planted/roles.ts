@@ -16,7 +16,7 @@ import { NO_PROMISE } from '#protocol/promised';
 import type { MembersControl } from '#protocol/record';
 import type { SecondaryStart } from '#secondary/core/settings';
 import { type Cores, REAL_CORES, World } from '#simulator/model/world';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
 
 /** Secondaries that begin with something else than what their disk says. */

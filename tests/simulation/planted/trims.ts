@@ -6,7 +6,7 @@ import type { MasterStart } from '#master/core/settings';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { REAL_CORES } from '#simulator/model/world';
-import type { PlantedBug } from './bugs';
+import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
 
 /** The ids of entries go with the entries. */

@@ -1,5 +1,4 @@
 /** What the page needs of a cluster's setup; a file without a schema, for the page has no use for zod. */
-export type { Setup } from './setup';
 
 /** More nodes than that are no easier to understand, and no log needs them. */
 export const NODES_MAX = 9;

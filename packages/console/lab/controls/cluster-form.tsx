@@ -1,5 +1,7 @@
 /** Opens a new cluster of the size and kind that the user wants. */
-import { type Setup, SIZES } from '../cluster/sizes';
+
+import type { Setup } from '../cluster/setup';
+import { SIZES } from '../cluster/sizes';
 
 const LEADERS: readonly (readonly [Setup['leaders'], string])[] = [
   ['master', 'One master'],

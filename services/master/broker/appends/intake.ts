@@ -13,8 +13,8 @@
 
 import { isUtf8 } from 'node:buffer';
 import { setMaxListeners } from 'node:events';
-import type { Trace } from '#amqp/link';
 import { pause } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { WaitingClient } from '#http/wait-signal';
 import { answerOf, committedAt, problemOfOutcome } from '#master/appends/answer';

@@ -15,8 +15,8 @@
  * drop the repeats (docs/amqp.md).
  */
 import { AmqpError } from '#amqp/error';
-import type { Trace } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
+import type { Trace } from '#amqp/trace';
 import type { LogReader } from '#http/reading/log-reader';
 import { CatchUpPace } from '#master/catch-up-pace';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';

@@ -1,0 +1,17 @@
+import type { Cores } from '#simulator/model/world';
+import type { Schedule } from '#simulator/nemesis/profile';
+
+export interface PlantedBug {
+  readonly name: string;
+  /** Within how many seeds it has to be found. */
+  readonly seeds: number;
+  /** A schedule that is known to bring it out; left out: any. */
+  readonly schedule?: Schedule;
+  /** Only a run at the borders of a log's life can show it. */
+  readonly wild?: true;
+  /** It is shown only, or soonest, where any node may lead, or (false) where roles are fixed. */
+  readonly promotable?: boolean;
+  readonly cores?: Cores;
+  /** Puts the bug into a leaf of all machines; returns what takes it out again. */
+  readonly plant?: () => () => void;
+}
