@@ -33,8 +33,6 @@ x-broker: &broker
   # Publishers are blocked at 40 % of it (rabbitmq.conf), long before the kernel would step in.
   mem_limit: ${BROKER_MEMORY_MIB:-1024}m
   pids_limit: 1024
-  # Erlang sizes tables by this limit, and some engines default to a billion.
-  ulimits: { nofile: 65536 }
   security_opt: [no-new-privileges:true]
   networks: [log]
   healthcheck: &broker-health

@@ -9,6 +9,8 @@
 # RabbitMQ stores salted hashes, never passwords; Erlang makes them, because it is there in every RabbitMQ image.
 set -eu
 umask 077
+# Some engines allow a billion open files. A fixed `ulimits` in compose.yaml fails on those that allow few.
+if [ "$(ulimit -n)" -gt 1048576 ]; then ulimit -n 1048576; fi
 data=/var/lib/rabbitmq
 definitions=$data/definitions.json
 
