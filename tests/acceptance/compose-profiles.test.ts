@@ -173,7 +173,7 @@ describe('the profiles equal, more and standby', () => {
         await load.more(20);
         await project.on('master', 'kill');
         await load.more(20);
-        expect((await standby.get('/readyz')).status).toBe(200);
+        await eventually('the standby is a voter', async () => expect((await standby.get('/readyz')).status).toBe(200));
         await project.on('master', 'start');
         const look = async () => expect((await master.health<MasterHealth>()).status).toBe('standby');
         await eventually('the old master is the standby', look);

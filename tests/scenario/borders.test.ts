@@ -295,7 +295,7 @@ describe('force', () => {
     const shown = cluster.force();
     expect(shown.detail).toContain("master's former store, s2's former store may hold are lost");
     expect(shown.state).toBe('fetching');
-    cluster.runUntil('it has fetched', () => other().detail.includes('It would begin'), 60_000);
+    cluster.runUntil('it has fetched', () => other().detail.includes('It would continue'), 60_000);
     expect(other()).toMatchObject({ state: 'refused', problem: 'plan-changed' });
     expect(runSupervised(cluster, 10_000)).toEqual([]);
     expect(cluster.masterMachine.view.forcedEpoch).toBeNull();

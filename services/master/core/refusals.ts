@@ -55,7 +55,7 @@ export function withoutVoters(voters: readonly string[], situation: Situation): 
 }
 
 function describe({ id, status, lastSeenMs, left }: MissingNode): string {
-  if (lastSeenMs === null) return `${id} (${status}, never heard)`;
+  if (lastSeenMs === null) return `${id} (${status}, never seen)`;
   const ago = `${(lastSeenMs / 1000).toFixed(1)} s ago`;
-  return left === true ? `${id} (stopped in order, ${ago})` : `${id} (${status}, last heard ${ago})`;
+  return left === true ? `${id} (shut down gracefully, ${ago})` : `${id} (${status}, last seen ${ago})`;
 }

@@ -75,13 +75,13 @@ export const COMMON_OPERATIONS: Operations = {
   },
   'GET /livez': {
     summary: 'Liveness probe',
-    answers: { 200: answersJson('It does.', z.strictObject({ status: z.literal('ok') })) },
+    answers: { 200: answersJson('The process is alive.', z.strictObject({ status: z.literal('ok') })) },
   },
   'GET /readyz': {
     summary: 'Readiness probe',
     description:
       'A master accepts appends; a secondary has caught up. Once all nodes are ready, all are voters of a committed configuration.',
-    answers: { 200: answersJson('It would.', z.strictObject({ status: z.literal('ready') })) },
+    answers: { 200: answersJson('The node is ready.', z.strictObject({ status: z.literal('ready') })) },
     problems: [PROBLEM_KINDS.notReady],
   },
 };

@@ -24,7 +24,7 @@ export const READING_OPERATIONS: Operations = {
         headers: {
           ...HEADERS,
           'Rlog-Position': 'Resume token of the last entry. A body that ends before its seq is incomplete.',
-          Link: 'Where the rest of the same history is, when `limit` has cut the answer.',
+          Link: 'The next page of the same history, if `limit` was reached.',
         },
       },
     },

@@ -117,7 +117,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
       state: 'fetching',
       plan: planId(best.end, facts),
       from: best.node,
-      detail: `Still fetching from ${best.node}, which has the best log that was heard: entries up to ${best.lastSeq}; this master has entries up to ${ownSeq}. ${losses(best.end, facts)}`,
+      detail: `Still fetching from ${best.node}, which has the most up-to-date reachable log: entries up to ${best.lastSeq}; this master has entries up to ${ownSeq}. ${losses(best.end, facts)}`,
     };
   return ready(facts);
 }
@@ -186,7 +186,7 @@ function listening(sought: string, { heard, isBlocked }: ForceFacts): ForcePlan 
 function ready(facts: ForceFacts): ForcePlan {
   const { self, own, ownFirst, ownSeq } = facts;
   const entries = keptEntries({ first: ownFirst, last: ownSeq });
-  const detail = `It would begin with the log of ${self}, ${entries}. ${losses(own, facts)}`;
+  const detail = `It would continue from the log of ${self}, ${entries}. ${losses(own, facts)}`;
   return { state: 'ready', plan: planId(own, facts), from: self, lastSeq: ownSeq, detail };
 }
 

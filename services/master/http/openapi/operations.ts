@@ -183,7 +183,7 @@ const MEMBERS: Operations = {
     summary: 'Transfer the leadership',
     description: 'To the node that the body names, or without a body to the most up-to-date one.',
     body: { 'application/json': TRANSFER },
-    answers: { 200: answersJson('It leads.', z.strictObject({ master: z.string(), url: z.string() })) },
+    answers: { 200: answersJson('The new master.', z.strictObject({ master: z.string(), url: z.string() })) },
     problems: [PROBLEM_KINDS.noSuccessor, ...BAD_BODY, ...REFUSALS],
   },
 };
@@ -201,7 +201,7 @@ function forcing(logName: string): Operations {
       summary: 'Force a new configuration after a permanent loss of quorum',
       description: 'The last resort: entries that only the lost nodes had are lost.',
       body: { 'application/json': forceBody(logName) },
-      answers: { 202: answersJson('It begins.', FORCED) },
+      answers: { 202: answersJson('The forced reconfiguration has started.', FORCED) },
       problems: [
         PROBLEM_KINDS.notYet,
         PROBLEM_KINDS.notRecovering,

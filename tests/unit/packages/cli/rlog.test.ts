@@ -88,7 +88,7 @@ describe('rlog append', () => {
       return { outcome: 'unresolved', problem: 'write-concern-timeout', seq, id, w, acks, stored: true };
     };
     const { code, complaints } = await run(['append', 'a', '--id', 'a', '--timeout', '0']);
-    expect([code, complaints]).toEqual([3, expect.stringContaining('to retry with the id a is safe')]);
+    expect([code, complaints]).toEqual([3, expect.stringContaining('a retry with the id a is safe')]);
   });
 
   it('that waits says for which node, and when it is interrupted, how to repeat it', async () => {

@@ -278,7 +278,7 @@ describe('a line of a request with atomic=false', () => {
     });
     const entries = (await service.ask({ path: '/messages?from=3&limit=2' })).json() as unknown as { id: string }[];
     expect(answers.slice(2, 4).map(({ id }) => id)).toEqual(entries.map(({ id }) => id));
-    expect(answers[2]?.detail).toContain(`to retry with the id ${entries[0]?.id} is safe`);
+    expect(answers[2]?.detail).toContain(`a retry with the id ${entries[0]?.id} is safe`);
   });
 
   it('takes w and timeoutMs from the query, with which its own must agree', async () => {

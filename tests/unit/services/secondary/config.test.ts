@@ -20,7 +20,7 @@ describe('the settings of a secondary', () => {
 
   it('name a variable that is nearly one of theirs, and stop with it where it is missed', () => {
     expect(readSecondarySettings({ NODE_ID: 's', DELAYMS: '5' }).misspelt).toMatchObject([{ variable: 'DELAYMS' }]);
-    expect(() => readSecondarySettings({ NODEID: 's' })).toThrow(/NODE_ID +must be set\n +NODEID +is no setting/);
+    expect(() => readSecondarySettings({ NODEID: 's' })).toThrow(/NODE_ID +must be set\n +NODEID +is not a setting/);
   });
 
   it('ignore what only a master knows', () => {

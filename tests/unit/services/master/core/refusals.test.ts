@@ -17,9 +17,9 @@ test('a refusal for want of a quorum names the rule, who is missing and since wh
   });
   expect(refusal.detail).toContain('2 of 3 nodes');
   expect(refusal.detail).toContain('1 is alive');
-  expect(refusal.detail).toContain('secondary-1 (Unhealthy, last heard 4.3 s ago)');
-  expect(refusal.detail).toContain('secondary-2 (Unknown, never heard)');
-  expect(refusal.detail).toContain('secondary-3 (stopped in order, 2.0 s ago)');
+  expect(refusal.detail).toContain('secondary-1 (Unhealthy, last seen 4.3 s ago)');
+  expect(refusal.detail).toContain('secondary-2 (Unknown, never seen)');
+  expect(refusal.detail).toContain('secondary-3 (shut down gracefully, 2.0 s ago)');
 });
 
 test('several that are alive are named in the plural', () => {
