@@ -6,6 +6,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OwnBroker } from '#launcher/broker/own-broker';
+import type { LogEvent } from '#protocol/log-events';
 import { type QueueType, topologyOf } from '#protocol/topology';
 import { SeededRandom } from '#simulator/seeded-random';
 import { type Answer, type Asked, ask } from '../support/http/ask';
@@ -203,14 +204,14 @@ export class ChaosCluster {
   }
 
   /** Lines that the node's present process has logged. */
-  lineCount(node: string, sentence: string): number {
-    return this.slot(node).process?.linesOf(sentence).length ?? 0;
+  lineCount(node: string, event: LogEvent): number {
+    return this.slot(node).process?.lines.filter((line) => line.event === event).length ?? 0;
   }
 
   /** How often any process of the node has logged it. */
-  everLogged(node: string, sentence: string): number {
+  everLogged(node: string, event: LogEvent): number {
     const lives = this.lives.filter(({ name }) => name === node);
-    return lives.reduce((sum, process) => sum + process.linesOf(sentence).length, 0);
+    return lives.reduce((sum, process) => sum + process.lines.filter((line) => line.event === event).length, 0);
   }
 
   /** What all of them have logged, in the order of time. */

@@ -74,7 +74,7 @@ export class ChaosView {
   newStores(): number {
     const { cluster } = this.parts;
     return cluster.cast.masters.reduce(
-      (sum, node) => sum + cluster.everLogged(node, 'member joined with a new store'),
+      (sum, node) => sum + cluster.everLogged(node, 'member.joined-with-new-store'),
       0,
     );
   }

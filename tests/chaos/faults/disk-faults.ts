@@ -162,9 +162,9 @@ export class DiskFaults {
   }
 
   private noticed(): number {
-    const sentence = 'a member has lost acknowledged records';
+    const event = 'member.rolled-back';
     const { cluster } = this.parts;
-    return cluster.cast.masters.reduce((sum, master) => sum + cluster.everLogged(master, sentence), 0);
+    return cluster.cast.masters.reduce((sum, master) => sum + cluster.everLogged(master, event), 0);
   }
 
   private head(): number {

@@ -79,7 +79,7 @@ export class LastAct {
   private async checkSilence(): Promise<void> {
     const { cluster } = this.parts;
     const { masters } = cluster.cast;
-    const reigns = () => masters.reduce((sum, node) => sum + cluster.everLogged(node, 'elected master'), 0);
+    const reigns = () => masters.reduce((sum, node) => sum + cluster.everLogged(node, 'leader.elected'), 0);
     const before = reigns();
     const until = performance.now() + SILENCE_MS;
     while (performance.now() < until) {
@@ -147,7 +147,7 @@ export class LastAct {
 
   private cuts(): number {
     const { cluster } = this.parts;
-    const sentences = ['truncating uncommitted records', 'truncating records that the forced branch lacks'];
-    return sentences.reduce((sum, sentence) => sum + cluster.everLogged(this.best, sentence), 0);
+    const events = ['log.truncated', 'log.truncated-to-branch'] as const;
+    return events.reduce((sum, event) => sum + cluster.everLogged(this.best, event), 0);
   }
 }

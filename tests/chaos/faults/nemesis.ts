@@ -24,7 +24,7 @@ import {
 } from './fault';
 import { MemberFaults } from './member-faults';
 
-const SESSION_ENDED = 'broker session ended';
+const SESSION_ENDED = 'broker.session-ended';
 const FIRST_MS = 60_000;
 const BROKER_AWAY = { boundMs: 60_000, everyMs: 200 };
 /** The late node comes with one of the first faults. */
@@ -207,10 +207,10 @@ export class ChaosNemesis {
 
   private async deleteQueue(node: string) {
     const { cluster } = this.parts;
-    const sentence = 'entries consumer stopped, restarting it';
-    const before = cluster.lineCount(node, sentence);
+    const event = 'entries.consumer-restarted';
+    const before = cluster.lineCount(node, event);
     await this.onBroker((channel) => channel.deleteQueue(cluster.topology.entriesQueue(node)));
-    return { node, isSeen: await this.view.seen(() => cluster.lineCount(node, sentence) > before) };
+    return { node, isSeen: await this.view.seen(() => cluster.lineCount(node, event) > before) };
   }
 
   private async closeConnections(node: string) {
