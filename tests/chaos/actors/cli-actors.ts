@@ -11,6 +11,8 @@ import type { Actor, ActorParts } from './actor';
 
 /** A process costs as much CPU as hundreds of calls. */
 const REST_MS_MAX = 8_000;
+/** The line in which a failed append or import says how far it got. */
+const STOP_REPORT = /^\{.*"acknowledged":.*$/m;
 const STDERR_LENGTH_MAX = 1_000;
 
 export const APPENDER: Actor = {
@@ -95,6 +97,9 @@ async function rlog<Row>(
   const input = lines.map((line) => `${line}\n`).join('');
   const { code, stdout, stderr } = await cluster.product.rlog([...args, '--json', '--url', urls().join(',')], input);
   told.exit = { code, stderr: stderr.slice(-STDERR_LENGTH_MAX) };
+  const [stop] = parseLines<{ acknowledged: number; unknownUntilLine?: number }>(STOP_REPORT.exec(stderr)?.[0] ?? '');
+  if (stop !== undefined)
+    told.storedLines = { min: stop.acknowledged, max: stop.unknownUntilLine ?? stop.acknowledged };
   return parseLines(stdout);
 }
 

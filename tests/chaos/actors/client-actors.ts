@@ -47,7 +47,7 @@ export const WAITER: Actor = {
     const [placement] = (await append(parts, { messages: journal.newMessages(actor, 1), w: 1 })).placements ?? [];
     if (placement === undefined) return;
     const timeoutMs = random.chance(0.3) ? drawTimeoutMs(random) : undefined;
-    await journal.record({ actor, operation: 'waitFor', timeoutMs }, async (told) => {
+    await journal.record({ actor, operation: 'waitFor', awaited: placement, timeoutMs }, async (told) => {
       const { seq } = await client.waitFor(placement.seq, { w: 'majority', timeoutMs });
       told.placements = [{ message: placement.message, seq, isCommitted: true }];
     });
@@ -64,7 +64,7 @@ export const SESSION: Actor = {
     const write = { messages: journal.newMessages(actor, 1), w: random.pick([1, 'majority'] as const) };
     const [placement] = (await append(parts, write, session)).placements ?? [];
     if (placement === undefined) return;
-    await journal.record({ actor, operation: 'session.get' }, async (told) => {
+    await journal.record({ actor, operation: 'session.get', awaited: placement }, async (told) => {
       const entry = await session.get(placement.seq);
       told.readBack = { written: placement.message, read: entry?.message ?? null };
     });

@@ -25,6 +25,8 @@ export interface Request {
   readonly messages?: readonly string[];
   /** It repeats, with the same ids, a call that failed or one that was acknowledged as committed. */
   readonly repeats?: 'failed' | 'committed';
+  /** The entry that it waits for or reads back. */
+  readonly awaited?: Placement;
   readonly timeoutMs?: number | undefined;
 }
 
@@ -56,6 +58,7 @@ export interface Failure {
   readonly stored: Stored | null;
   readonly ids: readonly string[];
   readonly problem?: {
+    readonly type?: string;
     readonly status: number;
     readonly seq?: number;
     /** In place of `seq` for a bulk append. */
@@ -71,6 +74,8 @@ export interface Told {
   placements?: readonly Placement[];
   /** The number of entries that it reported as appended or copied. */
   count?: number;
+  /** Bounds that a failed command gave for the number of its lines in the log. */
+  storedLines?: { readonly min: number; readonly max: number };
   repeated?: boolean | undefined;
   /** A session's own message, and what `get` returned for its seq. */
   readBack?: { readonly written: string; readonly read: string | null };

@@ -23,6 +23,22 @@ const WRITE_RULES = {
     return firstOf(placements, (placement) => misplaced(placement, log));
   },
 
+  'false-loss'({ awaited, failure }, log) {
+    if (awaited === undefined || failure?.problem?.type !== '/problems/other-history') return null;
+    const entry = log.at(awaited.seq);
+    const isKept = entry?.message === awaited.message && entry.epoch === awaited.epoch;
+    return isKept ? `${quote(awaited.message)} was reported as lost and is at seq ${awaited.seq}` : null;
+  },
+
+  'stopped-at'({ operation, messages = [], storedLines }, log) {
+    if (storedLines === undefined) return null;
+    const { min, max } = storedLines;
+    const stored = messages.filter((message) => log.has(message)).length;
+    // Another import of the same file may have stored more.
+    const isWrong = stored < min || (stored > max && operation !== 'rlog import');
+    return isWrong ? `reported ${min} to ${max} stored lines, and the log has ${stored}` : null;
+  },
+
   duplicate({ messages = [] }, log) {
     return firstOf(messages, (message) => {
       const seqs = log.all(message).map(({ seq }) => seq);

@@ -33,6 +33,11 @@ const weak = { isCommitted: false };
 const upTo3 = { last: { min: 3 } };
 const unreachable = failed({ name: 'UnreachableError' });
 const timedOut = (problem: object) => ({ stored: true, problem: { status: 504, ...problem } });
+const reportedLost = (epoch: number) => ({
+  awaited: { message: 'a', seq: 1, epoch, ...weak },
+  ...failed({ problem: { status: 409, type: '/problems/other-history' } }),
+});
+const stoppedAt = (min: number, max: number) => exited(3, { messages: ['a', 'b', 'lost'], storedLines: { min, max } });
 
 /** Rule, planted violation, the wrong answer, and the nearest legal one. */
 const PLANTED: [string, string, Partial<Call>, Partial<Call>][] = [
@@ -46,6 +51,9 @@ const PLANTED: [string, string, Partial<Call>, Partial<Call>][] = [
     placed('x', 1, { ...weak, epoch: 2 }),
     placed('x', 1, { ...weak, epoch: 1 }),
   ],
+  ['false-loss', 'a kept entry reported as lost', reportedLost(2), reportedLost(1)],
+  ['stopped-at', 'too many lines acknowledged', stoppedAt(3, 3), stoppedAt(2, 2)],
+  ['stopped-at', 'a stored line not in doubt', stoppedAt(0, 1), stoppedAt(0, 3)],
   ['duplicate', 'a message stored twice', { messages: ['twice'] }, { messages: ['a'] }],
   ['repeated', 'a repeat reported as new', { repeats: 'committed' }, { repeats: 'committed', repeated: true }],
   ['stored', 'a stored entry denied', { messages: ['a'], ...failed() }, { messages: ['lost'], ...failed() }],
