@@ -96,7 +96,7 @@ describe('docker compose up', () => {
   );
 
   it('has rlog in the image, also at the paths of earlier releases', async () => {
-    expect(await project.run('master', 'rlog', 'status')).toContain('secondary-2');
+    expect(await project.run('master', 'rlog', 'members')).toContain('secondary-2');
     for (const program of ['cli', 'begin', 'inspect'])
       expect(await project.run('master', 'node', `dist/services/${program}/main.js`, '--help')).toContain('--help');
   });
