@@ -80,7 +80,7 @@ describe('the greeting says', () => {
     const waiting = { ...master, notReady: 'recovering', health };
     const text = renderGreeting({ ...facts, nodes: [waiting], goneLog: '60c249b35917a53d' });
     expect(text).toContain('the log 60c249b35917a53d was kept in ./data, and the folder of no node holds any of it.');
-    expect(text).toContain('give a node its folder back');
+    expect(text).toContain('restore the folder of a node');
     expect(text).toContain('delete ./data, and start again');
     expect(text).not.toContain('members force');
   });
