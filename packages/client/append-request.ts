@@ -1,5 +1,6 @@
 /** One `POST /messages` in flight: gathered appends with `atomic=false`, or one bulk append. */
 import type { BulkReceipt, Receipt } from './answers';
+import { ATTEMPT_MS_MIN } from './call';
 import { cutOffError, errorOf, type Problem, RlogError } from './errors';
 import { type Ask, type Nodes, withTimeout } from './nodes';
 import type { PendingAppend } from './pending-append';
@@ -66,11 +67,25 @@ export class AppendRequest {
       path: '/messages',
       query: isBulk ? { w, expectedSeq } : { atomic: false, w },
       headers: { 'Content-Type': 'application/x-ndjson', 'Rlog-Order': order },
-      body: this.appends.map(({ content }) => content.body).join('\n'),
       isForMaster: true,
     };
-    // The appends have equal timeouts, so the first one has the earliest deadline.
-    return withTimeout(ask, this.first.call.leftMs);
+    const { leftMs } = this.first.call;
+    if (leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.lagOf(append) === 0))
+      return withTimeout({ ...ask, body: this.appends.map(({ content }) => content.body).join('\n') }, leftMs);
+    // A line that timed out before its deadline would be resent, and all later requests with it.
+    const lines = this.appends.map(
+      (append) => `{"timeoutMs":${Math.ceil(leftMs) + this.lagOf(append)},${append.content.body.slice(1)}`,
+    );
+    return { ...ask, body: lines.join('\n') };
+  }
+
+  /**
+   * How much later than the first append this one times out; they have equal timeouts. Rounded down,
+   * because the master decides consecutive lines with one timeout together.
+   */
+  private lagOf({ calledAt }: PendingAppend): number {
+    const stepMs = ATTEMPT_MS_MIN / 2;
+    return Math.floor((calledAt - this.first.calledAt) / stepMs) * stepMs;
   }
 }
 

@@ -23,6 +23,8 @@ import { isPassing } from './retries';
 const LINES_MAX = 1_000;
 /** Longer than an append to a busy log takes, shorter than a person notices. */
 const HOLD_MS = 100;
+/** Between requests whose calls have been held already, so that they usually arrive in order. */
+const GAP_MS = 2;
 /** Units of a body that a usual link (8 Mbit/s) and a very slow one (160 kbit/s) carry in a ms. */
 const USUAL_RATE = 1_000;
 const SLOW_RATE = 20;
@@ -52,7 +54,11 @@ export class Appender {
   private inFlight: AppendRequest[] = [];
   private readonly counts = { ids: 0, calls: 0, requests: 0, overdue: 0 };
   private lastResult: 'none' | 'delivered' | 'failed' = 'none';
-  private failedAt = 0;
+  private failedAt = Number.NEGATIVE_INFINITY;
+  /** All calls from number `since` on have this `w`. */
+  private latestW: { readonly w: AppendOptions['w']; readonly since: number } = { w: undefined, since: 0 };
+  /** A call has failed since `prune`, which otherwise need not scan a long queue for each request. */
+  private needsPruning = false;
   private pausedUntil = 0;
   private isDue = false;
   private timer: ReturnType<typeof setTimeout> | undefined;
@@ -70,14 +76,14 @@ export class Appender {
   append(message: string, options: AppendOptions): Promise<Receipt> {
     const id = options.id ?? this.newId();
     const body = JSON.stringify({ message, id, expectedSeq: options.expectedSeq });
-    return this.enqueue({ body, isBulk: false, options }, [id], id === options.id) as Promise<Receipt>;
+    return this.enqueue({ body, isBulk: false, options: { ...options } }, [id], id === options.id) as Promise<Receipt>;
   }
 
   async appendMany(entries: readonly NewEntry[], options: AppendOptions): Promise<BulkReceipt> {
     const ids = entries.map(({ id }) => id ?? this.newId());
     const body = entries.map((entry, at) => JSON.stringify({ ...entry, id: ids[at] })).join('\n');
     const hasGivenId = entries.some(({ id }, at) => id === ids[at]);
-    const receipt = await this.enqueue({ body, isBulk: true, options }, ids, hasGivenId);
+    const receipt = await this.enqueue({ body, isBulk: true, options: { ...options } }, ids, hasGivenId);
     return { ...receipt, id: ids.at(-1) } as BulkReceipt;
   }
 
@@ -92,6 +98,7 @@ export class Appender {
     const append = new PendingAppend(this.counts.calls, content, call);
     this.own.track(ids, append.receipt);
     this.queue.push(append);
+    if (!append.waitsLike(this.latestW)) this.latestW = { w: content.options.w, since: append.order };
     call.watch((error) => {
       this.fail(append, error);
       this.wake();
@@ -103,6 +110,7 @@ export class Appender {
   private fail(append: PendingAppend, error: RlogError): void {
     if (append.isSettled) return;
     append.fail(error);
+    this.needsPruning = true;
     if (!this.isFailStop || (this.stop !== null && this.stop.order < append.order)) return;
     const stopped = new AbortedError(`an earlier append of this writer failed: ${error.message}`, false, {
       cause: error,
@@ -140,7 +148,8 @@ export class Appender {
   private prune(): void {
     const { stop } = this;
     if (stop !== null) for (const append of this.queue) if (append.order > stop.order) this.fail(append, stop.error);
-    this.queue = this.queue.filter(({ isSettled }) => !isSettled);
+    if (this.needsPruning) this.queue = this.queue.filter(({ isSettled }) => !isSettled);
+    this.needsPruning = false;
     this.recall(({ appends, answered }) => answered < appends.length && appends.every(({ isSettled }) => isSettled));
   }
 
@@ -157,9 +166,17 @@ export class Appender {
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
     if (this.mayOverlap(last, next)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
-    const rate = this.queue.every((append) => append.waitsLike(last.first.content.options)) ? SLOW_RATE : USUAL_RATE;
+    const rate = this.latestW.since <= last.first.order ? SLOW_RATE : USUAL_RATE;
     const backedOff = this.failedAt + Math.min(this.failedAt - last.sentAt, OVERDUE_MS);
-    return Math.max(this.pausedUntil, last.sentAt + HOLD_MS + last.length / rate, backedOff);
+    return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
+  }
+
+  /** A call is held once, not once for each blocked request before it, unless requests have just failed. */
+  private heldUntil(last: AppendRequest, next: PendingAppend): number {
+    const [oldest = last] = this.inFlight;
+    const hasJustFailed = last.sentAt - this.failedAt < HOLD_MS;
+    const since = hasJustFailed ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, next.calledAt));
+    return Math.max(since + HOLD_MS, last.sentAt + GAP_MS);
   }
 
   private mayOverlap(last: AppendRequest, next: PendingAppend): boolean {

@@ -27,7 +27,7 @@ export interface CallKind {
 /** Time for a node's own timeout answer to arrive; it says more than a local timeout can. */
 const GRACE_MS = 1_000;
 /** Less time than this is not worth another attempt. */
-const ATTEMPT_MS_MIN = 20;
+export const ATTEMPT_MS_MIN = 20;
 /** A longer timer would fire at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 

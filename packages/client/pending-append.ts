@@ -25,6 +25,7 @@ export interface AppendContent {
 
 export class PendingAppend {
   readonly receipt: Promise<Receipt | BulkReceipt>;
+  readonly calledAt: number = performance.now();
   isSettled = false;
   private resolve!: (receipt: Receipt | BulkReceipt) => void;
   private reject!: (error: RlogError) => void;
