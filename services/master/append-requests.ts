@@ -11,7 +11,6 @@
 import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
-import type { LogRecord } from '#protocol/record';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
 import type { HadText, SeqOfId } from './core/admission/idempotency';
@@ -29,6 +28,7 @@ import type {
 import type { Answer, Append, Await, MasterEffect, MasterEvent } from './core/events';
 import { entryMessageBytes } from './core/size-limit';
 import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
+import { RecordBatcher } from './record-batcher';
 import type { MasterTracing } from './tracing';
 
 /** Node's longest timer, 24 days; a longer timeout is as good as none. */
@@ -82,8 +82,11 @@ export class AppendRequests {
   private failure: unknown = null;
   /** The last timestamp, and the milliseconds of which it is the text. */
   private stamp = { ms: 0, text: '' };
+  private readonly records: RecordBatcher;
 
-  constructor(private readonly options: AppendRequestsOptions) {}
+  constructor(private readonly options: AppendRequestsOptions) {
+    this.records = new RecordBatcher(options.store);
+  }
 
   /** A number for the next request, of whatever kind. */
   next(): number {
@@ -155,7 +158,7 @@ export class AppendRequests {
   /** Reads what the core asks for, and tells it. */
   load({ request, indexes }: Extract<MasterEffect, { do: 'load' }>): void {
     const { dispatch, onDamage } = this.options;
-    Promise.all(indexes.map((index) => this.read(index))).then(
+    Promise.all(indexes.map((index) => this.records.read(index))).then(
       (read) => dispatch({ type: 'loaded', request, records: read.flat() }),
       (error: unknown) => {
         // The core looks again, and finds that the entry was trimmed.
@@ -171,10 +174,6 @@ export class AppendRequests {
     if (appends === null) return;
     if (answer === GONE) this.options.meter.left(appends);
     else this.options.meter.ended(appends, answer);
-  }
-
-  private read(index: number): Promise<readonly LogRecord[]> {
-    return this.options.store.read(index, { to: index, maxBytes: 1, maxRecords: 1 });
   }
 
   /** Returns before the wait begins: see `submit`. */

@@ -20,12 +20,19 @@ type OutcomeOf<Name extends SectionOutcome['outcome']> = Extract<SectionOutcome,
 
 /** Media type of the answer. */
 const NDJSON = 'application/x-ndjson';
+/** Keeps the piece of an answer that waits for a slow client small. */
+const JOINED_LINES_MAX = 128;
 const LINE_FEED = 0x0a;
+
+interface Ended {
+  readonly count: number;
+  readonly outcome: SectionOutcome | Problem;
+}
 
 /** How the lines of one request have ended, until the client has been told. */
 export class LineAnswers implements LineListener {
   /** By the number of the first line; lines that were told together are one item. */
-  private readonly ended = new Map<number, { readonly count: number; readonly outcome: SectionOutcome | Problem }>();
+  private readonly ended = new Map<number, Ended>();
   /** The first line that has not been taken. */
   private at = 0;
   private failure: Error | null = null;
@@ -69,7 +76,7 @@ export class LineAnswers implements LineListener {
       });
     const texts: Buffer[] = [];
     let bytes = 0;
-    for (let end = this.ended.get(this.at); end !== undefined && bytes < CHUNK_BYTES; end = this.ended.get(this.at)) {
+    for (let end = this.joined(); end !== undefined && bytes < CHUNK_BYTES; end = this.joined()) {
       const text = await this.textOf(this.at, end.count, end.outcome);
       this.ended.delete(this.at);
       this.at += end.count;
@@ -78,6 +85,17 @@ export class LineAnswers implements LineListener {
     }
     if (bytes === 0) throw this.failure ?? new Error(`line ${this.at} has ended without an outcome`);
     return Buffer.concat(texts);
+  }
+
+  /** The next lines that have ended. Repeats end one by one; consecutive entries are joined, to be read once. */
+  private joined(): Ended | undefined {
+    for (;;) {
+      const end = this.ended.get(this.at);
+      const next = end && this.ended.get(this.at + end.count);
+      if (end === undefined || next === undefined || end.count >= JOINED_LINES_MAX || !continues(end, next)) return end;
+      this.ended.delete(this.at + end.count);
+      this.ended.set(this.at, { count: end.count + next.count, outcome: next.outcome });
+    }
   }
 
   private async textOf(at: number, count: number, outcome: SectionOutcome | Problem): Promise<Buffer> {
@@ -123,6 +141,15 @@ export class LineAnswers implements LineListener {
     }
     return Buffer.from(text.replaceAll('}\n', ending), 'latin1');
   }
+}
+
+function continues({ outcome: first }: Ended, { outcome: next, count }: Ended): boolean {
+  if (!isRepeat(first) || !isRepeat(next)) return false;
+  return next.seq === first.seq + count && next.w === first.w && next.acks.join() === first.acks.join();
+}
+
+function isRepeat(outcome: Ended['outcome']): outcome is OutcomeOf<'acknowledged'> {
+  return 'outcome' in outcome && outcome.outcome === 'acknowledged' && outcome.repeated;
 }
 
 function lineOf(problem: Problem): string {

@@ -311,6 +311,15 @@ describe('a line of a request with atomic=false', () => {
     );
   });
 
+  it('that is repeated shares its reads with the lines around it', async () => {
+    const lines = Array.from({ length: 500 }, (_, at) => ({ message: `m${at}`, id: `id${at}` }));
+    const first = linesOf(await post(lines));
+    const reads = [jest.spyOn(store, 'read'), jest.spyOn(store, 'readEntries')];
+    const again = linesOf(await post([...lines.slice(250), ...lines.slice(0, 250)]));
+    expect(again).toEqual([...first.slice(250), ...first.slice(0, 250)].map((line) => ({ ...line, status: 200 })));
+    expect(reads.flatMap(({ mock }) => mock.calls).length).toBeLessThan(20);
+  });
+
   it('does not keep its message in memory while it waits', async () => {
     asked.splice(0);
     const { socket, texts } = await stream(['a', { message: 'b', w: 2 }, { message: 'c', w: 2, id: 'c' }]);

@@ -1,0 +1,47 @@
+/**
+ * Reads single records for the comparison of repeated appends. Consecutive ones that are requested in
+ * one turn share a read: a retried request has up to 100,000 of them, and a read costs about 0.3 ms.
+ */
+import type { LogRecord } from '#protocol/record';
+import type { LogStore } from '#storage/log-store';
+
+const READ_BYTES_MAX = 2 ** 20;
+
+interface Run {
+  readonly range: { readonly from: number; to: number };
+  readonly records: Promise<readonly LogRecord[]>;
+}
+
+export class RecordBatcher {
+  /** The run that has not been started, and can still grow. */
+  private open: Run | null = null;
+
+  constructor(private readonly store: Pick<LogStore, 'read'>) {}
+
+  /** Resolves with the record, or with none beyond the end of the log. Rejects as `LogStore.read` does. */
+  async read(index: number): Promise<readonly LogRecord[]> {
+    if (this.open?.range.to !== index - 1) {
+      const range = { from: index, to: index };
+      this.open = { range, records: Promise.resolve().then(() => this.readRun(range)) };
+    }
+    const { range, records } = this.open;
+    range.to = index;
+    return (await records).slice(index - range.from, index - range.from + 1);
+  }
+
+  private async readRun(range: Run['range']): Promise<readonly LogRecord[]> {
+    if (this.open?.range === range) this.open = null;
+    const { from, to } = range;
+    let records: readonly LogRecord[] = [];
+    while (from + records.length <= to) {
+      const more = await this.store.read(from + records.length, {
+        to,
+        maxBytes: READ_BYTES_MAX,
+        maxRecords: to - from + 1,
+      });
+      if (more.length === 0) break;
+      records = records.concat(more);
+    }
+    return records;
+  }
+}
