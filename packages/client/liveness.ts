@@ -2,8 +2,12 @@
  * Finds out that a node which owes an answer has hung or is cut off. Its connections stay open then,
  * and a request would wait for as long as they do. A node that works answers `/livez` also while an
  * append waits for others, so silence there ends the request, which is sent again elsewhere.
+ *
+ * A master that is cut off from the broker still answers, and cannot learn that it was replaced. While
+ * it reports no quorum the other nodes are probed too, and one that is current in another epoch ends
+ * the request.
  */
-import { cutOffError, lostError, type RlogError } from './errors';
+import { cutOffError, lostError, type RlogError, UnreachableError } from './errors';
 
 /** Most requests are answered sooner, and cost no probe. */
 const PROBE_EVERY_MS = 1_000;
@@ -17,18 +21,23 @@ const PROBED_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY
 
 type OnLost = (error: RlogError) => void;
 
+interface LivenessOptions {
+  readonly urls: readonly string[];
+  readonly fetch: typeof fetch;
+}
+
 export class Liveness {
   /** By address of the node. */
   private readonly nodes = new Map<string, WatchedNode>();
 
-  constructor(private readonly fetch: typeof globalThis.fetch) {}
+  constructor(private readonly options: LivenessOptions) {}
 
   /**
    * Calls `onLost` once if the node stops answering.
    * @returns ends the watch
    */
   watch(base: string, onLost: OnLost): () => void {
-    const node = this.nodes.get(base) ?? new WatchedNode(base, this.fetch);
+    const node = this.nodes.get(base) ?? new WatchedNode(base, this.options);
     this.nodes.set(base, node);
     node.add(onLost);
     return () => {
@@ -47,7 +56,7 @@ class WatchedNode {
 
   constructor(
     private readonly base: string,
-    private readonly fetch: typeof globalThis.fetch,
+    private readonly options: LivenessOptions,
   ) {}
 
   get isUnwatched(): boolean {
@@ -84,12 +93,10 @@ class WatchedNode {
     const late = new Error(`it has not answered a probe for ${PROBE_MS_MAX} ms`);
     this.timer = setTimeout(() => probe.abort(late), PROBE_MS_MAX);
     try {
-      // Browsers refuse `fetch` as a method of another object.
-      const { fetch } = this;
-      const response = await fetch(`${this.base}/livez`, { signal: probe.signal });
+      const headers = await this.headersOf(this.base, probe.signal);
       this.wasUnreachable = false;
-      await response.body?.cancel();
-      return null;
+      if (headers.get('Rlog-Stale') !== 'no-quorum' || !(await this.isReplaced(headers, probe.signal))) return null;
+      return new UnreachableError(`${this.base} is cut off, and another master has been elected`, 'unknown');
     } catch (error) {
       if (probe.signal.reason === late) return lostError(this.base, late);
       // A node that shuts down refuses connections and still answers, so one refusal is tolerated.
@@ -99,5 +106,20 @@ class WatchedNode {
     } finally {
       clearTimeout(this.timer);
     }
+  }
+
+  private async isReplaced(own: Headers, signal: AbortSignal): Promise<boolean> {
+    const others = this.options.urls.filter((url) => url !== this.base);
+    const answers = await Promise.all(others.map((url) => this.headersOf(url, signal).catch(() => null)));
+    const epoch = own.get('Rlog-Epoch');
+    return answers.some((other) => other?.has('Rlog-Stale') === false && (other.get('Rlog-Epoch') ?? epoch) !== epoch);
+  }
+
+  private async headersOf(base: string, signal: AbortSignal): Promise<Headers> {
+    // Browsers refuse `fetch` as a method of another object.
+    const { fetch } = this.options;
+    const response = await fetch(`${base}/livez`, { signal });
+    await response.body?.cancel();
+    return response.headers;
   }
 }

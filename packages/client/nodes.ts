@@ -56,7 +56,7 @@ export class Nodes {
   private readonly liveness: Liveness;
 
   constructor(private readonly options: NodesOptions) {
-    this.liveness = new Liveness(options.fetch);
+    this.liveness = new Liveness(options);
   }
 
   /** Address of the node to ask. */

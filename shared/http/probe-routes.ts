@@ -4,6 +4,7 @@
  */
 import type Router from '@koa/router';
 import { PROBLEM_KINDS, sendProblem } from './problem';
+import type { LogReader } from './reading/log-reader';
 
 /** `reason` is a sentence that says why the node is not ready and what would make it ready. */
 export type Readiness = { readonly ready: true } | { readonly ready: false; readonly reason: string };
@@ -11,9 +12,15 @@ export type Readiness = { readonly ready: true } | { readonly ready: false; read
 /** Paths that need no bearer token. */
 export const PROBE_PATHS: ReadonlySet<string> = new Set(['/livez', '/readyz']);
 
-/** Adds both routes. `/livez` always answers 200, `/readyz` 200 or 503 with the reason. */
-export function addProbeRoutes(router: Router, readiness: () => Readiness): void {
+/**
+ * Adds both routes. `/livez` always answers 200, `/readyz` 200 or 503 with the reason.
+ * @param reader of a log node; by its epoch and staleness a waiting client finds out that its master was replaced
+ */
+export function addProbeRoutes(router: Router, readiness: () => Readiness, reader?: LogReader): void {
   router.get('/livez', (ctx) => {
+    const stale = reader?.staleness() ?? null;
+    if (reader !== undefined) ctx.set('Rlog-Epoch', String(reader.position().epoch));
+    if (stale !== null) ctx.set('Rlog-Stale', stale);
     ctx.body = { status: 'ok' };
   });
   router.get('/readyz', (ctx) => {

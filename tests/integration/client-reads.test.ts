@@ -68,7 +68,6 @@ it(
       expect(theirs.seq).toBe(seq);
       await expect(clientOf(former).get(theirs, { timeoutMs: 100 })).rejects.toMatchObject({ name: 'TimeoutError' });
       expect(await clientOf(former, next).get(theirs)).toMatchObject({ message: 'theirs' });
-      await former.kill();
       expect(await waited).toMatchObject({ kind: 'other-history' });
     } finally {
       await link.close();

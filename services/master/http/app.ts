@@ -78,7 +78,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addIndexRoute(router, 'master', operations);
   addProblemRoutes(router);
   addDocumentRoutes(router, 'master', operations);
-  addProbeRoutes(router, () => master.readiness());
+  addProbeRoutes(router, () => master.readiness(), master.reader);
   if (metrics !== undefined) addMetricsRoute(router, metrics);
   router.get('/health', async (ctx) => {
     const exposure = await master.exposure();

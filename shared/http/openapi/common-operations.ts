@@ -75,7 +75,12 @@ export const COMMON_OPERATIONS: Operations = {
   },
   'GET /livez': {
     summary: 'Liveness probe',
-    answers: { 200: answersJson('The process is alive.', z.strictObject({ status: z.literal('ok') })) },
+    answers: {
+      200: {
+        ...answersJson('The process is alive.', z.strictObject({ status: z.literal('ok') })),
+        headers: { 'Rlog-Epoch': 'As on reads.', 'Rlog-Stale': 'As on reads.' },
+      },
+    },
   },
   'GET /readyz': {
     summary: 'Readiness probe',

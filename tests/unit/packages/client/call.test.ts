@@ -54,6 +54,20 @@ describe.each(CALLS)('%s', (_, run) => {
     expect(await endWithin(3_200, run(log, {}))).toMatchObject({ seq: 1 });
   });
 
+  it.each([
+    ['leaves a master without a quorum for a later epoch', { 'Rlog-Epoch': '2' }, expect.objectContaining({ seq: 1 })],
+    ['stays with it while the others follow it', { 'Rlog-Epoch': '1' }, 'open'],
+    ['stays with it while the others have no master', { 'Rlog-Epoch': '2', 'Rlog-Stale': 'no-master' }, 'open'],
+  ])('%s', async (_, headers, end) => {
+    const log = connect(async (url, init) => {
+      if (url.startsWith('http://b')) return Response.json(RECEIPT, { headers });
+      return isProbe(url)
+        ? new Response('', { headers: { 'Rlog-Epoch': '1', 'Rlog-Stale': 'no-quorum' } })
+        : silent(init);
+    });
+    expect(await endWithin(3_200, run(log, {}))).toEqual(end);
+  });
+
   it('does not take a sign-in page for an answer', async () => {
     const log = connect(async () => new Response('Sign in', { headers: { 'Content-Type': 'text/html' } }));
     expect(await endWithin(10, run(log, {}))).toMatchObject({ name: 'RefusedError', stored: false });
