@@ -55,7 +55,7 @@ async function expectStandby(node: RealNode, holder: RealNode): Promise<void> {
   );
   const refused = await node.post({ message: 'refused', id: `refused-by-${node.id}`, w: 1 });
   expect(refused.status).toBe(503);
-  expect(refused.json()).toMatchObject({ type: '/problems/standby', stored: false });
+  expect(refused.json()).toMatchObject({ type: '/problems/standby', stored: 'unknown', appended: false });
   expect(refused.headers['retry-after']).toBeDefined();
   expect([200, 503]).toContain((await node.get('/messages')).status);
   const sent = await node.get('/messages?linearizable=true');

@@ -77,7 +77,10 @@ it('says what is wrong', async () => {
   };
   expect(await complaint('use', 'x')).toEqual([2, 'there is no context x']);
   expect(await complaint('add', 'x')).toEqual([2, '--url is needed: the nodes of the log']);
-  expect(await complaint('add', 'a b', '--url', 'http://a')).toEqual([2, expect.stringContaining('is not a valid name')]);
+  expect(await complaint('add', 'a b', '--url', 'http://a')).toEqual([
+    2,
+    expect.stringContaining('is not a valid name'),
+  ]);
   await context('add', 'prod', '--url', 'http://a');
   await expect(target({ '--context': 'prd' })).rejects.toThrow('did you mean prod?');
   writeFileSync(join(home, '.config/rlog/contexts.json'), '{');
