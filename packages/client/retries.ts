@@ -8,6 +8,9 @@ const APART_MS = 60_000;
 /** A connection that lasted so long was sound: a tail or a long wait may lose many of them. */
 const SOUND_MS = 6_000;
 
+/** These may be true of one node only, so the others are tried before `Retry-After` is honoured. */
+const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'standby', 'deposed', 'shutting-down'];
+
 /** Whether the same request may succeed later or at another node. */
 export function isPassing(error: RlogError): boolean {
   if (error instanceof UnreachableError) return true;
@@ -46,7 +49,8 @@ export class Retries {
     this.lastAt = now;
     this.failures += 1;
     const asked = error instanceof RefusedError ? error.retryAfterMs : null;
-    if (asked === null && this.failures < this.nodes) return 0;
+    const mayBeLocal = asked === null || (error instanceof RefusedError && LOCAL_REFUSALS.includes(error.kind));
+    if (mayBeLocal && this.failures < this.nodes) return 0;
     const growing = Math.min(PAUSE_MS_MIN * 2 ** (this.failures - 1), PAUSE_MS_MAX);
     const pauseMs = asked ?? growing * (0.5 + Math.random() / 2);
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;

@@ -34,6 +34,12 @@ describe('a call is tried again', () => {
     expect(new Retries(5_000, 3).afterFailure(refused)).toBeNull();
   });
 
+  it('at each other node at once when one has no master, whatever the budget', () => {
+    const refused = new RefusedError({ type: '/problems/no-master', status: 503 }, 1_000);
+    const retries = new Retries(0, 3);
+    expect([1, 2, 3].map(() => retries.afterFailure(refused))).toEqual([0, 0, null]);
+  });
+
   it('for ever, when its connections are sound for a while each time', () => {
     const retries = new Retries(BUDGET_MS, 1);
     for (let cuts = 0; cuts < 100; cuts += 1) {
