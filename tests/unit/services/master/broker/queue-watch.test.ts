@@ -87,7 +87,7 @@ test('what is old is not shown, and an api that is away is said once', async () 
   answer.status = 500;
   await queues.askAll();
   await queues.askAll();
-  expect(log.lines.filter(({ msg }) => `${msg}`.includes('does not answer'))).toHaveLength(1);
+  expect(log.lines.filter(({ event }) => event === 'management.down')).toHaveLength(1);
   expect(queues.of('secondary-1')).not.toBeNull();
   now = 16_000;
   expect(queues.of('secondary-1')).toBeNull();

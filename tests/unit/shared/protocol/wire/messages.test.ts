@@ -49,10 +49,22 @@ const VALID: { readonly [Each in Kind]: Readonly<Record<string, unknown>> } = {
     checksum: 1,
     successor: 'b',
     equal: true,
+    first: 2,
+    learners: [AT],
     round: 6,
   },
   claim: { ...SENDER, ...AT, ...END },
-  vote: { ...SENDER, ...AT, granted: true, claimed: 3, ...END, storeKind: 'memory', voters: [AT], canLead: true },
+  vote: {
+    ...SENDER,
+    ...AT,
+    granted: true,
+    claimed: 3,
+    ...END,
+    storeKind: 'memory',
+    voters: [AT],
+    canLead: true,
+    first: 2,
+  },
   renew: { ...SENDER, ...AT },
   trimmed: { ...SENDER, baseIndex: 3 },
   copy: { ...SENDER, baseIndex: 3, offset: 0 },
@@ -138,6 +150,8 @@ const LIMITS: Readonly<Record<string, Limit>> = {
   granted: { taken: [true, false], refused: [1, 'true', null] },
   claimed: POSITION,
   voters: VOTERS,
+  learners: VOTERS,
+  first: POSITION,
 };
 
 const FIELDS = KINDS.flatMap((kind) => Object.keys(VALID[kind]).map((field) => [kind, field] as const));
@@ -161,6 +175,9 @@ describe('a message', () => {
     'heartbeat.differsAt',
     'announce.checksum',
     'announce.round',
+    'announce.first',
+    'announce.learners',
+    'vote.first',
     'heartbeat.knowsTrims',
     'join.knowsTrims',
   ];
