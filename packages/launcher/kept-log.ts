@@ -13,7 +13,8 @@
  */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errorCode, nodeFileSystem } from '#storage/disk/file-system';
+import { nullIfMissing } from '#process/system-error';
+import { nodeFileSystem } from '#storage/disk/file-system';
 import { MANIFEST } from '#storage/disk/files';
 import { firstIndexOf } from '#storage/disk/segments/segment';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '#storage/disk/small-file';
@@ -80,9 +81,6 @@ export async function keepLogId(dataDir: string, id: string): Promise<void> {
 
 /** By the names of the files alone; a damaged store is one. */
 async function holdsStore(directory: string): Promise<boolean> {
-  const names = await readdir(directory).catch((error) => {
-    if (errorCode(error) !== 'ENOENT') throw error;
-    return [];
-  });
+  const names = (await readdir(directory).catch(nullIfMissing)) ?? [];
   return names.some((name) => name === MANIFEST || firstIndexOf(name) !== null);
 }

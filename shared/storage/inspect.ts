@@ -8,13 +8,14 @@
  * read one after the other, so the newest records may be missing or look torn.
  */
 import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
 import { type Identity, isForeign, logIdOf, longerOf } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { hasBeginPermission } from './begin-permission';
 import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
-import { errorCode, type FileSystem } from './disk/file-system';
+import type { FileSystem } from './disk/file-system';
 import { BASE, isRenewalAsked, MANIFEST, MARKER, readManifest, readPromise, type StorePlace } from './disk/files';
 import { IDS, idsUpTo } from './disk/ids/runs';
 import { runningHolderOf } from './disk/lock/lock-holder';
@@ -89,18 +90,9 @@ export async function inspectStore(
   directory: string,
   takeEntries: TakeEntries | null = null,
 ): Promise<Inspection | null> {
-  const names = await namesIn(fileSystem, directory);
+  const names = await fileSystem.list(directory).catch(nullIfMissing);
   const inspector = new Inspector({ fileSystem, directory }, takeEntries);
   return names === null ? null : inspector.run(names);
-}
-
-async function namesIn(fileSystem: FileSystem, directory: string): Promise<readonly string[] | null> {
-  try {
-    return await fileSystem.list(directory);
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return null;
-    throw error;
-  }
 }
 
 class Inspector {
@@ -197,10 +189,7 @@ class Inspector {
   /** The ids of entries that were dropped are nowhere else. */
   private async checkIds(baseIndex: number, storeId: string | null): Promise<void> {
     const { fileSystem, directory } = this.place;
-    const known = await idsUpTo({ fileSystem, directory: join(directory, IDS) }, storeId).catch((error: unknown) => {
-      if (errorCode(error) !== 'ENOENT') throw error;
-      return 0;
-    });
+    const known = (await idsUpTo({ fileSystem, directory: join(directory, IDS) }, storeId).catch(nullIfMissing)) ?? 0;
     if (known >= baseIndex) return;
     this.damage({
       file: IDS,

@@ -13,6 +13,7 @@ import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
+import { nullIfMissing } from '#process/system-error';
 import { packageFolderOf } from '#process/version';
 import { PROBLEM_KINDS, sendProblem } from '../problem';
 import { prefersHtml } from './html';
@@ -98,8 +99,7 @@ async function readConsole(directory: string): Promise<Console | null> {
     const assets = served.map(async (name) => [name, await readStatic(join(directory, 'assets', name))] as const);
     return { page: await readStatic(join(directory, 'index.html')), assets: new Map(await Promise.all(assets)) };
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
+    return nullIfMissing(error);
   }
 }
 

@@ -16,6 +16,7 @@
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
 import { REIGN_LENGTH } from '#protocol/entry';
 import { type Identity, logIdOf } from '#protocol/identity';
 import type { Promised } from '#protocol/promised';
@@ -29,7 +30,7 @@ import {
   RecordDecoder,
   type Voter,
 } from '#protocol/record';
-import { errorCode, nodeFileSystem } from '../disk/file-system';
+import { nodeFileSystem } from '../disk/file-system';
 import { createStore, newStoreId } from '../disk/files';
 import { takeStoreLock } from '../disk/lock/lock';
 import { type Frame, FrameKind } from '../disk/segments/frame';
@@ -145,10 +146,7 @@ async function clear(directory: string): Promise<void> {
 
 /** None when there is no folder. A file system of its own has `lost+found` when it is empty. */
 async function namesIn(directory: string): Promise<readonly string[]> {
-  const names = await nodeFileSystem.list(directory).catch((error: unknown) => {
-    if (errorCode(error) !== 'ENOENT') throw error;
-    return [];
-  });
+  const names = (await nodeFileSystem.list(directory).catch(nullIfMissing)) ?? [];
   return names.filter((name) => name !== 'lost+found' && name !== WORK).sort();
 }
 

@@ -9,6 +9,7 @@
  */
 import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { nullIfMissing, systemErrorCode } from '#process/system-error';
 
 /** An open file. Sizes and positions are in bytes from the start of the file. */
 export interface OpenFile {
@@ -186,14 +187,7 @@ export const nodeFileSystem: FileSystem = {
     return new NodeFile(await call<number>((cb) => fs.open(path, FLAGS[mode], 0o640, cb)));
   },
 
-  async readAll(path) {
-    try {
-      return await fs.promises.readFile(path);
-    } catch (error) {
-      if (errorCode(error) === 'ENOENT') return null;
-      throw error;
-    }
-  },
+  readAll: (path) => fs.promises.readFile(path).catch(nullIfMissing),
 
   rename: (from, to) => fs.promises.rename(from, to),
 
@@ -225,8 +219,7 @@ export const nodeFileSystem: FileSystem = {
 
 /** The system's name of an error, such as `ENOSPC`; '' when the error has none. */
 export function errorCode(error: unknown): string {
-  if (typeof error !== 'object' || error === null || !('code' in error)) return '';
-  return typeof error.code === 'string' ? error.code : '';
+  return systemErrorCode(error) ?? '';
 }
 
 type Callback<T> = (error: Error | null, value: T) => void;

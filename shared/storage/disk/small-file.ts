@@ -4,9 +4,10 @@
  * the new one. A second line with the CRC-32 of the first detects damage.
  */
 import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
 import { damagedFault, fatalFault, fullFault, isOutOfRoom, storageFault } from '../storage-fault';
 import { checkedLine, parseCheckedLine } from './checked-line';
-import { errorCode, type FileSystem, type OpenDirectory, type OpenFile } from './file-system';
+import type { FileSystem, OpenDirectory, OpenFile } from './file-system';
 
 const BESIDE = '.new';
 
@@ -45,9 +46,7 @@ export async function removeSmallFile(
 ): Promise<void> {
   const folder = await openDirectory(fileSystem, directory, `${name} was not removed`);
   try {
-    await fileSystem.remove(join(directory, name)).catch((error: unknown) => {
-      if (errorCode(error) !== 'ENOENT') throw error;
-    });
+    await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
     await folder.sync();
   } finally {
     await folder.close();

@@ -29,6 +29,7 @@ import { readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { nullIfMissing } from '#process/system-error';
 import { StorageError } from '#storage/log-store';
 import { storageFault } from '#storage/storage-fault';
 import { errorCode } from '../file-system';
@@ -247,7 +248,7 @@ async function removeAbandoned(
   const guard = `${path}.takeover`;
   const file = await createLock(guard, own);
   if (file === null) {
-    if ((await abandonedLock(guard, options)) !== null) await unlinkIfThere(guard);
+    if ((await abandonedLock(guard, options)) !== null) await unlink(guard).catch(nullIfMissing);
     return false;
   }
   await file.close();
@@ -257,21 +258,8 @@ async function removeAbandoned(
   return isSame;
 }
 
-async function unlinkIfThere(path: string): Promise<void> {
-  try {
-    await unlink(path);
-  } catch (error) {
-    if (errorCode(error) !== 'ENOENT') throw error;
-  }
-}
-
-async function readIfThere(path: string): Promise<string | null> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return null;
-    throw error;
-  }
+function readIfThere(path: string): Promise<string | null> {
+  return readFile(path, 'utf8').catch(nullIfMissing);
 }
 
 function lockedBy(path: string, holder: Holder): StorageError {

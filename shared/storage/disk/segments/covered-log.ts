@@ -4,8 +4,9 @@
  * everything before them, and the last frames. The frames before those are not read.
  */
 import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
 import type { LogPoint } from '../base';
-import { errorCode, type FileSystem, type OpenFile } from '../file-system';
+import type { FileSystem, OpenFile } from '../file-system';
 import { type ScanPlace, scanFile } from './frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 
@@ -75,13 +76,8 @@ async function isSame(
   name: string,
   expected: Expected,
 ): Promise<boolean> {
-  let file: OpenFile;
-  try {
-    file = await fileSystem.open(join(directory, name), 'read');
-  } catch (error) {
-    if (errorCode(error) === 'ENOENT') return false;
-    throw error;
-  }
+  const file = await fileSystem.open(join(directory, name), 'read').catch(nullIfMissing);
+  if (file === null) return false;
   try {
     return await holds(file, expected);
   } finally {
