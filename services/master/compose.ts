@@ -46,7 +46,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     appendAll: (request, client) => requests.appendAll(request, client),
     appendEach: (sections, client, lines) => requests.appendEach(sections, client, lines),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
-    confirmRead: () => reads.confirm(),
+    confirmRead: () => reads.ask((request) => ({ type: 'readIndex', request })),
     replication: (seq) => view.replication(seq),
     history: (seq) => history.of(seq),
     leaderUrl: () => (view.phaseName === 'standby' ? (view.reigningElsewhere?.httpUrl ?? null) : null),

@@ -17,11 +17,11 @@ import type { AppendRequests } from './append-requests';
 import type { MasterBroker } from './broker/master-broker';
 import type { QueueWatch } from './broker/queue-watch';
 import { CatchUpPace } from './catch-up-pace';
-import type { MasterEffect, MasterEvent } from './core/events';
+import type { MasterEffect, MasterEvent, ReadIndex } from './core/events';
 import type { MasterMachine } from './core/master';
 import type { MasterView } from './core/view';
 import type { OperatorRequests } from './operator-requests';
-import type { ReadRequests } from './read-requests';
+import type { PendingRequests } from './pending-requests';
 import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {
@@ -34,8 +34,8 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
   /** Null: nothing is trimmed but on demand. */
   readonly retention: Pick<Retention, 'start' | 'stop'> | null;
   readonly requests: Pick<AppendRequests, 'answer' | 'load'>;
-  readonly reads: Pick<ReadRequests, 'answer'>;
-  readonly operators: Pick<OperatorRequests, 'answerChange' | 'answerForce' | 'answerTransfer' | 'answerTrim'>;
+  readonly reads: Pick<PendingRequests<ReadIndex>, 'answer'>;
+  readonly operators: Pick<OperatorRequests, 'changes' | 'forces' | 'transfers' | 'trims'>;
 }
 
 type Effect<Kind extends MasterEffect['do']> = Extract<MasterEffect, { do: Kind }>;
@@ -139,13 +139,13 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
       case 'removeMember':
         return this.run(this.removeQueue(effect.node));
       case 'memberChange':
-        return operators.answerChange(effect.request, effect.outcome);
+        return operators.changes.answer(effect.request, effect.outcome);
       case 'force':
-        return operators.answerForce(effect.request, effect.plan);
+        return operators.forces.answer(effect.request, effect.plan);
       case 'trimmed':
-        return operators.answerTrim(effect.request, effect.trim);
+        return operators.trims.answer(effect.request, effect.trim);
       case 'transfer':
-        return operators.answerTransfer(effect.request, effect.transfer);
+        return operators.transfers.answer(effect.request, effect.transfer);
     }
   }
 

@@ -16,7 +16,7 @@ import { CommittedStream } from './broker/committed/stream';
 import { MasterBroker } from './broker/master-broker';
 import { QueueWatch } from './broker/queue-watch';
 import type { MasterSettings } from './config';
-import type { MasterEvent, Trim } from './core/events';
+import type { MasterEvent, ReadIndex, Trim } from './core/events';
 import { MasterMachine } from './core/master';
 import type { MasterCoreSettings as CoreSettings } from './core/settings';
 import type { MasterView } from './core/view';
@@ -26,8 +26,8 @@ import { RecordedMachine } from './history/recorded-machine';
 import { AppendMeter } from './metrics/append-meter';
 import { OperatorRequests } from './operator-requests';
 import { OutdatedNodes } from './outdated-nodes';
+import { PendingRequests } from './pending-requests';
 import type { MasterPort } from './ports';
-import { ReadRequests } from './read-requests';
 import { Retention } from './retention/retention';
 import { VoterClocks } from './retention/voter-clocks';
 import { MasterTracing } from './tracing';
@@ -104,7 +104,7 @@ function createRequests({ reader, dispatch, tracing }: Core, context: Context, l
     dispatch,
     confirmLock: () => late().broker.confirmLock(),
   });
-  const reads = new ReadRequests({ next: () => requests.next(), dispatch });
+  const reads = new PendingRequests<ReadIndex>({ next: () => requests.next(), dispatch });
   return { requests, operators, reads, appends };
 }
 

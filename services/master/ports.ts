@@ -152,7 +152,10 @@ export interface MasterPort {
   awaitConcern(request: ConcernRequest, client: WaitingClient): Promise<ConcernOutcome | null>;
   /** Nodes known to hold the entry, and whether it is committed; null: readers do not see it. */
   replication(seq: number): { readonly acks: readonly string[]; readonly committed: boolean } | null;
-  /** Confirms that this master leads the log, for a linearizable read that begins now. */
+  /**
+   * Confirms that this master leads the log, for a linearizable read that begins now.
+   * Resolves within UNHEALTHY_AFTER_MS.
+   */
   confirmRead(): Promise<ReadIndex>;
   /** What happened to the entry, and when; null: it is not kept. */
   history(seq: number): Biography | null;

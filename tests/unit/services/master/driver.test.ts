@@ -1,6 +1,7 @@
 import { pino } from 'pino';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterDriver, type MasterDriverParts } from '#master/driver';
+import { OperatorRequests } from '#master/operator-requests';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { MemoryLogStore } from '#storage/memory';
 
@@ -49,12 +50,7 @@ function driverOf(effects: MasterEffect[], edge: Partial<MasterDriverParts['brok
     retention,
     requests: { answer: () => undefined, load: () => undefined },
     reads: { answer: () => undefined },
-    operators: {
-      answerChange: () => undefined,
-      answerForce: () => undefined,
-      answerTransfer: () => undefined,
-      answerTrim: () => undefined,
-    },
+    operators: new OperatorRequests({ next: () => 0, dispatch: () => undefined, confirmLock: async () => true }),
     logger: pino({ level: 'debug' }, { write: (line) => lines.push(JSON.parse(line)) }),
     fail,
     restart: fail,

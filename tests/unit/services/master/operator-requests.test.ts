@@ -17,7 +17,7 @@ it('a force goes to the machine once the broker has confirmed the lock', async (
   await Promise.resolve();
   expect(events).toEqual([expect.objectContaining({ type: 'force', request: 7, begin: 'best' })]);
   const plan = { state: 'ready', plan: 'a', from: 'master', lastSeq: 3, detail: 'It begins.' } as const;
-  requests.answerForce(7, plan);
+  requests.forces.answer(7, plan);
   expect(await asked).toBe(plan);
 });
 
