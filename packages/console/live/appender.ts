@@ -3,6 +3,8 @@
  * a browser has six for a node: of all tabs together. So only the first appends of a tab wait for as
  * long as they like; of the others the node is asked again and again.
  */
+
+import { pause } from '#client/retries';
 import { type AppendOutcome, type AppendRequest, type Receipt, Refusal } from '../model/source';
 import { type Answer, detailOf, type NodeRequests, type Problem } from './node-requests';
 
@@ -62,6 +64,7 @@ export class Appender {
     while (last.status === 504 && (timeoutMs === null || elapsedMs() < timeoutMs)) {
       taken(last.body as Receipt);
       await pause(SHORT_MS, signal);
+      signal.throwIfAborted();
       const path = `/messages/${seq}/replication?w=${w}&timeoutMs=0`;
       last = await this.requests.ask({ node: this.master(), path, signal });
     }
@@ -96,18 +99,4 @@ function unanswered(error: unknown, signal: AbortSignal, elapsedMs: number): App
   const gone = 'You have stopped waiting. The entry stays if the master has accepted it.';
   const detail = signal.aborted ? gone : error instanceof Error ? error.message : String(error);
   return { status: 'unknown', seq: null, detail, stored: 'unknown', elapsedMs };
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const stop = () => {
-      clearTimeout(timer);
-      reject(signal.reason as Error);
-    };
-    const timer = setTimeout(() => {
-      signal.removeEventListener('abort', stop);
-      resolve();
-    }, ms);
-    signal.addEventListener('abort', stop, { once: true });
-  });
 }

@@ -6,6 +6,7 @@
  *         └──the node asks for a token──▶ refused, until another stream is begun with one
  */
 import { createParser } from 'eventsource-parser';
+import { pause } from '#client/retries';
 import type { StateEvent } from '#node/state/report';
 import { type KnownState, withEvent } from './known-state';
 
@@ -120,14 +121,4 @@ async function refusalOf(response: Response): Promise<Told['refusal']> {
 
 function unreachable(why: string): NonNullable<Told['refusal']> {
   return { kind: 'unreachable', message: `This node does not answer. ${why}` };
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, ms);
-    signal.addEventListener('abort', () => {
-      clearTimeout(timer);
-      resolve();
-    });
-  });
 }
