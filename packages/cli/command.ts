@@ -11,7 +11,7 @@ import { type Environment, settingField } from '#process/settings';
 import type { Host } from './host';
 import { EXIT, WrongUse } from './outcome';
 import { Output } from './output';
-import { NODE_OPTIONS, type NodeValues, targetOf } from './target';
+import { NODE_OPTIONS, type NodeValues, type Target, targetOf } from './target';
 
 /** A person waits: long enough for the next node to answer or a new master to be elected. */
 const RETRY_MS = 2_000;
@@ -36,11 +36,7 @@ export interface Local {
 }
 
 /** What a command works with. */
-export interface Context extends Local {
-  readonly urls: readonly string[];
-  readonly token: string | null;
-  /** Names of nodes by URL, as far as they are known. */
-  readonly names: ReadonlyMap<string, string>;
+export interface Context extends Local, Target {
   /** A client of all given nodes. */
   readonly log: RlogClient;
   /** How long `log` retries failures. */

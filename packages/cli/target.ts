@@ -54,7 +54,7 @@ export interface NodeValues extends AddressValues {
   readonly '--context': string | null;
 }
 
-interface Target {
+export interface Target {
   readonly urls: readonly string[];
   readonly token: string | null;
   /** Names of nodes by URL, where they are known before the nodes are asked. */

@@ -9,7 +9,7 @@
  */
 
 import type { LogReader } from '#http/reading/log-reader';
-import type { WaitingClient } from '#http/wait-signal';
+import { WAIT_MS_MAX, type WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
@@ -30,9 +30,6 @@ import { entryMessageBytes } from './core/size-limit';
 import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
 import { RecordBatcher } from './record-batcher';
 import type { MasterTracing } from './tracing';
-
-/** Node's longest timer, 24 days; a longer timeout is as good as none. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** What a request resolves to when its client has gone; nobody reads it. */
 const GONE: Told = {
@@ -295,7 +292,7 @@ export class AppendRequests {
 
   /** Undefined: the client waits without a bound. */
   private timerOf(request: number, timeoutMs: number | null): NodeJS.Timeout | undefined {
-    if (timeoutMs === null || timeoutMs > TIMER_MS_MAX) return undefined;
+    if (timeoutMs === null || timeoutMs > WAIT_MS_MAX) return undefined;
     return setTimeout(() => this.options.dispatch({ type: 'giveUp', request, why: 'timeout' }), timeoutMs);
   }
 

@@ -1,6 +1,7 @@
 /** `rlog members`: shows and changes who belongs to the log, and who leads. */
 
 import type { Member } from '#client/answers';
+import type { WhatIf } from '#master/core/members/what-if';
 import { defineProgram } from '#process/cli/program';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
@@ -70,14 +71,6 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   force: (name, context, isSure) =>
     name === undefined ? showPlan(false, context) : forceLog({ name, isSure }, context),
 };
-
-interface WhatIf {
-  readonly canElect: boolean;
-  readonly canCommit: boolean;
-  readonly writable: boolean;
-  readonly atRisk: { readonly from: number; readonly to: number; readonly count: number } | null;
-  readonly why: string;
-}
 
 const WORDS = Object.keys(ACTIONS);
 

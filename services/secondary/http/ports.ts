@@ -6,6 +6,7 @@ import type { LogReader } from '#http/reading/log-reader';
 import type { SecondaryReport } from '#node/state/report';
 import type { BackupSource } from '#storage/backup/source';
 import type { Shortage } from '#storage/log-store';
+import type { CatchUp } from '../catch-up-meter';
 import type { Counters } from '../core/counters';
 import type { SecondaryStatus } from '../core/view';
 import type { FaultChange, FaultSettings } from '../faults/settings';
@@ -57,11 +58,7 @@ export interface SecondaryHealth {
     readonly malformed: number;
   };
   /** While it is behind; null for a pace that is not known yet. */
-  readonly catchUp?: {
-    readonly remaining: number;
-    readonly perSecond: number | null;
-    readonly secondsLeft: number | null;
-  };
+  readonly catchUp?: CatchUp;
   /** The broker's settings keep something from working: what, and what ends that. */
   readonly warning?: string;
 }

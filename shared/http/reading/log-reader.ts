@@ -34,6 +34,12 @@ export interface ForeignLog {
   readonly lastSeq: number;
 }
 
+export interface ReadRange {
+  readonly from: number;
+  readonly to: number;
+  readonly maxBytes: number;
+}
+
 /** The visible part of a node's log. `from`, `to` and `seq` are seqs. */
 export interface LogReader {
   position(): ReaderPosition;
@@ -55,19 +61,10 @@ export interface LogReader {
    * most up to the entry that passes `maxBytes`. Empty when `from` is not visible, or was dropped. Rejects with a
    * `StorageError`.
    */
-  read(range: {
-    readonly from: number;
-    readonly to: number;
-    readonly maxBytes: number;
-  }): Promise<readonly Uint8Array[]>;
+  read(range: ReadRange): Promise<readonly Uint8Array[]>;
 
   /** The same entries in one piece, with the byte `separator` behind each. */
-  readJoined(range: {
-    readonly from: number;
-    readonly to: number;
-    readonly maxBytes: number;
-    readonly separator: number;
-  }): Promise<EntryBytes>;
+  readJoined(range: ReadRange & { readonly separator: number }): Promise<EntryBytes>;
 
   /** Seq of the visible entry with this id, or null. Rejects with a `StorageError`. */
   findId(id: string): Promise<number | null>;

@@ -4,7 +4,7 @@
 import type { OutlineView } from '#protocol/log/outline';
 import { entryOf } from '#protocol/record';
 import { type EntryBytes, type LogStore, StorageError, TrimmedError } from '#storage/log-store';
-import type { ForeignLog, LogReader, ReaderPosition } from './log-reader';
+import type { ForeignLog, LogReader, ReaderPosition, ReadRange } from './log-reader';
 import type { Staleness } from './staleness';
 
 /** Records in one read; with small entries this limit is reached before that of the bytes. */
@@ -40,15 +40,7 @@ export class StoreReader implements LogReader {
     return this.look();
   }
 
-  async read({
-    from,
-    to,
-    maxBytes,
-  }: {
-    readonly from: number;
-    readonly to: number;
-    readonly maxBytes: number;
-  }): Promise<readonly Uint8Array[]> {
+  async read({ from, to, maxBytes }: ReadRange): Promise<readonly Uint8Array[]> {
     const range = this.visible(from, to);
     if (range === null) return [];
     const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX };
@@ -56,17 +48,7 @@ export class StoreReader implements LogReader {
     return records.filter(({ control }) => control === null).map(({ bytes }) => bytes);
   }
 
-  async readJoined({
-    from,
-    to,
-    maxBytes,
-    separator,
-  }: {
-    readonly from: number;
-    readonly to: number;
-    readonly maxBytes: number;
-    readonly separator: number;
-  }): Promise<EntryBytes> {
+  async readJoined({ from, to, maxBytes, separator }: ReadRange & { readonly separator: number }): Promise<EntryBytes> {
     const range = this.visible(from, to);
     if (range === null) return NO_ENTRIES;
     const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX };
