@@ -10,7 +10,11 @@ import { AmqpError } from '#amqp/error';
 import { replyToOf } from '#amqp/wire';
 import { PROBLEM_MEDIA_TYPE, type Problem, problemBody } from '#http/problem';
 import type { QueuePublisher } from '../queue-publisher';
+import { isShortString, shortStringsOf } from '../short-string';
 import { type AppendMessage, askedOf, isQueueOf } from './message';
+
+/** The headers of a rejected message must fit amqplib's 64 KiB, whatever its publisher sent. */
+const COPIED = { headersMax: 16, lengthMax: 1_000 };
 
 /** An answer as HTTP gives it. */
 export interface Answer {
@@ -28,11 +32,11 @@ export async function answerTo(
   { publisher, logName }: { readonly publisher: QueuePublisher; readonly logName: string },
 ): Promise<void> {
   const replyTo = replyToOf({ properties });
-  if (replyTo === null || isQueueOf(logName, replyTo)) return;
-  const { correlationId } = properties;
+  if (!isShortString(replyTo) || isQueueOf(logName, replyTo)) return;
+  const copied = shortStringsOf({ correlationId: properties.correlationId });
   const contentType = status < 300 ? 'application/json' : PROBLEM_MEDIA_TYPE;
   try {
-    await publisher.publish(replyTo, Buffer.from(text), { correlationId, contentType, headers: { status } });
+    await publisher.publish(replyTo, Buffer.from(text), { ...copied, contentType, headers: { status } });
   } catch (error) {
     if (!(error instanceof AmqpError) || error.code !== 'nacked') throw error;
   }
@@ -50,8 +54,20 @@ export function moveTo(
   { problem, publisher }: { readonly problem: Problem; readonly publisher: QueuePublisher },
 ): Promise<void> {
   const { messageId, correlationId, contentType } = properties;
-  const reason = { status: problem.kind.status, problem: problem.kind.name, detail: problem.detail };
-  const headers = { ...askedOf(properties.headers), ...reason };
-  const kept = { messageId, correlationId, contentType, headers, persistent: true, mandatory: true };
+  const asked = Object.entries(askedOf(properties.headers))
+    .slice(0, COPIED.headersMax)
+    .map(([name, value]) => [name, String(value).slice(0, COPIED.lengthMax)] as const);
+  const reason = {
+    status: problem.kind.status,
+    problem: problem.kind.name,
+    detail: problem.detail.slice(0, COPIED.lengthMax),
+  };
+  const headers = { ...Object.fromEntries(asked), ...reason };
+  const kept = {
+    ...shortStringsOf({ messageId, correlationId, contentType }),
+    headers,
+    persistent: true,
+    mandatory: true,
+  };
   return publisher.publish(rejectedQueue, content, kept);
 }

@@ -44,6 +44,9 @@ export function readAppend(
   const id: unknown = properties.messageId;
   const faults: RequestFault[] = [];
   if (id === undefined) faults.push({ path: 'message_id', message: 'must be given: it is the id of the entry' });
+  // amqplib has replaced the invalid bytes, so different ids would be taken for repeats of one.
+  if (typeof id === 'string' && id.includes('\ufffd'))
+    faults.push({ path: 'message_id', message: 'must be UTF-8, without U+FFFD' });
   if (!isUtf8(content)) faults.push({ path: '', message: 'the body is not UTF-8' });
   if (isQueueOf(logName, replyToOf({ properties }) ?? ''))
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
@@ -65,7 +68,12 @@ export function isQueueOf(logName: string, queue: string): boolean {
  */
 export function askedOf(headers: unknown): Query {
   const all = typeof headers === 'object' && headers !== null ? Object.entries(headers) : [];
-  return Object.fromEntries(all.filter(([name]) => isMeant(name)).map(([name, value]) => [name, String(value)]));
+  return Object.fromEntries(all.filter(([name]) => isMeant(name)).map(([name, value]) => [name, textOf(value)]));
+}
+
+/** `String` throws for a table with a field named `toString`. */
+function textOf(value: unknown): string {
+  return typeof value === 'object' && !Buffer.isBuffer(value) ? JSON.stringify(value) : String(value);
 }
 
 function isMeant(name: string): boolean {

@@ -9,9 +9,7 @@ import type { Options } from 'amqplib/callback_api';
 import type { LogReader } from '#http/reading/log-reader';
 import { entryOf } from '#protocol/record';
 import { type ReignRun, reignRunAt, tokenRest } from '#protocol/resume-token';
-
-/** Longest text of an AMQP property, in bytes. */
-const PROPERTY_BYTES_MAX = 255;
+import { isShortString } from '../short-string';
 
 /** One message, ready to be published. */
 export interface StreamMessage {
@@ -49,7 +47,7 @@ export function streamMessages(
 /** An id may be longer than a property; it is in the body too. */
 function messageOf(bytes: Uint8Array, headers: Options.Publish['headers']): StreamMessage {
   const { id } = entryOf(bytes);
-  const messageId = Buffer.byteLength(id) <= PROPERTY_BYTES_MAX ? { messageId: id } : {};
+  const messageId = isShortString(id) ? { messageId: id } : {};
   return {
     body: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength),
     options: { ...messageId, headers, contentType: 'application/json', mandatory: true },

@@ -36,9 +36,15 @@ test.each([
 test.each([
   ['no message id', {}, 'text', 'message_id: must be given: it is the id of the entry'],
   ['a message id that no entry can have', { messageId: 'a\n' }, 'text', 'message_id: must be printable'],
+  [
+    'a message id in Latin-1',
+    { messageId: Buffer.from('é', 'latin1').toString() },
+    'text',
+    'message_id: must be UTF-8',
+  ],
   ['bytes that are no text', { messageId: 'a' }, Buffer.of(0xff), 'the body is not UTF-8'],
   ['w that is no concern', { messageId: 'a', headers: { w: 0 } }, 'text', 'w: must be a whole number'],
-  ['w that is a table', { messageId: 'a', headers: { w: {} } }, 'text', 'w: must be a whole number'],
+  ['w that is a table', { messageId: 'a', headers: { w: { toString: 1 } } }, 'text', 'w: must be a whole number'],
   ['a misspelt header', { messageId: 'a', headers: { timeoutMS: 5 } }, 'text', 'timeoutMS: did you mean timeoutMs?'],
   [
     'an answer for a queue of the log',

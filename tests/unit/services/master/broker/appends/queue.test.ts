@@ -204,7 +204,8 @@ test.each<[string, string | undefined, string, object, object]>([
     expect(answers()[1]).toMatchObject({ stored: false });
     const [rejected] = broker.queueOf(rejectedAppendsQueue).messages;
     expect(rejected?.content.toString()).toBe(message);
-    expect(rejected?.properties).toMatchObject({ messageId: id, headers: why });
+    expect(rejected?.properties).toMatchObject({ headers: why });
+    expect(rejected?.properties.messageId).toBe(id);
     expect(await entries()).toEqual(['one']);
   },
 );
