@@ -24,7 +24,7 @@ const LOG_OPTIONS = {
   ...NODE_OPTIONS,
   '--retry': option(
     'MS',
-    `how long to retry while the log is unavailable (${RETRY_MS}; ${BULK_RETRY_MS} once an\nimport, an export or an append from standard input has begun)`,
+    `how long to retry while the log is unavailable (${RETRY_MS}; ${BULK_RETRY_MS} once an\nimport, export, backup or append from standard input has reached a node)`,
     wholeNumberField<null>({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: null }),
   ),
 };

@@ -2,7 +2,8 @@
  * Decides whether a backup or export may begin. Only a master that a quorum confirms knows what is
  * committed; any other node may lack entries without knowing it.
  */
-import { RefusedError, RlogError, UnreachableError } from '#client/errors';
+import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client/errors';
+import { isPassing } from '#client/retries';
 import { flag } from '#process/cli/program';
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
@@ -11,27 +12,44 @@ import { commitAt } from './remote';
 
 export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; committed entries may be missing');
 
+/** Asks the master what is committed, and retries transient failures for `retryMs`. */
+type Confirm<Result> = (retryMs: number) => Promise<Result>;
+
 /**
- * Resolves as `confirmation` does; with null and a warning if it fails and a stale copy is allowed.
+ * Resolves as `confirm` does; with null and a warning if it fails and a stale copy is allowed.
  * @throws RlogError
  */
 export async function confirmed<Result>(
-  confirmation: Promise<Result>,
+  confirm: Confirm<Result>,
   allowStale: boolean,
-  { host }: Context,
+  context: Context,
 ): Promise<Result | null> {
   try {
-    return await confirmation;
+    return await (allowStale ? confirm(context.retryMs) : acrossFailover(confirm, context));
   } catch (cause) {
     if (!(cause instanceof RlogError)) throw cause;
     if (cause instanceof RefusedError && [401, 403].includes(cause.status)) throw cause;
     const reason = `no master with a quorum confirms what is committed: ${cause.message}`;
     if (allowStale) {
-      host.complain(`rlog: warning: the copy may lack committed entries; ${reason}`);
+      context.host.complain(`rlog: warning: the copy may lack committed entries; ${reason}`);
       return null;
     }
     const Failure = exitCodeOf(cause) === EXIT.unreachable ? UnreachableError : RlogError;
     throw new Failure(`${reason}. Nothing was written; --allow-stale copies from a surviving node`, false, { cause });
+  }
+}
+
+/** Uses the long retry budget only if a node answers, so that a wrong address fails quickly. */
+async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context): Promise<Result> {
+  const { retryMs, bulkRetryMs, host, output } = context;
+  try {
+    return await confirm(retryMs);
+  } catch (error) {
+    const isTransient = error instanceof TimeoutError || (error instanceof RlogError && isPassing(error));
+    if (!isTransient || bulkRetryMs <= retryMs) throw error;
+    if ((await findNodes(context)).every(({ health }) => health === null)) throw error;
+    if (!output.isJson) host.complain(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s.`);
+    return confirm(bulkRetryMs - retryMs);
   }
 }
 

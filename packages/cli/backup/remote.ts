@@ -29,9 +29,9 @@ export async function download(url: string, since: string | undefined, context: 
  * The header of a backup that holds every record committed so far, from the master.
  * @throws RlogError without a master that a quorum confirms
  */
-export async function committedHeader(context: Context): Promise<BackupHeader> {
-  const nodes = nodesAt(context.urls, context);
-  const options = { timeoutMs: context.retryMs + CONFIRM_MS };
+export async function committedHeader(context: Context, retryMs: number): Promise<BackupHeader> {
+  const nodes = nodesAt(context.urls, { ...context, retryMs });
+  const options = { timeoutMs: retryMs + CONFIRM_MS };
   const headerFor = async (query: NonNullable<Ask['query']>): Promise<BackupHeader> => {
     for await (const header of nodes.stream(() => ({ path: '/backup', query, isForMaster: true }), headerIn, options))
       return header;

@@ -23,6 +23,8 @@ import { committedHeader, type Download, download } from './remote';
 /** A healthy secondary learns of a commit within a heartbeat. */
 const CATCH_UP_MS = 2_000;
 const POLL_MS = 200;
+/** Each one restarts the download, so a master that keeps crashing must not be waited for. */
+const FAILOVERS_MAX = 3;
 
 interface Wanted {
   readonly path: string;
@@ -49,10 +51,23 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   if (since !== null && (await realpath(since)) === (await realpath(path).catch(() => null)))
     throw new WrongUse('an incremental backup cannot replace the backup that it needs: name another file');
   return writeNewFile(wanted, async (unfinished) => {
-    const required = await confirmed(committedHeader(context), allowStale, context);
-    const taken = await takeFromAny(unfinished, { wanted, before, required, context });
+    const required = await confirmed((retryMs) => committedHeader(context, retryMs), allowStale, context);
+    const taken = await takeAcrossFailovers(unfinished, { wanted, before, required, context });
     return { ...taken, path, stale: required === null };
   });
+}
+
+/** A failover or restart cuts downloads and stalls the secondaries, so a new epoch gets another try. */
+async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FAILOVERS_MAX): Promise<BackupFile> {
+  const { required, context } = task;
+  try {
+    return await takeFromAny(unfinished, task);
+  } catch (error) {
+    if (!(error instanceof RlogError) || required === null || left === 0) throw error;
+    const current = await committedHeader(context, context.bulkRetryMs);
+    if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
+    return takeAcrossFailovers(unfinished, { ...task, required: current }, left - 1);
+  }
 }
 
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {

@@ -51,8 +51,11 @@ Example:
 );
 
 async function entriesFrom(from: number | null, allowStale: boolean, context: Context): Promise<AsyncIterable<Entry>> {
-  const { log, urls, connect, retryMs, bulkRetryMs } = context;
-  const probe = log.call('GET', '/messages?linearizable=true&limit=1', undefined, { timeoutMs: retryMs + CONFIRM_MS });
+  const { urls, connect, bulkRetryMs } = context;
+  const probe = (retryMs: number) =>
+    connect(urls, retryMs).call('GET', '/messages?linearizable=true&limit=1', undefined, {
+      timeoutMs: retryMs + CONFIRM_MS,
+    });
   if ((await confirmed(probe, allowStale, context)) !== null)
     return connect(urls, bulkRetryMs).read({ ...given({ from }), linearizable: true });
   const [survivor] = await holdersOfLog(context);

@@ -2,6 +2,7 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { refused } from '#master/core/refusals';
 import { createSecondaryApp } from '#secondary/http/app';
 import { nodeFileSystem } from '#storage/disk/file-system';
@@ -104,7 +105,30 @@ describe('rlog backup', () => {
 
   it('ends with 4 when no node answers', async () => {
     for (const service of services) await service.stop();
-    expect(await run('backup', file)).toMatchObject({ code: 4, complaints: expect.stringContaining('ECONNREFUSED') });
+    expect(await run('backup', file)).toMatchObject({
+      code: 4,
+      complaints: expect.stringMatching(/^rlog: .*ECONNREFUSED.*\n$/),
+    });
+  });
+
+  it('starts again when a failover has cut the download', async () => {
+    const source = new RecordSource();
+    source.epochRecord();
+    source.entries(ENTRIES);
+    const begin = master.backups.begin.bind(master.backups);
+    jest
+      .spyOn(master.backups, 'begin')
+      .mockImplementationOnce(begin)
+      .mockImplementationOnce(async (...args) => {
+        await master.backups.append(source.epochRecord());
+        const { chunks, bytes } = await begin(...args);
+        return { chunks: Readable.from(chunks).take(1), bytes };
+      });
+    expect(await run('backup', file, '--url', services[0].url)).toMatchObject({
+      code: 0,
+      complaints: expect.stringContaining('no backup from master'),
+    });
+    expect((await run('verify', file)).out).toContain('\t600\t');
   });
 
   it('saves only what is new with --since, and a restore takes both', async () => {
@@ -171,6 +195,20 @@ describe.each(['backup', 'export'])('rlog %s without a quorum', (command) => {
     expect(await run(command, file, '--retry', '0', '--allow-stale')).toMatchObject({
       code: 0,
       complaints: expect.stringMatching(/may lack committed entries.*leaves out entries 601 to 605/s),
+    });
+    expect(await readFile(file, 'utf8')).toContain('"seq":600');
+  });
+
+  it('waits for a failover that outlasts the short retry budget', async () => {
+    const { onRead } = master;
+    master.reader.moveHead(ENTRIES);
+    await loseQuorum();
+    // Each refusal asks for a pause of one second.
+    const answers = [master.onRead, master.onRead, master.onRead];
+    master.onRead = () => (answers.pop() ?? onRead)();
+    expect(await run(command, file, '--url', services[0].url)).toMatchObject({
+      code: 0,
+      complaints: 'No master with a quorum yet; retrying for 30 s.\n',
     });
     expect(await readFile(file, 'utf8')).toContain('"seq":600');
   });
