@@ -98,17 +98,25 @@ Examples:
     if (directory === null) throw new WrongUse('--data must name the folder to make');
     // The store and its logger are loaded for this command alone.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
-    const { log, logName, first, last } = await explained(
+    const { log, logName, first, last, formerMembers } = await explained(
       directory,
       restore({ files, directory, node, logName: name, until, sameLog }, host),
     );
     const entries = last - first + 1;
     const sentence = `${directory} is the folder of ${node}: the log ${log}, ${keptEntries({ first, last })}.`;
-    await output.row({ directory, node, log, logName, entries, first, last }, [directory, entries, log], sentence);
+    await output.row(
+      { directory, node, log, logName, entries, first, last, formerMembers },
+      [directory, entries, log],
+      sentence,
+    );
     const next = sameLog
       ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
       : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;
     await output.say(next);
+    if (!sameLog && formerMembers.length > 0)
+      await output.say(
+        `List the other nodes in SECONDARIES (the backup has ${formerMembers.join()}), or ${node} acknowledges appends alone.`,
+      );
     return EXIT.done;
   },
 );

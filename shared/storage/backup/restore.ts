@@ -19,6 +19,7 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { REIGN_LENGTH } from '#protocol/entry';
 import { type Identity, logIdOf } from '#protocol/identity';
+import { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import {
   type Control,
@@ -27,6 +28,7 @@ import {
   type EpochControl,
   entryOf,
   type LogRecord,
+  type MembersControl,
   RecordDecoder,
   type Voter,
 } from '#protocol/record';
@@ -71,6 +73,8 @@ export interface Restored {
   /** Seqs of the first entry that readers will see, and of the last one. */
   readonly first: number;
   readonly last: number;
+  /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
+  readonly formerMembers: readonly string[];
 }
 
 /** The folder is not empty, or the backups do not make a log. Nothing was changed. */
@@ -100,8 +104,8 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
     await checkEmpty(directory);
     await clear(directory);
     const restored = await restoreInto(directory, async () => {
-      await beginTrimmed(options, logName, first);
-      return fill(options, logName, first);
+      const configuration = await beginTrimmed(options, logName, first);
+      return fill(options, logName, first, configuration);
     });
     await giveToFolderOwner(directory);
     return restored;
@@ -150,10 +154,19 @@ async function namesIn(directory: string): Promise<readonly string[]> {
   return names.filter((name) => name !== 'lost+found' && name !== WORK).sort();
 }
 
-/** Makes an empty store that begins where the backup of a trimmed log does. Does nothing for another backup. */
-async function beginTrimmed({ directory, node, sameLog }: RestoreOptions, logName: string, backup: BackupFile) {
+/**
+ * Makes an empty store that begins where the backup of a trimmed log does. Does nothing for another backup.
+ * @returns the configuration of the former log at that point
+ */
+async function beginTrimmed(
+  { directory, node, sameLog }: RestoreOptions,
+  logName: string,
+  backup: BackupFile,
+): Promise<MembersControl | null> {
+  const former = new LogOutline();
   const place = { fileSystem: nodeFileSystem, directory };
   await withSnapshot(nodeFileSystem, backup, async (snapshot) => {
+    former.restore(snapshot.base.outline);
     const lock = await takeStoreLock(directory);
     try {
       const storeId = newStoreId();
@@ -164,6 +177,7 @@ async function beginTrimmed({ directory, node, sameLog }: RestoreOptions, logNam
       await lock.release();
     }
   });
+  return former.newestConfiguration().members;
 }
 
 /** The first record of a new log, which is restored now. */
@@ -172,11 +186,16 @@ function beginningBy(self: Voter): EpochControl {
   return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString() };
 }
 
-async function fill(options: RestoreOptions, logName: string, first: BackupFile): Promise<Restored> {
+async function fill(
+  options: RestoreOptions,
+  logName: string,
+  first: BackupFile,
+  configuration: MembersControl | null,
+): Promise<Restored> {
   const { backups, directory, until, onProgress = () => undefined } = options;
   const { store } = await openLogStore({ kind: 'disk', dataDir: directory, logName, logId: null, isRestore: true });
   try {
-    const filling = new Filling(store, options);
+    const filling = new Filling(store, options, configuration);
     await filling.begin(first.header.after);
     for (const backup of backups) {
       await scanBackup(
@@ -197,7 +216,13 @@ async function fill(options: RestoreOptions, logName: string, first: BackupFile)
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     await store.savePromise(filling.promised(identity));
-    return { log: logIdOf(identity), logName, first: Math.max(opened.firstSeqAt(lastIndex), before + 1), last };
+    return {
+      log: logIdOf(identity),
+      logName,
+      first: Math.max(opened.firstSeqAt(lastIndex), before + 1),
+      last,
+      formerMembers: filling.formerMembers,
+    };
   } finally {
     await store.close();
   }
@@ -212,19 +237,23 @@ class Filling {
   private isOver = false;
   /** The vote of the last epoch: that of its master for itself. */
   private votedFor: string | null = null;
-  /** Any node of the log in the backups may lead. */
-  private isEqual: boolean;
-  /** The newest trim of that log; null: none that matters. */
+  /** The newest trim of the log in the backups; null: none that matters. */
   private trim: Control | null = null;
 
   constructor(
     private readonly store: LogStore,
     private readonly options: Pick<RestoreOptions, 'node' | 'until' | 'sameLog'>,
+    /** The newest one of the log in the backups. */
+    private configuration: MembersControl | null,
   ) {
     const { opened } = store;
     this.self = { node: options.node, store: store.storeId };
-    this.isEqual = opened.newestConfiguration().members?.nodes !== undefined;
     for (const { control } of opened.factsUpTo(opened.lastIndex).controls) this.noteVote(control);
+  }
+
+  get formerMembers(): readonly string[] {
+    const list = this.options.sameLog ? this.store.opened.newestConfiguration().members : this.configuration;
+    return (list?.nodes ?? list?.members ?? []).filter((node) => node !== this.self.node);
   }
 
   /**
@@ -251,7 +280,7 @@ class Filling {
   async end(): Promise<void> {
     if (this.options.sameLog) return;
     const { self } = this;
-    if (this.isEqual)
+    if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
     if (this.trim !== null) await this.appendControls([this.trim]);
   }
@@ -279,7 +308,7 @@ class Filling {
     if (control?.control === 'epoch') {
       const { reign } = control;
       this.records.push(controlRecord(place, { control: 'epoch', reign, ...this.self }));
-    } else if (control?.control === 'members') this.isEqual = control.nodes !== undefined;
+    } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.trim = control;
   }
 

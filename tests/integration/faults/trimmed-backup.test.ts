@@ -71,7 +71,7 @@ test.each([
       await loseEverything(cluster);
       const { out } = await rlog(before, 'restore', file, '--data', cluster.dataDirOf('master'), '--json', ...options);
       const restored = JSON.parse(out);
-      expect(restored).toMatchObject({ first: MESSAGES - 1, last: MESSAGES });
+      expect(restored).toMatchObject({ first: MESSAGES - 1, last: MESSAGES, formerMembers: cluster.secondaryIds });
       const named = { LOG_ID: restored.log };
       const master = await cluster.startMaster(named);
       const blank = await cluster.startSecondary('secondary-1', named);

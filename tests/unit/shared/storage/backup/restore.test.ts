@@ -74,7 +74,7 @@ const withoutEpoch = (all: readonly LogRecord[]) => entriesOf(all).map(({ epoch:
 test('a new log has the seqs, ids, times and messages, and this node as its only voter', async () => {
   const startedAt = new Date().toISOString();
   const restored = await restore([await keep('all')]);
-  expect(restored).toMatchObject({ logName: 'rlog', first: 1, last: 4 });
+  expect(restored).toMatchObject({ logName: 'rlog', first: 1, last: 4, formerMembers: ['secondary-1'] });
   expect(restored.log).not.toBe(backups.store.opened.identity);
   await opened(async (store) => {
     const all = await readAll(store);
@@ -100,7 +100,7 @@ test('where any node may lead, the new configuration names this node among all o
   const control = { control: 'members', voters: [], members: ['a'], nodes: ['a', 'b'] } as const;
   source.index += 1;
   await backups.append(controlRecord({ index: source.index, epoch: source.epoch, seq: source.seq }, control));
-  await restore([await keep('equal')]);
+  expect(await restore([await keep('equal')])).toMatchObject({ formerMembers: ['a', 'b'] });
   await opened(async (store) => {
     expect(store.opened.newestConfiguration().members).toMatchObject({ nodes: ['master'] });
     expect(store.opened.lastSeq).toBe(4);
