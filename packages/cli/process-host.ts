@@ -62,11 +62,13 @@ export class ProcessHost implements Host {
   async ask(question: string): Promise<string | null> {
     if (!process.stdin.isTTY || !process.stderr.isTTY) return null;
     const terminal = createInterface({ input: process.stdin, output: process.stderr });
-    const closed = once(terminal, 'close').then(() => '');
+    const closed = once(terminal, 'close').then(() => null);
     const answered = new Promise<string>((resolve) => terminal.question(question, resolve));
     const answer = await Promise.race([answered, closed]);
     terminal.close();
-    return answer;
+    // Ctrl-C and Ctrl-D leave the cursor behind the prompt.
+    if (answer === null) process.stderr.write('\n');
+    return answer ?? '';
   }
 
   input(): AsyncIterable<Uint8Array> {
