@@ -79,3 +79,27 @@ it(
   },
   TEST_MS,
 );
+
+it(
+  'confirmed appends keep their order when another node takes over',
+  async () => {
+    const env = { PROMOTABLE: 'true', SECONDARIES: 'master,secondary-1,secondary-2' };
+    const nodes = await Promise.all([
+      cluster.startMaster(env),
+      ...['secondary-1', 'secondary-2'].map((id) => cluster.startSecondary(id, env)),
+    ]);
+    for (const node of nodes) await cluster.ready(node, []);
+    const published = publish(1_500);
+    const master = await eventually('a master has appended the first messages', async () => {
+      const all = await Promise.all(nodes.map((node) => node.health()));
+      const found = nodes.find((_, at) => all[at].role === 'master' && all[at].head > 100);
+      expect(found).toBeDefined();
+      return found;
+    });
+    await master.kill();
+    const ids = await published;
+    const survivors = nodes.filter((node) => node !== master);
+    expect((await cluster.agreed(ids.length, survivors)).map(({ id }) => id)).toEqual(ids);
+  },
+  TEST_MS,
+);

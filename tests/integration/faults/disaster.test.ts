@@ -118,6 +118,12 @@ describe.each([
       expect(log === former).toBe(isSame);
       const named = { LOG_ID: log };
       const master = await cluster.startMaster(named);
+      const answers = new Set<unknown>();
+      await eventually('the lone master waits for the others', async () => {
+        answers.add((await order(master, LATE))[0]);
+        expect((await master.health()).status).toBe(isSame ? 'recovering' : 'read-only');
+      });
+      expect([...answers]).toEqual([503]);
       await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id, named)));
       if (isSame) {
         await untilStatus(master, 'recovering');
