@@ -89,7 +89,7 @@ it(
     const startedAt = performance.now();
     const refused = await master.post({ message: 'refused', id: 'refused', w: 1 });
     expect(refused.status).toBe(503);
-    expect(refused.json()).toMatchObject({ type: '/problems/recovering', stored: false });
+    expect(refused.json()).toMatchObject({ type: '/problems/recovering', stored: 'unknown', appended: false });
     await untilPassed(LATE_MS, startedAt);
     for (const { process } of cluster.nodes) expect(process.isRunning).toBe(true);
     expect(await master.health()).toMatchObject({
@@ -163,7 +163,7 @@ it(
     });
     const refused = await cluster.master.post({ message: 'refused', id: 'refused', w: 1 });
     expect(refused.status).toBe(503);
-    expect(refused.json()).toMatchObject({ type: '/problems/no-quorum', stored: false });
+    expect(refused.json()).toMatchObject({ type: '/problems/no-quorum', stored: 'unknown', appended: false });
     expect(refused.headers['retry-after']).toBeDefined();
     for (const node of cluster.nodes) expect((await node.entries()).length).toBeGreaterThan(0);
     await untilPassed(DOWN_MS, downAt);

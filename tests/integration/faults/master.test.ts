@@ -112,7 +112,7 @@ it(
     await untilWaitingFor(again, /1 more vote from secondary-1, secondary-2/);
     const refused = await again.post({ message: 'refused', id: 'refused', w: 1 });
     expect(refused.status).toBe(503);
-    expect(refused.json()).toMatchObject({ type: '/problems/recovering', stored: false });
+    expect(refused.json()).toMatchObject({ type: '/problems/recovering', stored: 'unknown', appended: false });
     expect(refused.headers['retry-after']).toBeDefined();
     expect((await again.get('/readyz')).status).toBe(503);
     expect((await again.entries()).length).toBeGreaterThan(0);

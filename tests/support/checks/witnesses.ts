@@ -43,7 +43,7 @@ export class Witnesses {
   async retryUnknown(node: RealNode, w: WriteConcern): Promise<void> {
     const open = this.unknown;
     this.unknown = [];
-    await Promise.all(open.map((told) => this.try(node, told, w)));
+    await Promise.all(open.map((told) => this.try(node, told, w, true)));
     expect(this.unknown).toEqual([]);
   }
 
@@ -56,7 +56,7 @@ export class Witnesses {
     expect(this.unknown.filter(({ id }) => (counts.get(id) ?? 0) > 1)).toEqual([]);
   }
 
-  private async try(node: RealNode, { id, message }: Told, w: WriteConcern): Promise<Answer | null> {
+  private async try(node: RealNode, { id, message }: Told, w: WriteConcern, isRetry = false): Promise<Answer | null> {
     const told = { id, message };
     const askedAt = performance.now();
     let answer: Answer;
@@ -67,17 +67,17 @@ export class Witnesses {
       this.unknown.push({ ...told, why: 'connection' });
       return null;
     }
-    this.note({ ...told, w, elapsedMs: Math.round(performance.now() - askedAt) }, answer);
+    this.note({ ...told, w, elapsedMs: Math.round(performance.now() - askedAt) }, answer, isRetry);
     return answer;
   }
 
-  private note(asked: Omit<Acknowledged, 'seq'>, { status, text, json }: Answer): void {
-    const { seq, type, stored } = json();
+  private note(asked: Omit<Acknowledged, 'seq'>, { status, text, json }: Answer, isRetry: boolean): void {
+    const { seq, type, stored, appended } = json();
     const { id, message } = asked;
     const why = String(type).replace('/problems/', '');
     if (status === 200 || status === 201) this.acknowledged.push({ ...asked, seq: Number(seq) });
     else if (status !== 503) throw new Error(`POST /messages: ${status} ${text}`);
-    else if (stored === false) this.refused.push({ id, message, why });
+    else if (stored === false || (appended === false && !isRetry)) this.refused.push({ id, message, why });
     else this.unknown.push({ id, message, why });
   }
 }
