@@ -74,8 +74,9 @@ export function planOf(request: PlanRequest): readonly Stage[] {
       return hasDocker ? inOrder(tests(['compose'], 'all')) : [];
     case 'system': {
       // One more worker uses the CPU time that the fault tests leave while they wait out outages.
-      const beside = [jest(['pure'], 'system', jestArgs, 1), ...extras(onSecondBroker(SECOND_BROKER_TESTS, 1))];
-      return [[[BUILD]], [[tests(real, 'system')], beside], [extras(chaos(1, CHAOS_SEED))]];
+      const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
+      const beside = [jest(['pure'], 'system', jestArgs, 1), ...compose, ...extras(chaos(1, CHAOS_SEED))];
+      return [[[BUILD]], [[tests(['integration'], 'system'), ...extras(onSecondBroker(SECOND_BROKER_TESTS))], beside]];
     }
     case 'long':
       return inOrder(
@@ -113,8 +114,8 @@ function jest(projects: readonly Project[], tier: Tier, given: readonly string[]
   };
 }
 
-function onSecondBroker(given: readonly string[], workersMax?: number): Step {
-  const step = jest(['integration'], 'all', given, workersMax);
+function onSecondBroker(given: readonly string[]): Step {
+  const step = jest(['integration'], 'all', given);
   return { ...step, title: `${step.title} on a private broker, quorum queues`, env: { ...step.env, ...SECOND_BROKER } };
 }
 
