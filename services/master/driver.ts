@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout as delay, setTimeout as pause } from 'node:timers/promises';
 import { AmqpError } from '#amqp/error';
 import { type DriverParts, NodeDriver } from '#node/driver';
 import { FetchServer } from '#node/fetch-server';
@@ -26,7 +26,7 @@ import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {
   readonly machine: Pick<MasterMachine, 'httpUrl' | 'step'> & {
-    readonly view: Pick<MasterView, 'members' | 'epoch' | 'identity'>;
+    readonly view: Pick<MasterView, 'canDrain' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity'>;
   };
   readonly broker: MasterBroker;
   /** Null: no management API is known. */
@@ -40,7 +40,13 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
 
 type Effect<Kind extends MasterEffect['do']> = Extract<MasterEffect, { do: Kind }>;
 
+/** Half of the time that a graceful shutdown has (lifecycle.ts); the broker and the store need the rest. */
+const DRAIN_MS_MAX = 5_000;
+const DRAIN_CHECK_MS = 10;
+
 export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDriverParts> {
+  /** Monotonic time until which a graceful shutdown replicates; null: none has begun. */
+  private drainUntil: number | null = null;
   /** Entries of each batch that was published. */
   readonly batches = new Distribution(BATCH_ENTRIES);
   /** Fetches that this node has sent as a candidate that lacked records. */
@@ -63,7 +69,17 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   override async stop(): Promise<void> {
     this.parts.queues?.stop();
     this.parts.retention?.stop();
+    await this.drain();
     await super.stop();
+  }
+
+  /** Keeps replicating, so that the next master has the entries that this one acknowledged with w=1. */
+  private async drain(): Promise<void> {
+    const { view } = this.parts.machine;
+    if (this.drainUntil === null) return;
+    while (view.canDrain && performance.now() < this.drainUntil) await delay(DRAIN_CHECK_MS);
+    const { commit, head } = view;
+    if (view.reign !== null && commit < head) logEvent(this.parts.logger, 'warn', 'leader.undrained', { commit, head });
   }
 
   /**
@@ -71,6 +87,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
    * @param why `deposed`: this node goes on as a secondary; left out: it stops
    */
   release(why?: 'deposed'): void {
+    if (why === undefined) this.drainUntil ??= performance.now() + DRAIN_MS_MAX;
     this.dispatch(why === undefined ? { type: 'shutdown' } : { type: 'shutdown', why });
   }
 

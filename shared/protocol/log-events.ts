@@ -58,6 +58,7 @@ export const LOG_EVENTS = {
   'leader.followed': 'following a new epoch',
   'leader.handing-over': 'transferring leadership',
   'leader.resigning': 'stepping down: the disk is stalled or full',
+  'leader.undrained': 'shutting down with uncommitted entries: a failover may lose them',
   'lock.refused': 'standing by: another process has the lock',
   'lock.released': 'releasing the lock temporarily',
   'lock.waiting': 'another process has the lock, waiting for it',

@@ -195,6 +195,11 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.phaseName === 'reigning' && broker.hasLock && (this.quorum.ok || settings.promotable !== true);
   }
 
+  /** Are there entries that a failover could lose, and enough voters to commit them now? */
+  get canDrain(): boolean {
+    return this.commit < this.lastSeq && this.isAuthoritative && this.hasVoters && !this.state.broker.blocked;
+  }
+
   get successor(): string | null {
     return this.state.handover.successor?.node ?? null;
   }

@@ -174,3 +174,17 @@ test(
   }),
   90_000,
 );
+
+test(
+  'a graceful shutdown replicates what the master has acknowledged with w=1',
+  onCluster(EQUAL, async (cluster) => {
+    const master = await cluster.start();
+    const followers = others(cluster, master);
+    const headers = { 'Content-Type': 'application/x-ndjson' };
+    const answer = await master.ask({ method: 'POST', path: '/messages?w=1', headers, body: '"x"\n'.repeat(30_000) });
+    expect(answer.status).toBe(201);
+    await master.stop();
+    expect(await appendAnywhere(followers, 'after the failover')).toMatchObject({ seq: 30_001 });
+  }),
+  90_000,
+);
