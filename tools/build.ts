@@ -43,14 +43,13 @@ async function compile(): Promise<boolean> {
   }
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest;
   mapImports(manifest);
-  makeRunnable(manifest);
+  makeRunnable();
   writeReleasedPaths(join(ROOT, 'dist'));
   return true;
 }
 
 interface Manifest {
   readonly imports: Readonly<Record<string, string>>;
-  readonly bin: Readonly<Record<string, string>>;
 }
 
 /** What runs in dist/ imports from dist/: package.json's `imports` name the sources. */
@@ -61,12 +60,9 @@ function mapImports({ imports }: Manifest): void {
   if (!existsSync(file) || readFileSync(file, 'utf8') !== text) writeFileSync(file, text);
 }
 
-/**
- * For `npx rlog` in a clone. npm makes the programs executable the first time that it runs them from a
- * path, and not again after dist/ was deleted or the clone replaced.
- */
-function makeRunnable({ bin }: Manifest): void {
-  for (const file of Object.values(bin).map((path) => join(ROOT, path)))
+/** For symbolic links to the programs, such as the image's `rlog`. */
+function makeRunnable(): void {
+  for (const file of ['main.js', 'up.js'].map((name) => join(ROOT, 'dist/packages/cli', name)))
     if ((statSync(file).mode & 0o111) === 0) chmodSync(file, 0o755);
 }
 

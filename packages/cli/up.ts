@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The process of `npx replicated-log`, which is `rlog up`. */
+/** `rlog up` as a program of its own, for the released path dist/services/cli/up.js. */
 import { become, PROGRAMS } from './programs';
 
 const program = PROGRAMS.get('up');

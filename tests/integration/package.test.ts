@@ -207,8 +207,8 @@ it('npm ci --omit=dev needs no sources, and installs what a build needs to run',
   expect(await run('production', 'node', 'dist/services/cli/main.js', '--version')).toBe(`${VERSION}\n`);
 });
 
-it('a build makes the programs executable: in a clone npx runs these files', async () => {
-  const programs = Object.values(manifest.bin).map((path) => pathOf('source', path));
+it('a build makes the programs executable, for symbolic links to them', async () => {
+  const programs = ['main.js', 'up.js'].map((name) => pathOf('source', 'dist/packages/cli', name));
   for (const program of programs) chmodSync(program, 0o644);
   await run('source', 'npm', 'run', 'build');
   expect(programs.map((program) => statSync(program).mode & 0o777)).toEqual(programs.map(() => 0o755));
