@@ -14,20 +14,16 @@ const URL_DEFAULT = 'http://127.0.0.1:8000';
 const TIMEOUT_S_MAX = 999_999;
 
 const PROGRAM = defineProgram({
-  does: 'Begins a new configuration when a majority of the voters is lost for good. Entries that only they held are lost.',
+  does: 'Recovers a log that has permanently lost a majority of its voters. Entries that only they held are lost.',
   synopsis: ['npm run force -- --url URL [options]'],
   options: {
     '--url': option('URL', `the master's address (${URL_DEFAULT})`, webUrlField()),
-    '--log': option(
-      'NAME',
-      "the log's name (LOG_NAME), which the master must have; with --yes it stands for typing the name",
-      textField(null),
-    ),
-    '--new': flag('begin a new log, where a first start got stuck and nobody who is heard holds one'),
+    '--log': option('NAME', "the log's name; must match the master's LOG_NAME", textField(null)),
+    '--new': flag('bootstrap a new log, if the first start stalled and no reachable node holds one'),
     '--yes': flag('do not ask; needs --log'),
     '--timeout': option(
       'S',
-      'seconds until the master must have begun (60)',
+      'seconds to wait for the force to take effect (60)',
       wholeNumberField({ min: 1, max: TIMEOUT_S_MAX, fallback: 60 }),
     ),
     '--token': option('TOKEN', "the master's API_TOKEN (the environment's API_TOKEN)", tokenField(), {
@@ -39,11 +35,11 @@ const PROGRAM = defineProgram({
       variable: '--yes',
       needs: ['--log'],
       fault: (values) =>
-        values['--yes'] && values['--log'] === null ? 'needs --log, the name of the log that is meant' : null,
+        values['--yes'] && values['--log'] === null ? 'needs --log, the name of the log to force' : null,
     },
   ],
-  notes: `Before it asks it changes nothing. Exit codes: 0 the master has begun; 1 refused, not confirmed, not reached or not in time;
-2 wrong use.`,
+  notes: `Nothing changes until you confirm.
+Exit codes: 0 the force took effect; 1 rejected, not confirmed, unreachable or timed out; 2 wrong use.`,
 });
 
 async function confirm(name: string): Promise<void> {

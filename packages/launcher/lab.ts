@@ -19,17 +19,17 @@ const PORT = 8100;
 const HOST = '127.0.0.1';
 
 const PROGRAM = defineProgram({
-  does: 'Serves the lab: a cluster of the real cores that runs in your browser, in simulated time.',
+  does: 'Serves the lab: a simulated cluster that runs the production state machines in your browser.',
   synopsis: ['rlog lab [options]', 'npm run lab -- [options]'],
   options: {
     '--port': option(
       'N',
-      `where; 0: any free port (${PORT})`,
+      `port to listen on; 0 picks a free one (${PORT})`,
       wholeNumberField({ min: 0, max: 65_535, fallback: PORT }),
     ),
     '--seed': option(
       'N',
-      'open this run of the simulation; a failed one prints the line that does it',
+      'replay the simulation run with this seed',
       wholeNumberField({ min: 0, max: Number.MAX_SAFE_INTEGER, fallback: null }),
     ),
     '--schedule': option('NAME', 'with --seed: as for npm run sim', textField(null)),
