@@ -19,7 +19,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dataDir, { recursive: true }));
 
-/** The store ends with `kept`, recognizes a retry of any entry, and accepts an append. */
+/** The store ends with `kept`, recognizes a retry of any entry, knows each stream's version, and accepts an append. */
 async function expectStore(kept: readonly Entry[], trimmed: readonly Entry[]) {
   const { store, report } = await openLogStore({ kind: 'disk', dataDir, logName: 'rlog', logId: null });
   try {
@@ -30,10 +30,12 @@ async function expectStore(kept: readonly Entry[], trimmed: readonly Entry[]) {
       .map(({ bytes }) => JSON.parse(Buffer.from(bytes).toString()));
     expect(entries.slice(-kept.length)).toEqual(kept);
     for (const { id, seq } of [...trimmed, ...kept]) expect(store.seqOfId(id)).toBe(seq);
+    for (const { stream, version } of [...trimmed, ...kept])
+      if (stream !== undefined) expect(store.streamAt(stream, store.durableIndex)).toMatchObject({ version });
     for (const entry of trimmed)
       expect([store.hadText(entry.id, entry), store.hadText(entry.id, { message: 'other' })]).toEqual([true, false]);
     const { index = 0, epoch = 0, seq = 0 } = records.at(-1) ?? {};
-    await store.append([entryRecord(index + 1, { ...entries.at(-1), epoch, seq: seq + 1, id: 'next' })]);
+    await store.append([entryRecord(index + 1, { ...entries[0], epoch, seq: seq + 1, id: 'next' })]);
     expect(store.seqOfId('next')).toBe(seq + 1);
   } finally {
     await store.close();
@@ -44,6 +46,8 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   const pathOf = (name: string) => join(RECORDED, version, name);
   const linesOf = (name: string) => readFileSync(pathOf(name), 'utf8').trimEnd().split('\n');
   const headerOf = (name: string) => JSON.parse(linesOf(name)[0] ?? '');
+  /** Releases before format 3 wrote format 1 until the first trim. */
+  const formats = version === '0.2.0-4f3fc41' ? { whole: 1, trimmed: 2 } : { whole: 3, trimmed: 3 };
   const entries: Entry[] = linesOf('entries.ndjson').map((line) => JSON.parse(line));
 
   test('no public name was removed', async () => {
@@ -52,8 +56,8 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   });
 
   test.each([
-    { name: 'store-whole', format: 1, from: 0, to: 4 },
-    { name: 'store-trimmed', format: 2, from: 6, to: 7 },
+    { name: 'store-whole', format: formats.whole, from: 0, to: 4 },
+    { name: 'store-trimmed', format: formats.trimmed, from: 6, to: 7 },
   ])('a store of format $format opens', async ({ name, format, from, to }) => {
     expect(headerOf(`${name}/store.json`)).toMatchObject({ format });
     cpSync(pathOf(name), dataDir, { recursive: true });
@@ -61,9 +65,9 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   });
 
   test.each([
-    { files: ['whole.backup'], format: 1, from: 0, to: 4 },
-    { files: ['whole.backup', 'increment.backup'], format: 1, from: 0, to: 6 },
-    { files: ['trimmed.backup'], format: 2, from: 6, to: 7 },
+    { files: ['whole.backup'], format: formats.whole, from: 0, to: 4 },
+    { files: ['whole.backup', 'increment.backup'], format: formats.whole, from: 0, to: 6 },
+    { files: ['trimmed.backup'], format: formats.trimmed, from: 6, to: 7 },
   ])('$files of version $format is restored', async ({ files, format, from, to }) => {
     for (const file of files) expect(headerOf(file)).toMatchObject({ version: format });
     expect(await runRlog(['restore', ...files.map(pathOf), '--data', dataDir], {})).toMatchObject({ code: 0 });

@@ -1,7 +1,7 @@
 /**
  * Records what the built programs write for a running log: its store and its backups, before and after
  * a trim. entries.ndjson has the entries as the log served them: four of whole.backup and store-whole,
- * two of increment.backup, and the one that the trim keeps.
+ * two of increment.backup, and the one that the trim keeps. The increment is a unit in two streams.
  */
 import { ok } from 'node:assert';
 import { execFileSync, spawn } from 'node:child_process';
@@ -42,10 +42,14 @@ export async function recordRunningLog(folder: string): Promise<void> {
     rlog('backup', 'whole.backup');
     keepStore('store-whole');
     rlog('start', 'master', '--data', data);
-    for (const message of ['after a restart', 'last']) rlog('append', message, '--retry=30000');
+    const client = new RlogClient({ urls: [`http://127.0.0.1:${port}`] });
+    await client.appendMany([
+      { message: 'after a restart', stream: 'a', type: 'opened', headers: { by: 'Ölga' }, expectedVersion: 0 },
+      { message: 'last', stream: 'b' },
+    ]);
     rlog('backup', 'increment.backup', '--since', 'whole.backup');
     const entries = rlog('list', '--json');
-    const first = await fillSegment(new RlogClient({ urls: [`http://127.0.0.1:${port}`] }), join(data, SEGMENT));
+    const first = await fillSegment(client, join(data, SEGMENT));
     rlog('trim', `${first}`, '--yes');
     await retry(async () => ok(!existsSync(join(data, SEGMENT))), { boundMs: 30_000, everyMs: 100 });
     writeFileSync(join(folder, 'entries.ndjson'), Buffer.concat([entries, rlog('list', '--json')]));

@@ -8,6 +8,7 @@ import { runRlog } from '#tests/support/run-rlog';
 
 const RELEASE_0_1 = '8ae4093';
 const RELEASE_0_2 = '4f3fc41';
+const RELEASE_0_3 = 'c9158b94';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 
@@ -110,6 +111,22 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   await cluster.agreed((await master.health()).head);
   expect(await master.health()).not.toHaveProperty('outdated');
 }
+
+it(
+  'a cluster of 0.3.0 is upgraded under load, and can roll back',
+  onClusterOf(RELEASE_0_3, async (cluster, former) => {
+    await cluster.start();
+    await underLoad(cluster, async () => {
+      await exchange(cluster, 'secondary-1');
+      await expectReplication(await exchange(cluster, 'master'));
+      await expectReplication(await exchange(cluster, 'master', 'old'));
+      const master = await exchange(cluster, 'master');
+      await exchange(cluster, 'secondary-2');
+      await expectReplication(master);
+    });
+    await expectStreamsAndOldClient(cluster, buildClientBeside(former));
+  }),
+);
 
 it(
   'a cluster of 0.2.0 is upgraded under load, can roll back until rlog upgrade, and fences old nodes after it',

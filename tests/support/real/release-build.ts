@@ -1,6 +1,6 @@
 /** Bundles the nodes of an earlier commit with this checkout's packages, without its slow type check. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -12,9 +12,8 @@ import { RUN_DIR } from './process';
 export function buildNodesOf(commit: string): string {
   const folder = mkdtempSync(join(RUN_DIR, `${commit}-`));
   const archive = join(folder, 'source.tar');
-  const paths = ['package.json', 'tsconfig.json', 'services', 'shared'];
   try {
-    execFileSync('git', ['-C', ROOT, 'archive', '--output', archive, commit, ...paths]);
+    execFileSync('git', ['-C', ROOT, 'archive', '--output', archive, commit]);
   } catch (cause) {
     throw new Error(`This test needs commit ${commit}. In a shallow clone, run: git fetch --unshallow`, { cause });
   }
@@ -22,7 +21,10 @@ export function buildNodesOf(commit: string): string {
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction');
   buildSync({
     absWorkingDir: folder,
-    entryPoints: ['services/master/main.ts', 'services/secondary/main.ts'],
+    entryPoints: ['master', 'secondary'].map((role) => ({
+      in: firstThere(folder, `services/main/${role}.ts`, `services/${role}/main.ts`),
+      out: `${role}/main`,
+    })),
     outdir: 'dist/services',
     bundle: true,
     platform: 'node',
@@ -34,7 +36,12 @@ export function buildNodesOf(commit: string): string {
 /** The client class of the commit whose nodes `buildNodesOf` has put into `dist`. */
 export function buildClientBeside(dist: string): typeof RlogClient {
   const outfile = join(dist, 'client.cjs');
-  const entryPoints = ['services/client/index.ts'];
+  const entryPoints = [firstThere(join(dist, '..'), 'packages/client/index.ts', 'services/client/index.ts')];
   buildSync({ absWorkingDir: join(dist, '..'), entryPoints, outfile, bundle: true, platform: 'node' });
   return createRequire(outfile)(outfile).RlogClient;
+}
+
+/** Sources have moved between releases. */
+function firstThere(folder: string, path: string, formerPath: string): string {
+  return existsSync(join(folder, path)) ? path : formerPath;
 }
