@@ -42,11 +42,11 @@ class Endpoint {
 
   send({ method = 'GET', headers: given = {}, body, signal }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
-    // Node writes a list of headers as it is, which costs less than merging an object.
     // The User-Agent is that of `fetch`; some firewalls refuse requests without one.
-    const headers = ['Host', host, 'User-Agent', 'node'];
-    for (const name in given) headers.push(name, (given[name] as string).trim());
-    if (method !== 'GET') headers.push('Content-Length', String(globalThis.Buffer.byteLength(body ?? '')));
+    // An object, not a list: instrumentation that wraps `request` spreads the headers.
+    const headers: Record<string, string> = { Host: host, 'User-Agent': 'node' };
+    for (const name in given) headers[name] = (given[name] as string).trim();
+    if (method !== 'GET') headers['Content-Length'] = String(globalThis.Buffer.byteLength(body ?? ''));
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       let incoming: IncomingMessage | undefined;

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import http, { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defaultTransport } from '#client/node-transport';
@@ -44,6 +44,17 @@ function nextResponse() {
     handle = (_, response) => resolve(response);
   });
 }
+
+it('sends its headers through a wrapper that adds one, as instrumentation does', async () => {
+  const { request } = http;
+  jest.spyOn(http, 'request').mockImplementation((given) => {
+    const options = given as http.RequestOptions;
+    return request({ ...options, headers: { ...options.headers, traceparent: 'p' } as http.OutgoingHttpHeaders });
+  });
+  handle = ({ headers }, response) => response.end(JSON.stringify(headers));
+  const reply = await send({ method: 'POST', headers: { 'Content-Type': 'text/plain' }, body: 'x' });
+  expect(await reply.json()).toMatchObject({ 'content-type': 'text/plain', 'content-length': '1', traceparent: 'p' });
+});
 
 it('sends the path, the headers and a UTF-8 body', async () => {
   handle = (request, response) => {
