@@ -59,8 +59,7 @@ export class Elections {
     const claim: Sender = { epoch, reign, log: identity };
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
     const options = { claim, self, secondaries, needsVotes, forced, heartbeatIntervalMs };
-    this.state.counters.electionsStarted += 1;
-    this.state.phase = { name: 'claiming', candidacy: new Candidacy(log, options) };
+    this.state.becomeCandidate(new Candidacy(log, options));
     this.promise({ epoch, reign, votedFor: `${self.node}/${self.store}`, identity }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));
   }
@@ -106,10 +105,10 @@ export class Elections {
       if (this.view.restsOnSilence && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
       else this.leading.becomeReigning(candidacy.claim, step);
     }
-    if (verdict === 'retry') this.state.phase = { name: 'standby' };
+    if (verdict === 'retry') this.state.becomeStandby();
     if (verdict !== 'contradicted') return;
     this.state.contradictedBy = candidacy.source;
-    this.state.phase = { name: 'standby' };
+    this.state.becomeStandby();
     this.dropForce(step);
   }
 
@@ -132,7 +131,7 @@ export class Elections {
     const log = heard.adoptable(now, identity, self) ?? prepared;
     if (log === null || !extendsLog(log, identity)) return;
     this.adoptLog(log, step);
-    this.state.phase = { name: 'standby' };
+    this.state.becomeStandby();
   }
 
   /**
@@ -177,7 +176,7 @@ export class Elections {
       this.state.reigning.end('deposed', step.out);
       this.state.publisher.clear();
     }
-    this.state.phase = { name: 'standby' };
+    this.state.becomeStandby();
   }
 
   /**
@@ -230,7 +229,7 @@ export class Elections {
   dropForce(step: Step): void {
     if (!this.state.force.revoke()) return;
     step.out.push(trace('warn', 'force.revoked', { epoch: this.state.promised.epoch }));
-    if (this.state.claiming !== null) this.state.phase = { name: 'standby' };
+    if (this.state.claiming !== null) this.state.becomeStandby();
   }
 
   private beginForced(at: string, step: Step): void {
@@ -241,6 +240,6 @@ export class Elections {
     this.state.log.flush(step.out);
     this.state.reigning.end('deposed', step.out);
     this.state.publisher.clear();
-    this.state.phase = { name: 'standby' };
+    this.state.becomeStandby();
   }
 }

@@ -41,8 +41,7 @@ export class Leading {
     const start = { forced, format, lost, restoredAt, withoutQuorum: !quorumAppend, namesNodes };
     const reign = new Reign({ epoch, reign: name }, self, parts, start);
     const isBirth = log.outline.newestConfiguration().members === null;
-    this.state.phase = { name: 'reigning', reign };
-    this.state.counters.electionsWon += 1;
+    this.state.becomeLeader(reign);
     force.finish();
     membership.wantAll();
     reign.begin(membership.wanted, step.out);

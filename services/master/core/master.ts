@@ -215,7 +215,7 @@ export class MasterMachine {
     this.state.log.dropUnstored();
     this.state.pendingIds.clear();
     this.state.membership.followConfiguration();
-    if (this.state.claiming !== null) this.state.phase = { name: 'standby' };
+    if (this.state.claiming !== null) this.state.becomeStandby();
     this.state.reigning?.recount();
     this.state.reigning?.trims.dropAfter(durableIndex, event.what, step.out);
     if (this.view.outline.formatIndex === null) this.state.reigning?.upgrades.fail(event.what, step.out);
@@ -249,7 +249,7 @@ export class MasterMachine {
     // The log that was ahead may follow the master that has the lock now.
     this.state.contradictedBy = null;
     this.elections.dropForce(step);
-    if (this.state.claiming !== null) this.state.phase = { name: 'standby' };
+    if (this.state.claiming !== null) this.state.becomeStandby();
     step.out.push(trace('info', 'lock.refused', {}));
   }
 

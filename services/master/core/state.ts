@@ -1,6 +1,6 @@
 /**
- * Holds a master's parts and the few facts that several parts need. Only master.ts changes it;
- * view.ts reads it.
+ * Holds a master's parts and the few facts that several parts need. master.ts, elections.ts
+ * and leading.ts change it; view.ts reads it.
  *
  * The log, the link to the broker, the members and the heard logs outlive a reign. A candidacy or a
  * reign belongs to a phase.
@@ -44,7 +44,6 @@ export class MasterState {
   readonly counters = noCounts();
   readonly publisher: Publisher;
   readonly pendingIds = new PendingIds();
-  phase: Phase = { name: 'standby' };
   /** This node's vote and the other facts that are on disk beside its log. */
   promised: Promised;
   /** The last claim found that the log of this node is ahead and lacks entries that are committed here; null: none. */
@@ -52,6 +51,7 @@ export class MasterState {
   isStopping = false;
   /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */
   httpUrl = '';
+  private current: Phase = { name: 'standby' };
 
   constructor(
     readonly settings: MasterCoreSettings,
@@ -76,11 +76,30 @@ export class MasterState {
     this.announcer = new Announcer({ self, log, members, edge: this }, heartbeatIntervalMs);
   }
 
+  get phase(): Phase {
+    return this.current;
+  }
+
   get claiming(): Candidacy | null {
     return this.phase.name === 'claiming' ? this.phase.candidacy : null;
   }
 
   get reigning(): Reign | null {
     return this.phase.name === 'reigning' ? this.phase.reign : null;
+  }
+
+  /** Drops the candidacy or the reign. The caller has answered the reign's clients. */
+  becomeStandby(): void {
+    this.current = { name: 'standby' };
+  }
+
+  becomeCandidate(candidacy: Candidacy): void {
+    this.current = { name: 'claiming', candidacy };
+    this.counters.electionsStarted += 1;
+  }
+
+  becomeLeader(reign: Reign): void {
+    this.current = { name: 'reigning', reign };
+    this.counters.electionsWon += 1;
   }
 }

@@ -69,7 +69,7 @@ export class ViewHarness {
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
     const claim = { epoch: 2, reign: REIGN, log: this.view.identity };
     const options = { claim, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
-    this.state.phase = { name: 'claiming', candidacy: new Candidacy(log, options) };
+    this.state.becomeCandidate(new Candidacy(log, options));
     this.state.claiming?.recordPromised(now, []);
     return this;
   }
@@ -79,7 +79,7 @@ export class ViewHarness {
     const { log, self, publisher, membership, pendingIds: pending } = this.state;
     const parts = { log, window: publisher.window, positions: membership.table.tracker, pending };
     const reign = new Reign({ epoch: 2, reign: REIGN }, self, parts, { forced: false, withoutQuorum: false });
-    this.state.phase = { name: 'reigning', reign };
+    this.state.becomeLeader(reign);
     const out: MasterEffect[] = [];
     reign.begin(['s1', 's2'], out);
     this.store(out);
