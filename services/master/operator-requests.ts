@@ -46,8 +46,8 @@ export class OperatorRequests {
   }
 
   /** Resolves when readers see the log from `before` on, or with the reason why they do not. */
-  trim(before: number): Promise<Trim> {
-    return this.trims.ask((request) => ({ type: 'trim', request, before }));
+  trim(before: number, published?: number): Promise<Trim> {
+    return this.trims.ask((request) => ({ type: 'trim', request, before, published }));
   }
 
   /** Resolves when the format record is committed, or with the reason why it is not. */

@@ -49,13 +49,7 @@ export function createParts(context: Context) {
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
   const stream = createStream(reader, context);
-  const trim = async (before: number): Promise<Trim> => {
-    const published = Math.max(stream?.published ?? before, view.first - 1);
-    const isCommitted = before - 1 <= view.commit;
-    if (view.phaseName === 'reigning' && isCommitted && before - 1 > published)
-      return { outcome: 'not-published', published };
-    return operators.trim(before);
-  };
+  const trim = (before: number): Promise<Trim> => operators.trim(before, stream?.published);
   const trace = traceTo(context.logger);
   const retention =
     bounds === null ? null : new Retention({ node: settings.nodeId, bounds, store, reader, view, clocks, trim, trace });

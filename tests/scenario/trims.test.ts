@@ -21,9 +21,9 @@ function appended(cluster: SimCluster, message: string, id: string): unknown {
   return cluster.answers.get(request);
 }
 
-function trim(cluster: SimCluster, before: number): Trim {
+function trim(cluster: SimCluster, before: number, published?: number): Trim {
   const trims: Trim[] = [];
-  cluster.world.masterOf('master')?.trim(before, (told) => trims.push(told));
+  cluster.world.masterOf('master')?.trim(before, (told) => trims.push(told), published);
   cluster.runUntil('the trim is answered', () => trims.length > 0);
   return trims[0] as Trim;
 }
@@ -40,6 +40,16 @@ test('a trim is answered when it is committed, and every node shows the log from
   cluster.kill(...cluster.members, 'master');
   cluster.start(...cluster.members, 'master');
   for (const node of [...cluster.members, 'master']) expect(firstOf(cluster, node)).toBe(4);
+});
+
+test('a trim does not pass the committed stream', () => {
+  const cluster = ready();
+  expect(trim(cluster, 4, 2)).toEqual({ outcome: 'not-published', published: 2 });
+  expect(firstOf(cluster, 'master')).toBe(1);
+  expect(trim(cluster, 3, 2)).toEqual({ outcome: 'done', first: 3 });
+  // A new master does not know the end of the stream yet.
+  expect(trim(cluster, 3, 0)).toEqual({ outcome: 'done', first: 3 });
+  expect(trim(cluster, 4, 0)).toEqual({ outcome: 'not-published', published: 2 });
 });
 
 test('the id of a trimmed entry stays known: the same text is a repeat, another one a conflict', () => {

@@ -98,10 +98,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** An operator gives up the entries below `before`. */
-  trim(before: number, told: (trim: Trim) => void): void {
+  trim(before: number, told: (trim: Trim) => void, published?: number): void {
     const request = this.world.nextRequest();
     this.trims.set(request, told);
-    this.enter(() => this.dispatch({ type: 'trim', request, before }));
+    this.enter(() => this.dispatch({ type: 'trim', request, before, published }));
   }
 
   upgrade(told: (upgrade: Upgrade) => void): void {

@@ -69,6 +69,8 @@ export interface TrimLog {
   readonly request: number;
   /** Seq, 1 or more. */
   readonly before: number;
+  /** Seq up to which the committed stream has the log; 0: not known. Left out: there is no stream. */
+  readonly published?: number | undefined;
 }
 
 /** An operator upgrades the log to format 3. */

@@ -172,7 +172,7 @@ export class Leading {
    * the first one on, and one in memory could never come back, so all members must have said that they
    * can follow. Once the log has a trim, they did; one that was started otherwise since is heard.
    */
-  trim({ request, before }: TrimLog, step: Step): void {
+  trim({ request, before, published }: TrimLog, step: Step): void {
     const { reigning, log, membership, isStopping } = this.state;
     const answer = (trim: Trim) => step.out.push({ do: 'trimmed', request, trim });
     const refusal = this.view.phaseName === 'reigning' && !isStopping ? null : this.view.refusal(step.now);
@@ -185,6 +185,8 @@ export class Leading {
     if (!this.state.settings.quorumAppend) answer({ outcome: 'without-quorum' });
     else if (before <= firstSeq) answer({ outcome: 'done', first: firstSeq });
     else if (before > commitSeq + 1) answer({ outcome: 'not-committed', commit: commitSeq });
+    else if (published !== undefined && before - 1 > published)
+      answer({ outcome: 'not-published', published: Math.max(published, firstSeq - 1) });
     else {
       const { table } = membership;
       const unable = asked > 1 ? table.unableToTrim : table.withoutTrims;
