@@ -76,6 +76,7 @@ export class AppendRequest {
       query: isBulk ? { w, expectedSeq } : { atomic: false, w },
       headers: { 'Content-Type': 'application/x-ndjson', 'Rlog-Order': order },
       isForMaster: true,
+      isIdempotent: true,
       body: this.appends.map(hasOneDeadline ? ({ content }) => content.body : timed).join('\n'),
     };
     return hasOneDeadline ? withTimeout(ask, leftMs) : ask;

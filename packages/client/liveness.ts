@@ -6,8 +6,11 @@
  * A master that is cut off from the broker still answers, and cannot learn that it was replaced. While
  * it reports no quorum the other nodes are probed too, and one that is current in another epoch ends
  * the request.
+ *
+ * A request that any master could answer moves sooner, as soon as master-search.ts finds another one.
  */
 import { cutOffError, lostError, type RlogError, UnreachableError } from './errors';
+import { MasterSearch } from './master-search';
 import type { ResponseHeaders, Transport } from './transport';
 
 /** Most requests are answered sooner, and cost no probe. */
@@ -25,6 +28,8 @@ type OnLost = (error: RlogError) => void;
 interface LivenessOptions {
   readonly urls: readonly string[];
   readonly fetch: Transport;
+  /** Called with the new master, before the requests that wait elsewhere are ended. */
+  readonly onMaster: (url: string) => void;
 }
 
 export class Liveness {
@@ -35,12 +40,13 @@ export class Liveness {
 
   /**
    * Calls `onLost` once if the node stops answering.
+   * @param isMovable the request is for the master, and may be sent twice
    * @returns ends the watch
    */
-  watch(base: string, onLost: OnLost): () => void {
+  watch(base: string, onLost: OnLost, isMovable = false): () => void {
     const node = this.nodes.get(base) ?? new WatchedNode(base, this.options);
     this.nodes.set(base, node);
-    node.add(onLost);
+    node.add(onLost, isMovable);
     return () => {
       node.remove(onLost);
       if (node.isUnwatched && this.nodes.get(base) === node) this.nodes.delete(base);
@@ -51,6 +57,9 @@ export class Liveness {
 /** A node that owes answers. One probe at a time serves all requests to it. */
 class WatchedNode {
   private readonly watchers = new Set<OnLost>();
+  /** Those of the watchers whose requests may move to another master. */
+  private readonly movable = new Set<OnLost>();
+  private search: MasterSearch | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private probe: AbortController | null = null;
   private wasUnreachable = false;
@@ -64,16 +73,29 @@ class WatchedNode {
     return this.watchers.size === 0;
   }
 
-  add(onLost: OnLost): void {
+  add(onLost: OnLost, isMovable: boolean): void {
     this.watchers.add(onLost);
     if (this.watchers.size === 1) this.schedule();
+    if (!isMovable) return;
+    this.movable.add(onLost);
+    this.search ??= new MasterSearch(this.base, this.options, (master) => this.moveTo(master));
   }
 
   remove(onLost: OnLost): void {
     this.watchers.delete(onLost);
+    if (this.movable.delete(onLost) && this.movable.size === 0) {
+      this.search?.stop();
+      this.search = null;
+    }
     if (!this.isUnwatched) return;
     clearTimeout(this.timer);
     this.probe?.abort();
+  }
+
+  private moveTo(master: string): void {
+    this.options.onMaster(master);
+    const error = new UnreachableError(`${this.base} has not answered, and ${master} is the master`, 'unknown');
+    for (const onLost of [...this.movable]) onLost(error);
   }
 
   private schedule(): void {

@@ -62,7 +62,7 @@ export class Nodes {
   private readonly liveness: Liveness;
 
   constructor(private readonly options: NodesOptions) {
-    this.liveness = new Liveness(options);
+    this.liveness = new Liveness({ ...options, onMaster: (url) => this.turnToMaster(url) });
   }
 
   /** Address of the node to ask. */
@@ -97,6 +97,13 @@ export class Nodes {
     const { urls } = this.options;
     this.preferred = base;
     while (urls.includes(base) && urls[this.turns % urls.length] !== base) this.turns += 1;
+  }
+
+  /** The attempts that are under way fail because of this, and must not turn again. */
+  private turnToMaster(url: string): void {
+    this.turns += 1;
+    this.turnTo(url);
+    this.master = url;
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -182,7 +189,7 @@ export class Nodes {
 
   private async attempt(ask: Ask, hangUp: AbortController): Promise<Reply> {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
-    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost));
+    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, isMovable(ask)));
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
@@ -226,7 +233,7 @@ export class Nodes {
     const { token, fetch } = this.options;
     const { signal } = hangUp;
     const headers = { ...ask.headers, ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }) };
-    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error));
+    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), isMovable(ask));
     try {
       return await fetch(`${base}${path}`, { method, headers, redirect, body, signal });
     } catch (error) {
@@ -245,6 +252,10 @@ export function withTimeout(ask: Ask, leftMs: number): Ask {
 function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): CallKind['effect'] {
   if (method === 'GET') return 'read';
   return isIdempotent ? 'idempotent' : 'once';
+}
+
+function isMovable(ask: Ask): boolean {
+  return ask.isForMaster === true && ask.base === undefined && effectOf(ask) !== 'once';
 }
 
 /** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */

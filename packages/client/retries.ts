@@ -1,8 +1,9 @@
 /** Decides when a failed call is tried again, and when it is given up. */
 import { RefusedError, type RlogError, UnreachableError } from './errors';
 
-const PAUSE_MS_MIN = 50;
 const PAUSE_MS_MAX = 2_000;
+/** So long, a failure may be a failover: all nodes are asked in rounds, with this pause between them. */
+const FAILOVER = { lastsMs: 3_000, pauseMs: 100 };
 /** Failures further apart are no series. */
 const APART_MS = 60_000;
 /** A connection that lasted so long was sound: a tail or a long wait may lose many of them. */
@@ -25,6 +26,8 @@ function isProxyTimeout(error: RlogError): boolean {
 /** The retries of one call. */
 export class Retries {
   private failures = 0;
+  /** Those of the failures that came after a failover would have ended. */
+  private lateFailures = 0;
   private beganAt = 0;
   private lastAt = Number.NEGATIVE_INFINITY;
 
@@ -44,6 +47,7 @@ export class Retries {
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     if (now - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
       this.failures = 0;
+      this.lateFailures = 0;
       this.beganAt = now;
     }
     this.lastAt = now;
@@ -51,9 +55,18 @@ export class Retries {
     const asked = error instanceof RefusedError ? error.retryAfterMs : null;
     const mayBeLocal = asked === null || (error instanceof RefusedError && LOCAL_REFUSALS.includes(error.kind));
     if (mayBeLocal && this.failures < this.nodes) return 0;
-    const growing = Math.min(PAUSE_MS_MIN * 2 ** (this.failures - 1), PAUSE_MS_MAX);
-    const pauseMs = asked ?? growing * (0.5 + Math.random() / 2);
+    const isFailover = mayBeLocal && now - this.beganAt < FAILOVER.lastsMs;
+    const pauseMs = isFailover ? this.roundPauseMs() : (asked ?? this.backOffMs());
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
+  }
+
+  private roundPauseMs(): number {
+    return this.failures % this.nodes === 0 ? jittered(FAILOVER.pauseMs) : 0;
+  }
+
+  private backOffMs(): number {
+    this.lateFailures += 1;
+    return jittered(Math.min(FAILOVER.pauseMs * 2 ** this.lateFailures, PAUSE_MS_MAX));
   }
 
   /** As `afterFailure`, for a call that waits behind the failed one; true: the budget is spent. */
@@ -65,6 +78,10 @@ export class Retries {
   reset(): void {
     this.lastAt = Number.NEGATIVE_INFINITY;
   }
+}
+
+function jittered(ms: number): number {
+  return ms * (0.5 + Math.random() / 2);
 }
 
 /** Resolves after `ms`, or as soon as the signal aborts. */

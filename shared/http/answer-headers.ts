@@ -16,7 +16,7 @@ const SECURITY: Headers = ['X-Content-Type-Options', 'nosniff', 'Content-Securit
 
 /** What a page may read, beside what every page may. */
 const EXPOSED =
-  'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Position, Rlog-Stale, Location, Link, Retry-After, X-Request-Id, ETag';
+  'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Position, Rlog-Stale, Rlog-Role, Location, Link, Retry-After, X-Request-Id, ETag';
 /** What a page may send, beside what every page may. */
 const ALLOWED =
   'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Order, X-Request-Id, traceparent, tracestate';

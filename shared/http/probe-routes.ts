@@ -34,6 +34,7 @@ export function addProbeRoutes(
     const stale = reader?.staleness() ?? null;
     if (reader !== undefined) ctx.set('Rlog-Epoch', String(reader.position().epoch));
     if (stale !== null) ctx.set('Rlog-Stale', stale);
+    if (role !== undefined) ctx.set('Rlog-Role', role);
     ctx.body = { status: 'ok' };
   });
   router.get(

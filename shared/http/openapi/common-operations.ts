@@ -79,7 +79,7 @@ export const COMMON_OPERATIONS: Operations = {
     answers: {
       200: {
         ...answersJson('The process is alive.', z.strictObject({ status: z.literal('ok') })),
-        headers: { 'Rlog-Epoch': 'As on reads.', 'Rlog-Stale': 'As on reads.' },
+        headers: { 'Rlog-Epoch': 'As on reads.', 'Rlog-Stale': 'As on reads.', 'Rlog-Role': 'master or secondary.' },
       },
     },
   },
