@@ -26,9 +26,7 @@ export type MasterNode = MasterPort &
     /** Whether it can go on as the master, where another node could lead. */
     tenure(): Tenure;
     /** Whether a node is up that could lead next. */
-    hasHeir(): boolean;
-    /** Milliseconds for which a write to the store has been under way; 0: none is. */
-    storingMs(): number;
+    hasSuccessor(): boolean;
   };
 
 const FIXED_ROLE = 'This process has a fixed role. Leadership transfer requires PROMOTABLE=true.';
@@ -62,8 +60,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     transfer: async () => ({ outcome: 'impossible', detail: FIXED_ROLE }),
     handOver: (to) => operators.transfer(to),
     tenure: () => view.tenure,
-    hasHeir: () => view.hasHeir,
-    storingMs: () => driver.storingMs,
+    hasSuccessor: () => view.hasSuccessor,
     ...statusOf(parts, context),
   };
   for (const work of [createAppendQueue(node, requests, context), stream]) if (work !== null) broker.accompany(work);

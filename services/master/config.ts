@@ -43,6 +43,8 @@ const ENTRY_BYTES_LIMIT = 2.5 * MEBIBYTE;
 const HISTORY_ENTRIES_MAX = 1_000_000;
 
 export interface MasterSettings extends NodeSettings {
+  /** As in the core's settings. A promotable node sets it for one tenure. */
+  readonly isNominated?: boolean;
   readonly secondaries: readonly string[];
   readonly openMembership: boolean;
   readonly defaultWriteConcern: WriteConcern;

@@ -98,10 +98,15 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.dispatch({ type: 'up', freshBroker, reign: freshReign() });
   }
 
-  /** From the queue of replies. */
-  receive(message: WireMessage, replyTo: string | null): void {
+  /** The control connection of a promotable node is up, or down. */
+  setControl(isUp: boolean): void {
+    this.dispatch(isUp ? { type: 'controlUp', reign: freshReign() } : { type: 'controlDown' });
+  }
+
+  /** @param mayBeOvertaken as in the event */
+  receive(message: WireMessage, replyTo: string | null, mayBeOvertaken = false): void {
     if (message.type === 'ack') this.persistence.recordAck(message.node, performance.now());
-    if (!this.takeSnapshotMessage(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo });
+    if (!this.takeSnapshotMessage(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
   }
 
   protected override get sender(): Sender {
@@ -189,7 +194,10 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.batches.observe(entriesIn(records));
     this.parts.broker.publishEntries({ ...header, records }, this.persistence.isNeeded(performance.now())).then(
       () => this.dispatch({ type: 'confirmed', publish }),
-      () => this.dispatch({ type: 'unconfirmed', publish, random: Math.random() }),
+      (error: unknown) => {
+        const isNacked = error instanceof AmqpError && error.code === 'nacked';
+        this.dispatch(isNacked ? { type: 'nacked', publish } : { type: 'unconfirmed', publish, random: Math.random() });
+      },
     );
   }
 

@@ -120,7 +120,7 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
       queueType: settings.queueType,
       queueMaxBytes: settings.queueBytesMax,
       members: () => view.members,
-      hasOwnQueue: settings.promotable,
+      control: context.control,
       holdsLog: () => view.holdsLog,
       worksAlone: () => view.worksAlone(performance.now()),
       controlExpiresMs: missedHeartbeatsMs(settings),
@@ -129,15 +129,16 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
       locked: () => dispatch({ type: 'locked' }),
       up: (state) => late().driver.becomeUp(state),
       down: () => dispatch({ type: 'down' }),
+      controlChanged: (isUp) => late().driver.setControl(isUp),
       blockedChanged: (reason) => dispatch({ type: 'blocked', blocked: reason !== null }),
       troubleChanged: (reason) => dispatch({ type: 'brokerTrouble', reason }),
       messageLimitChanged: (bytesMax) => dispatch({ type: 'messageLimit', bytesMax }),
-      message: (message, replyTo, sentAt) => {
+      message: (message, replyTo, sentAt, mayBeOvertaken) => {
         if ('node' in message) outdated.noteUpgraded(message.node);
         // Votes count too, so that a new master knows the time before its first append.
         if ('node' in message && sentAt !== null && view.members.includes(message.node))
           clocks.record(message.node, sentAt, performance.now());
-        late().driver.receive(message, replyTo);
+        late().driver.receive(message, replyTo, mayBeOvertaken);
       },
       malformed: (what) => outdated.noteMalformed(what),
       callbackThrew: context.fail,
@@ -180,7 +181,7 @@ function createReader(view: MasterView, { store, restart }: Context): StoreReade
   };
   const staleness = (): Staleness | null => {
     if (view.phaseName !== 'reigning') return 'no-master';
-    return view.quorum.ok && !view.isCutOff ? null : 'no-quorum';
+    return view.quorum.ok && !view.isCutOff && !view.isUnheard ? null : 'no-quorum';
   };
   return new StoreReader(store, view.outline, position, restart, foreign, staleness);
 }

@@ -12,7 +12,7 @@ import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { Logger } from 'pino';
 import { BrokerAddresses } from '#amqp/addresses';
 import { AmqpError } from '#amqp/error';
-import { AmqpLink, type LinkStatus } from '#amqp/link';
+import { AmqpLink, type LinkOptions, type LinkStatus } from '#amqp/link';
 import { Outbox } from '#amqp/outbox';
 import { PROBE_TYPE } from '#amqp/probe';
 import { type AmqpSession, pause } from '#amqp/session';
@@ -78,7 +78,7 @@ export interface EdgeStatus extends LinkStatus {
 /** The shared part of a role's broker edge. `Ready`: the result of setting up a session. */
 export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events extends EdgeEvents> {
   protected readonly outbox = new Outbox();
-  private readonly link: AmqpLink<Ready>;
+  protected readonly link: AmqpLink<Ready>;
   /** What the broker takes in one message, as it turns out. */
   readonly sizes: BatchSizes;
   private lockedOut = false;
@@ -92,29 +92,36 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   /** Deliveries that came before `up`, a few at most. Null: deliveries are passed on at once. */
   private held: ConsumeMessage[] | null = null;
 
-  /** @param ownQueue name of the exclusive queue; a session may replace it */
+  /**
+   * @param ownQueue name of the exclusive queue; a session may replace it
+   * @param shape how its sessions differ from those of `options`
+   * @param sizes of the edge that is its anchor; left out: it has none
+   */
   protected constructor(
     protected readonly options: Options,
     protected readonly events: Events,
     protected ownQueue: string,
+    shape: Partial<Pick<LinkOptions, 'anchor' | 'connections' | 'purpose'>> = {},
+    sizes?: BatchSizes,
   ) {
     const { brokers, caFile = null, heartbeatS, connections, node } = options;
-    this.sizes = new BatchSizes(events);
+    const isAnchored = sizes !== undefined;
+    this.sizes = sizes ?? new BatchSizes(events);
     this.link = new AmqpLink<Ready>(
-      { brokers, caFile, heartbeatS, connections, node },
+      { brokers, caFile, heartbeatS, connections, node, ...shape },
       {
         setUp: (session) => {
-          this.sizes.attach(session);
+          if (!isAnchored) this.sizes.attach(session);
           return this.setUp(session);
         },
         up: (ready, session) => {
           this.becomeUp(ready, session);
-          this.leaveSilentBroker(session).catch((error: unknown) => events.callbackThrew(error));
+          if (!isAnchored) this.leaveSilentBroker(session).catch((error: unknown) => events.callbackThrew(error));
         },
         down: (error) => this.becomeDown(error),
         blockedChanged: (reason) => {
           this.heardAtMs = performance.now();
-          events.blockedChanged(reason);
+          if (!isAnchored) events.blockedChanged(reason);
         },
         troubleChanged: (reason) => events.troubleChanged(reason),
         callbackThrew: (error) => events.callbackThrew(error),
@@ -252,11 +259,12 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
     to: { readonly exchange: string; readonly routingKey: string },
     message: WireMessage,
     expiresMs: number | null,
+    replyTo: string = this.ownQueue,
   ): boolean {
     const fitting = message.type === 'entries' ? this.sizes.fitted(message) : message;
     if (fitting === null) return false;
     const headers = this.headersOf(fitting);
-    const properties = propertiesOf(fitting, this.envelope({ persistent: false, expiresMs, headers }));
+    const properties = propertiesOf(fitting, { ...this.envelope({ persistent: false, expiresMs, headers }), replyTo });
     return this.outbox.send({ ...to, body: bodyOf(fitting), properties });
   }
 

@@ -92,8 +92,6 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly promises: PromiseKeeper;
   private readonly snapshots: SnapshotExchange;
   private ticker: NodeJS.Timeout | null = null;
-  /** Time at which the write under way began; null: none is. */
-  private storingSince: number | null = null;
 
   constructor(protected readonly parts: Parts) {
     const { store, logger, fail } = parts;
@@ -126,11 +124,6 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     if (this.ticker !== null) clearInterval(this.ticker);
     await this.parts.broker.close();
     await this.parts.store.close();
-  }
-
-  /** Milliseconds for which a write has been under way; 0: none is. */
-  get storingMs(): number {
-    return this.storingSince === null ? 0 : performance.now() - this.storingSince;
   }
 
   dispatch(event: Event | SharedEvent): void {
@@ -210,14 +203,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   private store({ generation, records }: Group): void {
     const { store } = this.parts;
-    this.storingSince = performance.now();
     store.append(records).then(
-      () => {
-        this.storingSince = null;
-        this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() });
-      },
+      () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
-        this.storingSince = null;
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },

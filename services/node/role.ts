@@ -5,6 +5,7 @@ import type { BrokerAddresses } from '#amqp/addresses';
 import type { LogReader } from '#http/reading/log-reader';
 import type { NodeSettings } from '#process/node-settings';
 import type { LogStore } from '#storage/log-store';
+import type { PromotableLink } from './control/promotable-link';
 import type { RoleReadings } from './metrics/catalogue';
 import type { MetricsPage } from './metrics/page';
 
@@ -14,6 +15,8 @@ export interface NodeContext<Settings extends NodeSettings> {
   readonly store: LogStore;
   /** Left out: those of the settings, from the first on. */
   readonly brokers?: BrokerAddresses;
+  /** The control connection of a promotable node. Left out: the role is fixed. */
+  readonly control?: PromotableLink;
   readonly logger: Logger;
   /** Ends the process: an invariant or the store is broken. */
   readonly fail: (error: unknown) => void;

@@ -1,21 +1,25 @@
 /**
- * A node that is a secondary, and the master when it is elected: one process, one HTTP server and one
- * folder, and over them the parts of one role at a time.
+ * A node that is a secondary, and the master when it is elected: one process, one HTTP server, one
+ * folder and one control connection, and over them the parts of one role at a time.
  *
- *     secondary ──no master is heard, the lock is free; or it is named as successor──▶ closing ──▶ master
- *     master ──another node leads; it could not be elected; its disk stalls; transfer──▶ closing ──▶ secondary
+ *     secondary ──it wins a pre-vote, is named as successor, or finds the lock free──▶ closing ──▶ master
+ *     master ──another node leads; it could not be elected; transfer──▶ closing ──▶ secondary
  *
  * core/succession.ts decides when to change the role, and the `NodeHost` carries the change out.
  */
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { MasterNode } from '#master/compose';
 import type { MasterChange } from '#master/ports';
 import { MASTER } from '#master/role';
+import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { controlOptionsOf } from '#node/control/control-link';
+import { PromotableLink } from '#node/control/promotable-link';
 import { type Tenure as HostedTenure, NodeHost, type TenurePlan } from '#node/host/host';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
+import { missedHeartbeatsMs } from '#process/node-settings';
 import type { SecondaryNode } from '#secondary/compose';
-import type { Standing } from '#secondary/core/voting/standing';
 import { SECONDARY } from '#secondary/role';
 import type { LogStore } from '#storage/log-store';
 import type { FirstRole, PromotableSettings } from './config';
@@ -25,10 +29,8 @@ import { Succession } from './core/succession';
 const TICK_MS = 25;
 /** Time for the successor to lead, after which an operator is told that it does not. */
 const SUCCESSION_MS = 10_000;
-/** A write under way for so long makes a master leave the lead to another node. */
-const STALLED_MS = 3_000;
-/** After a try to leave the lead that came to nothing. */
-const RESIGN_AGAIN_MS = 60_000;
+/** Time that a graceful shutdown spends on a leadership transfer. The drain and the close need the rest. */
+const HANDOVER_MS = 2_000;
 
 interface Parts {
   readonly settings: PromotableSettings;
@@ -47,15 +49,22 @@ type Tenure = Common & ({ role: 'master'; node: MasterNode } | { role: 'secondar
 export class PromotableNode {
   private readonly succession: Succession;
   private readonly host: NodeHost<Tenure>;
+  private readonly control: PromotableLink;
   private ticker: NodeJS.Timeout | null = null;
   private isLooking = false;
-  private nextResignAt = 0;
 
   constructor(private readonly parts: Parts) {
-    const { first, settings } = parts;
+    const { first, settings, handle, logger } = parts;
     const { nodeId: node, heartbeatIntervalMs } = settings[first];
-    this.host = new NodeHost(settings[first], parts.handle, parts.logger);
-    this.succession = new Succession({ node, heartbeatIntervalMs, isFounder: first === 'master' });
+    this.host = new NodeHost(settings[first], handle, logger);
+    const edge = edgeOptionsOf(settings[first], this.host.brokers);
+    const options = controlOptionsOf(edge, missedHeartbeatsMs(settings[first]));
+    this.control = new PromotableLink(options, {
+      trace: traceTo(logger),
+      callbackThrew: (error) => handle.fail(error),
+    });
+    const hasPreVotes = settings.master.quorumAppend;
+    this.succession = new Succession({ node, heartbeatIntervalMs, isFounder: first === 'master', hasPreVotes });
   }
 
   /** Starts in the first role. Rejects if the store or the port fails. */
@@ -66,50 +75,44 @@ export class PromotableNode {
     this.ticker = setInterval(() => this.tick(), TICK_MS);
   }
 
+  /** A master first names a successor, so that no election timeout has to pass. */
   async stop(): Promise<void> {
     if (this.ticker !== null) clearInterval(this.ticker);
+    const { tenure } = this.host;
+    if (tenure?.role === 'master' && tenure.node.hasSuccessor())
+      await Promise.race([tenure.node.handOver(null), delay(HANDOVER_MS, null, { ref: false })]);
     await this.host.stop();
+    await this.control.close();
   }
 
   private tick(): void {
-    const { succession } = this;
     const { tenure } = this.host;
-    if (tenure === null) return;
-    const now = performance.now();
-    if (tenure.role === 'master') {
-      if (succession.lead(now, tenure.node.tenure()) === 'follow') this.become('secondary');
-      else this.checkDisk(now, tenure);
-      return;
-    }
-    const standing = standingOf(tenure);
-    const decision = succession.follow(now, standing);
-    if (decision === 'lead') this.become('master');
-    if (decision === 'look') void this.lookAtLock(tenure.node, standing?.rank ?? 0);
+    if (tenure?.role === 'master') this.lead(tenure);
+    if (tenure?.role === 'secondary') this.follow(tenure.node);
   }
 
-  private async lookAtLock(node: SecondaryNode, rank: number): Promise<void> {
+  private lead({ node, store: { shortage } }: Extract<Tenure, { role: 'master' }>): void {
+    const decision = this.succession.lead(performance.now(), node.tenure(), shortage !== null && node.hasSuccessor());
+    if (decision === 'follow') this.become('secondary');
+    if (decision !== 'transfer') return;
+    logEvent(this.parts.logger, 'warn', 'leader.resigning', { ...shortage });
+    void this.transfer(node, null);
+  }
+
+  private follow(node: SecondaryNode): void {
+    for (const move of this.succession.follow(performance.now(), node.standing())) {
+      if (move === 'lead') this.become('master');
+      else if (move === 'ask') node.askForPreVotes();
+      else void this.lookAtLock(node);
+    }
+  }
+
+  private async lookAtLock(node: SecondaryNode): Promise<void> {
     if (this.isLooking) return;
     this.isLooking = true;
-    const isFree = await node.isLockFree();
+    const isFree = await this.control.isLockFree();
     this.isLooking = false;
-    const isLeading = this.host.tenure?.node === node && this.succession.recordLook(performance.now(), isFree, rank);
-    if (isLeading) this.become('master');
-  }
-
-  /** A master whose disk is full, or does not finish a write, leaves the lead to a node that can go on. */
-  private checkDisk(now: number, { node, store }: Extract<Tenure, { role: 'master' }>): void {
-    if (now < this.nextResignAt) return;
-    const isStalled = node.storingMs() > STALLED_MS;
-    if (!isStalled && store.shortage === null) return;
-    this.nextResignAt = now + RESIGN_AGAIN_MS;
-    if (!node.hasHeir()) return;
-    logEvent(this.parts.logger, 'warn', 'leader.resigning', {
-      storingMs: Math.round(node.storingMs()),
-      ...store.shortage,
-    });
-    // What is being written cannot be waited for.
-    if (isStalled) this.become('secondary');
-    else void this.transfer(node, null);
+    if (this.host.tenure?.node === node) this.succession.recordLook(performance.now(), isFree);
   }
 
   /** Changes the role in the background; a failure ends the process. */
@@ -129,16 +132,17 @@ export class PromotableNode {
 
   private planOf(role: 'master' | 'secondary'): TenurePlan<Tenure> {
     const { settings, logger } = this.parts;
+    const { control, succession } = this;
     return {
       logger: logger.child({ role }),
       create: (shared, ending) => {
         const { store } = shared;
         if (role === 'secondary') {
-          const context = { ...shared, settings: settings.secondary };
+          const context = { ...shared, control, settings: settings.secondary };
           const node = SECONDARY.createNode(context);
           return { role, node, store, app: SECONDARY.createApp(node, context, ending) };
         }
-        const context = { ...shared, settings: settings.master };
+        const context = { ...shared, control, settings: { ...settings.master, isNominated: succession.isNominated } };
         const node = MASTER.createNode(context);
         const port = { ...node, transfer: (to: string | null) => this.transfer(node, to) };
         return { role, node, store, app: MASTER.createApp(port, context, ending) };
@@ -161,13 +165,4 @@ export class PromotableNode {
     const detail = `The leadership transfer to ${transfer.to} has not completed; /health of each node shows its role.`;
     return { outcome: 'impossible', detail };
   }
-}
-
-/**
- * How the node stands for the succession. One whose disk is full is as one that lacks much: it leads if
- * nobody else does, because a log without a master cannot even be administered.
- */
-function standingOf({ node, store }: Extract<Tenure, { role: 'secondary' }>): Standing | null {
-  const standing = node.standing();
-  return standing === null || store.shortage === null ? standing : { ...standing, lag: Number.POSITIVE_INFINITY };
 }

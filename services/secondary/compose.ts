@@ -6,6 +6,7 @@
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { controlOptionsOf } from '#node/control/control-link';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts } from '#node/state/node-facts';
 import { logEvent } from '#process/logger';
@@ -32,8 +33,8 @@ export type SecondaryNode = SecondaryPort &
   MeasuredNode & {
     /** How it stands for the succession of the master; null: it must not lead now. */
     standing(): Standing | null;
-    /** Asks the broker whether no process has the lock of the log; false when that is not known. */
-    isLockFree(): Promise<boolean>;
+    /** Asks the voters for pre-votes; `standing` shows the result. */
+    askForPreVotes(): void;
     /** The master that it follows, by its last announcement; null: none is known. */
     leader(): { readonly node: string; readonly httpUrl: string } | null;
   };
@@ -46,22 +47,19 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const reader = createReader(view, context);
   const injector = new FaultInjector(settings.faults, Math.random);
   const catchUp = new CatchUpReport(view, logger);
-  const heardWithinMs = missedHeartbeatsMs(settings);
   const tracing = SecondaryTracing.create(logger, topologyOf(settings.logName).entriesExchange);
   const broker = new SecondaryBroker(
     {
       tracing,
-      ...edgeOptionsOf(settings, context.brokers),
-      heartbeatExpiresMs: heardWithinMs,
-      controlSilenceMs: 2 * heardWithinMs,
-      declaresControl: settings.promotable,
+      ...controlOptionsOf(edgeOptionsOf(settings, context.brokers), missedHeartbeatsMs(settings)),
+      control: context.control,
     },
     {
       locked: () => driver.dispatch({ type: 'locked' }),
       up: () => driver.dispatch({ type: 'up' }),
       down: () => driver.becomeDown(),
+      blockedChanged: (reason) => driver.dispatch({ type: 'blocked', blocked: reason !== null }),
       // Asked for when they are shown.
-      blockedChanged: () => undefined,
       troubleChanged: () => undefined,
       messageLimitChanged: () => undefined,
       control: (message, replyTo) => driver.receiveControl(message, replyTo),
@@ -107,7 +105,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),
     standing: () => view.standing,
-    isLockFree: () => broker.isLockFree(),
+    askForPreVotes: () => driver.dispatch({ type: 'preVote', random: Math.random() }),
     faults: () => injector.settings,
     setFaults: (change) => driver.setFaults(change),
   };

@@ -87,15 +87,14 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   protected override sendSnapshot(to: string | null, message: WireMessage): void {
-    if (to === null) this.parts.broker.send(message);
-    else this.parts.broker.sendTo(to, message);
+    this.parts.broker.sendTo(to, message);
   }
 
   protected override tick(): void {
     const { machine, store, broker, injector, catchUp } = this.parts;
     machine.hasRoom = store.shortage === null;
     this.dispatch({ type: 'tick', random: Math.random(), inHand: injector.inHand });
-    if (machine.view.status === 'ok') broker.returnHome();
+    if (machine.view.status === 'ok') broker.forgetWithdrawals();
     catchUp.tick(performance.now());
   }
 
@@ -121,8 +120,10 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
       case 'requeue':
         return this.handles.requeue(effect.tag, effect.afterMs);
       case 'send':
-        if (effect.to === null) broker.send(effect.message);
-        else broker.sendTo(effect.to, effect.message);
+        broker.sendTo(effect.to, effect.message);
+        return undefined;
+      case 'broadcast':
+        broker.broadcast(effect.message);
         return undefined;
       case 'serve':
         return this.run(this.fetches.serve(effect.node, () => this.answerFetch(effect)));

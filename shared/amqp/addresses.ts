@@ -1,4 +1,5 @@
 import type { CredentialFile } from '#process/credential-file';
+import { describeUrl } from './error';
 import type { Trace } from './trace';
 
 /**
@@ -28,6 +29,21 @@ export class BrokerAddresses {
   reload(trace: Trace): void {
     this.urls = this.file?.current((facts) => trace('warn', 'settings.file-unusable', facts)) ?? this.urls;
     this.at %= this.urls.length;
+  }
+
+  get all(): readonly string[] {
+    return this.urls;
+  }
+
+  /** The address of the same broker as it was read last. */
+  withCurrentCredentials(url: string): string {
+    const isSame = (each: string): boolean => describeUrl(each) === describeUrl(url);
+    return this.urls.includes(url) ? url : (this.urls.find(isSame) ?? url);
+  }
+
+  /** Continues with this one, if it is still among them. */
+  turnTo(url: string): void {
+    if (this.urls.includes(url)) this.at = this.urls.indexOf(url);
   }
 
   /** Goes on to the next one. */

@@ -23,6 +23,8 @@ import { Settlements } from './settlements';
  * long because the declaration of a quorum queue waits for a majority of the queue's nodes.
  */
 const REQUEST_TIMEOUT_MS = 30_000;
+/** A healthy broker answers long before. */
+const SLOW_REQUEST_MS = 2_000;
 /**
  * Settled deliveries are answered together: so many of them, or a fraction of the prefetch count so
  * that the consumer never waits for it, and after this many milliseconds at the latest.
@@ -308,8 +310,15 @@ export class AmqpChannel {
         reject(error);
         this.connection.destroy(error);
       }, REQUEST_TIMEOUT_MS);
+      let isSlow = false;
+      const slow = setTimeout(() => {
+        isSlow = true;
+        this.connection.onSlowRequest(what);
+      }, SLOW_REQUEST_MS);
       const reply = (error: unknown) => {
         clearTimeout(timer);
+        clearTimeout(slow);
+        if (isSlow && this.connection.isOpen) this.connection.onSlowRequest(null);
         if (error === null || error === undefined) resolve();
         else reject(amqpErrorOf(error, { what, on: 'channel' }));
       };

@@ -47,6 +47,8 @@ export class AmqpConnection {
   readonly ended: Promise<AmqpError>;
   /** The connection of amqplib, for channels. */
   readonly model: Connection;
+  /** Called when a request has waited for seconds, and with null when it is answered after all. */
+  onSlowRequest: (what: string | null) => void = () => undefined;
   private endReason: AmqpError | null = null;
   private resolveEnded: (error: AmqpError) => void = () => undefined;
   private blockedReason: string | null = null;

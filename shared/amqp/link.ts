@@ -14,6 +14,10 @@
  * dropped and set up again. So there are no half-alive sessions (a dead channel on a living
  * connection, a consumer on the old one of two connections). amqplib's own recovery was rejected:
  * it reconnects only the connection, to one address, and can adopt a dead one.
+ *
+ * A link may have another one as its *anchor*. Its sessions then go to the anchor's broker, and end
+ * with the anchor's session at the latest. Their own failures leave the anchor alone, unless there is no
+ * connection to spare and they have borrowed its session.
  */
 import type { LogEvent } from '#protocol/log-events';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -21,14 +25,34 @@ import type { BrokerAddresses } from './addresses';
 import { Authorities } from './authorities';
 import { AmqpConnection, closedHere } from './connection';
 import { AmqpError, amqpErrorOf, describeUrl } from './error';
+import { LinkTrouble } from './link-trouble';
 import { isConnectionLimit } from './refusal';
 import { AmqpSession, pause } from './session';
 import type { Trace } from './trace';
 
-interface LinkOptions {
+/** A session that is up, and the address of its broker. */
+export interface Mooring {
+  readonly url: string;
+  readonly session: AmqpSession;
+}
+
+/** A link on which others depend. */
+export interface Anchor {
+  /** Resolves once it has a session; with null when the signal aborts. */
+  whenUp(signal: AbortSignal): Promise<Mooring | null>;
+}
+
+export interface LinkOptions {
   readonly brokers: BrokerAddresses;
-  /** Connections of a session; with 2 it makes do with one where the broker allows no more. */
-  readonly connections: 1 | 2;
+  /** Left out or null: the link chooses its broker itself. */
+  readonly anchor?: Anchor | null;
+  /**
+   * Connections of a session; it makes do with one less where the broker allows no more. 0: it
+   * borrows the anchor's session.
+   */
+  readonly connections: 0 | 1 | 2;
+  /** Names the first connection. Left out: `publish`. */
+  readonly purpose?: string;
   /** AMQP heartbeat in seconds. */
   readonly heartbeatS: number;
   /** File with the authorities of the broker's certificate; left out: those that Node knows. */
@@ -100,13 +124,17 @@ const CLOSE_TIMEOUT_MS = 2000;
 const KEPT_CODES: ReadonlySet<string> = new Set<AmqpError['code']>(['denied', 'mismatch', 'too-large']);
 
 /** The session loop of one node. */
-export class AmqpLink<Ready> {
+export class AmqpLink<Ready> implements Anchor {
   private readonly stop = new AbortController();
   private readonly authorities: Authorities;
   private session: AmqpSession | null = null;
   private running: Promise<void> | null = null;
   private closing: Promise<void> | null = null;
   private isUp = false;
+  private url = '';
+  private borrowed: AmqpSession | null = null;
+  private readonly waitingForUp = new Set<() => void>();
+  private readonly reasons = new LinkTrouble();
   /** Failed attempts since the last stable session. */
   private failures = 0;
   /** Subject of the last warning; a repetition is logged at debug level. Null when up. */
@@ -149,6 +177,35 @@ export class AmqpLink<Ready> {
     };
   }
 
+  /** The session is the anchor's, so closing this link closes that too. */
+  get isBorrowing(): boolean {
+    return this.session !== null && this.session === this.borrowed;
+  }
+
+  async whenUp(signal: AbortSignal): Promise<Mooring | null> {
+    while (!signal.aborted) {
+      const { url, session } = this;
+      if (this.isUp && session?.isOpen === true && !this.stop.signal.aborted) return { url, session };
+      await new Promise<void>((resolve) => {
+        const wake = (): void => {
+          this.waitingForUp.delete(wake);
+          signal.removeEventListener('abort', wake);
+          resolve();
+        };
+        this.waitingForUp.add(wake);
+        signal.addEventListener('abort', wake);
+      });
+    }
+    return null;
+  }
+
+  /** Opens a connection that is no part of a session. Rejects with an `AmqpError`. */
+  dial(url: string, purpose: string, onBlocked?: (reason: string | null) => void): Promise<AmqpConnection> {
+    const { node, heartbeatS, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = this.options;
+    const options = { url, ca: this.authorities.read(), heartbeatS, timeoutMs, name: `${node} ${purpose}` };
+    return AmqpConnection.open({ ...options, signal: this.stop.signal }, onBlocked);
+  }
+
   /** What `status` and `troubleChanged` say is in the way. */
   tellTrouble(reason: string | null): void {
     if (this.toldTrouble === reason) return;
@@ -157,16 +214,20 @@ export class AmqpLink<Ready> {
   }
 
   private async run(): Promise<void> {
-    const { brokers } = this.options;
+    const { brokers, anchor = null } = this.options;
     while (!this.stop.signal.aborted) {
-      brokers.reload(this.role.trace);
-      const url = brokers.current;
-      const end = await this.runSession(url);
+      const mooring = anchor === null ? null : await anchor.whenUp(this.stop.signal);
       if (this.stop.signal.aborted) return;
+      brokers.reload(this.role.trace);
+      const url = mooring === null ? brokers.current : brokers.withCurrentCredentials(mooring.url);
+      const end = await this.runSession(url, mooring?.session ?? null);
+      if (this.stop.signal.aborted) return;
+      // The anchor reports its own end, and has its own backoff.
+      if (mooring?.session.isOpen === false) continue;
       this.failures += 1;
       this.reportEnd(url, end);
       // What this side has closed says nothing against the broker.
-      if (end.error.code !== 'closed') brokers.turn();
+      if (end.error.code !== 'closed' && mooring === null) brokers.turn();
       await pause(this.retryDelayMs(), this.stop.signal);
     }
   }
@@ -177,22 +238,26 @@ export class AmqpLink<Ready> {
    * at which a node finds the one broker that is back.
    */
   private retryDelayMs(): number {
-    const { brokers, retry = RETRY } = this.options;
-    const isRoundOver = this.failures % brokers.count === 0;
-    return retryDelayMs(retry, isRoundOver ? this.failures / brokers.count : 1, Math.random());
+    const { brokers, anchor = null, retry = RETRY } = this.options;
+    const addresses = anchor === null ? brokers.count : 1;
+    const isRoundOver = this.failures % addresses === 0;
+    return retryDelayMs(retry, isRoundOver ? this.failures / addresses : 1, Math.random());
   }
 
   /** Resolves with the reason why the session ended; never rejects. */
-  private async runSession(url: string): Promise<SessionEnd> {
+  private async runSession(url: string, anchored: AmqpSession | null): Promise<SessionEnd> {
     let session: AmqpSession;
     try {
-      session = await this.connect(url);
+      session = await this.connect(url, anchored);
     } catch (error) {
       return { phase: 'connecting', error: amqpErrorOf(error, { what: 'connecting', on: 'connecting' }) };
     }
     this.session = session;
-    if (this.stop.signal.aborted) session.end(closedHere());
-    else this.reportConnected(url);
+    this.url = url;
+    const end = (): void => session.end(closedHere());
+    anchored?.signal.addEventListener('abort', end, { signal: session.signal });
+    if (this.stop.signal.aborted || anchored?.isOpen === false) end();
+    else this.reportConnected(url, session);
     await this.setUp(session);
     const phase = this.isUp ? 'up' : 'setting up';
     const error = await session.ended;
@@ -201,28 +266,28 @@ export class AmqpLink<Ready> {
     return { phase, error };
   }
 
-  private async connect(url: string): Promise<AmqpSession> {
-    const { node, heartbeatS, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = this.options;
-    const ca = this.authorities.read();
-    const open = (purpose: string, onBlocked?: (reason: string | null) => void) =>
-      AmqpConnection.open(
-        { url, ca, heartbeatS, timeoutMs, name: `${node} ${purpose}`, signal: this.stop.signal },
-        onBlocked,
-      );
-    const publish = await open('publish', (reason) => this.call(() => this.reportBlocked(reason)));
-    if (this.options.connections === 1) return new AmqpSession(publish, publish);
+  private async connect(url: string, anchored: AmqpSession | null): Promise<AmqpSession> {
+    const { connections, purpose = 'publish' } = this.options;
+    this.borrowed = anchored;
+    if (connections === 0 && anchored !== null) return anchored;
+    const first = this.dial(url, purpose, (reason) => this.call(() => this.reportBlocked(reason)));
+    const publish = await first.catch((error: unknown) => this.makeDo(error, anchored));
+    if (publish instanceof AmqpSession) return publish;
+    if (connections === 1) return new AmqpSession(publish, publish);
     try {
-      return new AmqpSession(publish, await open('consume'));
+      const consume = await this.dial(url, 'consume').catch((error: unknown) => this.makeDo(error, publish));
+      return new AmqpSession(publish, consume);
     } catch (error) {
-      if (error instanceof AmqpError && isConnectionLimit(error.message) && publish.isOpen) {
-        this.role.trace('warn', 'broker.one-connection', {
-          reason: error.message,
-        });
-        return new AmqpSession(publish, publish);
-      }
       publish.destroy(closedHere());
       throw error;
     }
+  }
+
+  /** Returns `spare` if the error is the broker's connection limit, and throws it otherwise. */
+  private makeDo<Spare extends { readonly isOpen: boolean }>(error: unknown, spare: Spare | null): Spare {
+    if (!(error instanceof AmqpError) || !isConnectionLimit(error.message) || spare?.isOpen !== true) throw error;
+    this.role.trace('warn', 'broker.one-connection', { reason: error.message });
+    return spare;
   }
 
   private async setUp(session: AmqpSession): Promise<void> {
@@ -238,11 +303,16 @@ export class AmqpLink<Ready> {
 
   private becomeUp(ready: Ready, session: AmqpSession): void {
     this.isUp = true;
-    const lasted = { elapsedMs: Math.round(performance.now() - this.downSinceMs), attempts: this.failures + 1 };
+    const lasted = {
+      ...this.named,
+      elapsedMs: Math.round(performance.now() - this.downSinceMs),
+      attempts: this.failures + 1,
+    };
     this.role.trace('info', 'broker.session-up', lasted);
     this.downSinceMs = performance.now();
     this.becomeSteadySoon();
     this.call(() => this.role.up(ready, session));
+    for (const wake of [...this.waitingForUp]) wake();
   }
 
   /**
@@ -253,6 +323,7 @@ export class AmqpLink<Ready> {
     const isLost = this.toldTrouble === null || !KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '');
     const settle = () => {
       this.trouble = null;
+      this.reasons.clear();
       this.tellTrouble(null);
     };
     if (isLost) settle();
@@ -274,8 +345,18 @@ export class AmqpLink<Ready> {
     await this.running;
   }
 
-  private reportConnected(url: string): void {
+  /** The log field that tells the links of a node apart. */
+  private get named(): { readonly link?: string } {
+    return this.options.purpose === undefined ? {} : { link: this.options.purpose };
+  }
+
+  private reportConnected(url: string, session: AmqpSession): void {
+    // A right that was denied is tried again by the next session, whichever broker it reaches.
+    if (!KEPT_CODES.has(this.trouble?.split(' ').at(-1) ?? '')) this.reasons.recordConnected(url);
+    this.tellTrouble(this.reasons.text);
+    if (!this.isBorrowing) session.consume.onSlowRequest = (what) => this.reportSlow(url, what);
     const facts = {
+      ...this.named,
       url: describeUrl(url),
       elapsedMs: Math.round(performance.now() - this.downSinceMs),
       attempts: this.failures + 1,
@@ -284,12 +365,28 @@ export class AmqpLink<Ready> {
     this.role.trace(repeated ? 'debug' : 'info', 'broker.connected', facts);
   }
 
+  private reportSlow(url: string, what: string | null): void {
+    if (this.isUp) return;
+    if (what === null) this.reasons.clear();
+    else this.reasons.recordSlow(url, what);
+    this.tellTrouble(this.reasons.text);
+  }
+
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
     const trouble = `${phase} ${error.code}`;
     const level = trouble === this.trouble ? 'debug' : 'warn';
     this.trouble = trouble;
-    if (error.code !== 'closed') this.tellTrouble(error.message);
-    const facts = { url: describeUrl(url), code: error.code, reason: error.message, attempts: this.failures };
+    if (error.code !== 'closed') {
+      this.reasons.recordFailure(url, { text: error.message, wasConnected: phase !== 'connecting' });
+      this.tellTrouble(this.reasons.text);
+    }
+    const facts = {
+      ...this.named,
+      url: describeUrl(url),
+      code: error.code,
+      reason: error.message,
+      attempts: this.failures,
+    };
     this.role.trace(level, EVENT_OF_END[phase], facts);
   }
 

@@ -33,6 +33,11 @@ export class MessageLimit {
     return this.told ?? MESSAGE_BYTES_MAX;
   }
 
+  /** Whether the broker has named a limit. */
+  get isLowered(): boolean {
+    return this.told !== null;
+  }
+
   /** Bytes up to which every body is known to be taken. */
   get knownBytes(): number {
     return Math.max(this.taken, this.told ?? 0);

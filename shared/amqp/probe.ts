@@ -1,25 +1,24 @@
 /**
  * Asks a queue whether it answers, by a confirmed publish: it is acknowledged when the queue is
- * alive, refused within milliseconds when the queue's broker is down, and returned when there is no
- * queue. (RabbitMQ 4.2 and later take up to 70 s to answer a declaration of a queue whose broker is
- * down.)
+ * alive, refused when the queue's broker is down, and returned when there is no queue. (RabbitMQ 4.2
+ * and later take up to 70 s to answer a declaration of a queue whose broker is down.)
  *
  * A probe expires at once where no consumer takes it, so that it is no part of a backlog.
  */
+import type { QueueState } from '#protocol/exclusive-names';
 import type { AmqpSession } from './session';
 
 /** The AMQP `type` of a probe; a receiver drops messages of this type. */
 export const PROBE_TYPE = 'probe';
 
 /**
- * Time limit for the answer: a queue answers in milliseconds, unless the broker blocks the
- * connection.
+ * The refusal takes milliseconds if the dead broker's host resets connections. If the host is silent,
+ * it comes after `net_ticktime`, and from then on every 7 s (`net_setuptime`).
  */
-const ANSWER_MS = 1000;
+const ANSWER_MS = 30_000;
+/** A broker that has blocked the connection does not answer. */
+const BLOCKED_CHECK_MS = 100;
 const CLOSE_MS = 1000;
-
-/** `none`: there is no such queue. `dead`: its broker is down. `unknown`: no answer in time. */
-export type QueueState = 'none' | 'alive' | 'dead' | 'unknown';
 
 /** The part of a session that is used here, so that tests can supply their own. */
 export interface ProbingSession extends Pick<AmqpSession, 'openChannel'> {
@@ -34,9 +33,13 @@ export interface ProbingSession extends Pick<AmqpSession, 'openChannel'> {
 export async function probeQueue(session: ProbingSession, queue: string): Promise<QueueState> {
   if (session.publish.isBlocked) return 'unknown';
   const channel = await session.openChannel('publish', 'probe', { confirm: true });
+  const deadline = performance.now() + ANSWER_MS;
+  let check: NodeJS.Timeout | undefined;
   try {
     return await new Promise<QueueState>((resolve, reject) => {
-      const overdue = setTimeout(() => resolve('unknown'), ANSWER_MS);
+      check = setInterval(() => {
+        if (session.publish.isBlocked || performance.now() >= deadline) resolve('unknown');
+      }, BLOCKED_CHECK_MS);
       let isReturned = false;
       channel.onReturn(() => {
         isReturned = true;
@@ -44,13 +47,13 @@ export async function probeQueue(session: ProbingSession, queue: string): Promis
       const to = { exchange: '', routingKey: queue };
       const properties = { type: PROBE_TYPE, mandatory: true, expiration: '0' };
       channel.publishConfirmed(to, Buffer.alloc(0), properties, (error) => {
-        clearTimeout(overdue);
         if (error === null) resolve(isReturned ? 'none' : 'alive');
         else if (error.code === 'nacked') resolve('dead');
         else reject(error);
       });
     });
   } finally {
+    clearInterval(check);
     await channel.close(CLOSE_MS);
   }
 }

@@ -38,6 +38,8 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
     httpUrl: '',
     checksum: 1,
   },
+  { type: 'prevote', ...sender, node: 'a', round: 7 },
+  { type: 'prevoted', ...sender, ...at, round: 7, granted: true },
   { type: 'claim', ...sender, ...at, ...end },
   { type: 'vote', ...sender, ...at, granted: true, claimed: 3, ...end, storeKind: 'disk', voters: [at] },
   { type: 'renew', ...sender, ...at },

@@ -2,7 +2,8 @@
  * The broker, no kinder than RabbitMQ: one ordered way in and one out per connection; a fanout that
  * reaches some queues before others, or only some of them; confirms late, grouped, lost, refused;
  * redelivery of what was not settled; exclusive queues that are freed late; queues that are purged,
- * deleted, overflow; blocked publishers; restarts with and without data.
+ * deleted, overflow; blocked publishers; restarts with and without data. It is one broker, or a cluster
+ * with one on each host (hosts.ts).
  */
 
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -10,10 +11,11 @@ import type { Timeline } from '#simulator/timeline';
 import { type Carrier, Connection } from './connection';
 import { type Deliver, EntriesQueue } from './entries-queue';
 import type { Envelope } from './envelope';
+import { ExclusiveQueues } from './exclusive-queues';
 import type { Faults } from './faults';
+import type { Hosts } from './hosts';
 
-type Receiver = (parcel: Envelope) => void;
-type PublishEnd = 'confirmed' | 'refused' | 'returned';
+type PublishEnd = 'confirmed' | 'nacked' | 'lost' | 'returned';
 
 interface Publishing {
   readonly connection: Connection;
@@ -21,14 +23,6 @@ interface Publishing {
   readonly mandatory: boolean;
   readonly done: (end: PublishEnd) => void;
 }
-
-interface Exclusive {
-  readonly connection: Connection;
-  readonly receiver: Receiver;
-}
-
-/** Where the replies queue is addressed. */
-export const REPLIES = 'replies';
 
 export class BrokerModel {
   isUp = true;
@@ -42,8 +36,8 @@ export class BrokerModel {
   hasForgotten = false;
   /** Carries the wire messages of connections opened from now on; null: the timeline does. */
   carrier: Carrier | null = null;
-  private lock: Exclusive | null = null;
-  private readonly control = new Map<string, Exclusive>();
+  readonly exclusive: ExclusiveQueues;
+  private silentHost: number | null = null;
   private readonly connections = new Set<Connection>();
   private held: Publishing[] = [];
   /** Rises with each stop: what was on the way inside is lost. */
@@ -54,12 +48,16 @@ export class BrokerModel {
     private readonly timeline: Timeline,
     private readonly random: SeededRandom,
     private readonly faults: Faults,
-  ) {}
+    readonly hosts: Hosts,
+  ) {
+    this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts });
+  }
 
   connect(node: string, closed: () => void): Connection | null {
-    if (!this.isUp) return null;
+    const host = this.hosts.hostOf(node);
+    if (!this.isUp || host === this.silentHost) return null;
     const { timeline, random, faults, carrier } = this;
-    const connection = new Connection(node, { timeline, random, faults, carrier }, closed);
+    const connection = new Connection(node, host, { timeline, random, faults, carrier }, closed);
     this.connections.add(connection);
     return connection;
   }
@@ -83,13 +81,6 @@ export class BrokerModel {
     for (const connection of [...this.connections]) if (connection.node === node) this.sever(connection);
   }
 
-  /** False while another connection has it. */
-  takeLock(connection: Connection, receiver: Receiver): boolean {
-    if (this.lock !== null) return this.lock.connection === connection;
-    this.lock = { connection, receiver };
-    return true;
-  }
-
   /**
    * Forgets who has the lock, as a broker does that was parted: the next one gets it while the
    * former one believes to have it. Returns the former one.
@@ -97,42 +88,47 @@ export class BrokerModel {
   forgetLock(): string | null {
     const { holder } = this;
     this.hasForgotten = true;
-    this.lock = null;
+    const { lock } = this.exclusive;
+    const connection = this.exclusive.connectionOf(lock);
+    if (lock !== null && connection !== null) this.exclusive.release(connection, lock);
     return holder;
   }
 
-  /** Whether a connection that asks is told that it has the lock. */
-  confirmsLock(connection: Connection): boolean {
-    return this.lock?.connection === connection && !connection.isSevered;
-  }
-
+  /** The node that has the lock, on the side of the brokers' majority. */
   get holder(): string | null {
-    return this.lock?.connection.node ?? null;
+    return this.exclusive.connectionOf(this.exclusive.lock)?.node ?? null;
   }
 
-  /** The exclusive control queue of a node. False: another connection has it. */
-  bindControl(connection: Connection, receiver: Receiver): boolean {
-    const known = this.control.get(connection.node);
-    if (known !== undefined && known.connection !== connection) return false;
-    this.control.set(connection.node, { connection, receiver });
-    return true;
+  /** Declares and binds a member's queue, at the broker of this connection. */
+  declare(node: string, { host }: Connection): void {
+    const nextTag = (): number => {
+      this.tags += 1;
+      return this.tags;
+    };
+    const isServed = (connection: Connection): boolean => !this.hosts.isIsolated(connection.host);
+    const queue = this.queues.get(node) ?? new EntriesQueue(host, nextTag, isServed);
+    queue.isBound = true;
+    this.queues.set(node, queue);
   }
 
-  unbindControl(connection: Connection): void {
-    if (this.control.get(connection.node)?.connection === connection) this.control.delete(connection.node);
+  /** A host is silent: its broker closes no connection before `restoreHost`. */
+  silenceHost(host: number): void {
+    this.silentHost = host;
   }
 
-  declare(node: string): void {
-    const known = this.queues.get(node);
-    if (known !== undefined) known.isBound = true;
-    else
-      this.queues.set(
-        node,
-        new EntriesQueue(() => {
-          this.tags += 1;
-          return this.tags;
-        }),
-      );
+  /** The links are back. The broker of a silent host has restarted, or has timed its connections out. */
+  restoreHost(): void {
+    const { silentHost } = this;
+    this.silentHost = null;
+    this.hosts.setFault(null);
+    for (const connection of [...this.connections]) {
+      if (connection.host !== silentHost) continue;
+      this.sever(connection);
+      this.release(connection);
+    }
+    this.exclusive.resume();
+    this.setBlocked(this.isBlocked);
+    for (const queue of this.queues.values()) queue.pump(this.faults.prefetch);
   }
 
   /**
@@ -140,17 +136,8 @@ export class BrokerModel {
    * before.
    */
   publish(publishing: Publishing): void {
-    if (this.isBlocked) this.held.push(publishing);
+    if (this.isBlocked || this.hosts.isIsolated(publishing.connection.host)) this.held.push(publishing);
     else this.route(publishing);
-  }
-
-  sendControl(parcel: Envelope): void {
-    for (const exclusive of this.control.values()) this.handOver(exclusive, parcel);
-  }
-
-  /** To the replies queue or to a node's control queue; to nobody when it is not there. */
-  sendTo(queue: string, parcel: Envelope): void {
-    this.handOver((queue === REPLIES ? this.lock : this.control.get(queue)) ?? null, parcel);
   }
 
   /**
@@ -202,7 +189,7 @@ export class BrokerModel {
   setBlocked(blocked: boolean): void {
     this.isBlocked = blocked;
     if (blocked) return;
-    for (const publishing of this.held.splice(0)) this.route(publishing);
+    for (const publishing of this.held.splice(0)) this.publish(publishing);
   }
 
   /** Every connection ends. Durable queues stay, unless the data is lost. */
@@ -234,18 +221,12 @@ export class BrokerModel {
 
   /** The broker has noticed that it is gone. */
   private release(connection: Connection): void {
-    if (!connection.brokerOpen) return;
+    if (!connection.brokerOpen || connection.host === this.silentHost) return;
     connection.brokerOpen = false;
     this.connections.delete(connection);
-    if (this.lock?.connection === connection) this.lock = null;
-    this.unbindControl(connection);
+    this.exclusive.release(connection);
     this.stopConsuming(connection);
     this.held = this.held.filter((each) => each.connection !== connection);
-  }
-
-  private handOver(to: Exclusive | null, parcel: Envelope): void {
-    if (to === null || this.random.chance(this.faults.controlLossRate)) return;
-    to.connection.down(() => to.receiver(parcel), { parcel, via: to === this.lock ? 'replies' : 'control' });
   }
 
   private route({ connection, parcel, mandatory, done }: Publishing): void {
@@ -254,9 +235,10 @@ export class BrokerModel {
     if (bound.length === 0 && mandatory) return connection.down(() => done('returned'));
     const isRefused = random.chance(faults.nackRate);
     let last = timeline.now;
-    for (const [node] of bound) {
+    for (const [node, { host }] of bound) {
       if (isRefused && random.chance(0.5)) continue;
-      const at = Math.max(connection.queueAt.get(node) ?? 0, timeline.now + this.late(faults.skewMs));
+      const takenAt = Math.max(timeline.now + this.late(faults.skewMs), this.hosts.servesAt(host));
+      const at = Math.max(connection.queueAt.get(node) ?? 0, takenAt);
       connection.queueAt.set(node, at);
       last = Math.max(last, at);
       timeline.at(at, () => {
@@ -265,9 +247,9 @@ export class BrokerModel {
     }
     const confirmAt = last + this.late(faults.confirmMs);
     const group = faults.confirmGroupMs;
-    const isTaken = !isRefused && !random.chance(faults.lostConfirmRate);
+    const end = isRefused ? 'nacked' : random.chance(faults.lostConfirmRate) ? 'lost' : 'confirmed';
     timeline.at(group > 0 ? Math.ceil(confirmAt / group) * group : confirmAt, () => {
-      if (boot === this.boot) connection.down(() => done(isTaken ? 'confirmed' : 'refused'));
+      if (boot === this.boot) connection.down(() => done(end));
     });
   }
 

@@ -46,11 +46,15 @@ export class Connection {
   nodeOpen = true;
   /** When the last batch reaches each queue, so that none overtakes another. */
   readonly queueAt = new Map<string, number>();
+  /** Messages to queues that cannot be reached, and when they are refused. */
+  credit = { spent: 0, renewedAt: 0 };
   private upAt = 0;
   private downAt = 0;
 
   constructor(
     readonly node: string,
+    /** The host of its broker. */
+    readonly host: number,
     private readonly parts: ConnectionParts,
     /** The node has noticed the end. */
     readonly closed: () => void,
@@ -63,6 +67,11 @@ export class Connection {
     this.schedule(true, cargo, () => {
       if (!this.isSevered && this.brokerOpen) run();
     });
+  }
+
+  /** The broker reads nothing more from it before then. */
+  blockUntil(at: number): void {
+    this.upAt = Math.max(this.upAt, at);
   }
 
   /** From the broker to the node. */

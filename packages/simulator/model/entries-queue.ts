@@ -20,8 +20,16 @@ export class EntriesQueue {
   isBound = true;
   private bytes = 0;
 
-  /** @param nextTag of all queues, so that no two deliveries share one */
-  constructor(private readonly nextTag: () => number) {}
+  /**
+   * @param host the host of the broker that it was declared on
+   * @param nextTag of all queues, so that no two deliveries share one
+   * @param isServed whether a connection's broker can reach it now
+   */
+  constructor(
+    readonly host: number,
+    private readonly nextTag: () => number,
+    private readonly isServed: (connection: Connection) => boolean,
+  ) {}
 
   /** Drops the oldest beyond `bytesMax`; 0: no bound. */
   put(parcel: Envelope, bytesMax: number): void {
@@ -37,7 +45,7 @@ export class EntriesQueue {
   /** Hands over what the consumer may have. */
   pump(prefetch: number): void {
     const { consumer } = this;
-    if (consumer === null) return;
+    if (consumer === null || !this.isServed(consumer.connection)) return;
     while (this.unsettled.size < prefetch) {
       const parcel = this.ready.shift();
       if (parcel === undefined) return;

@@ -8,12 +8,14 @@ import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim, Upgrade } from
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
+import { takeName } from '#protocol/exclusive-names';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BrokenInvariant } from '../checks/broken-invariant';
-import { REPLIES } from './broker';
 import type { Connection } from './connection';
+import type { ControlSession } from './control-session';
 import type { DiskModel } from './disk';
 import { type Envelope, pack, unpack } from './envelope';
+import { REPLIES } from './exclusive-queues';
 import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
@@ -39,6 +41,10 @@ const YIELD_MS = 1_500;
 const YIELD_TO_OTHERS_MS = 10_000;
 
 export class MasterProcess extends SimProcess<MasterHost> {
+  readonly leads = true;
+  /** The name under which the lock was taken last. */
+  private lock = REPLIES;
+  private lockedOut = false;
   private readonly told = new Map<number, (answer: Answer, request: number) => void>();
   private readonly trims = new Map<number, (trim: Trim) => void>();
   private readonly upgrades = new Map<number, (upgrade: Upgrade) => void>();
@@ -54,9 +60,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
     world: MasterHost,
     node: string,
     disk: DiskModel,
+    control: ControlSession | null,
     readonly machine: MasterMachine,
   ) {
-    super(world, node, disk);
+    super(world, node, disk, control);
   }
 
   get shown() {
@@ -89,10 +96,12 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'readIndex', request });
   }
 
-  /** Whether the broker says that this process has the lock, if this process believes so. */
+  /** Whether the broker says that this process has the lock and hears broadcasts, if this process believes so. */
   confirmLock(): boolean {
     const { isUp, connection } = this;
-    if (!isUp || connection === null || this.world.broker.confirmsLock(connection)) return true;
+    if (!isUp || connection === null) return true;
+    const isHeld = this.world.broker.exclusive.connectionOf(this.lock) === connection && !connection.isSevered;
+    if (isHeld) return this.control?.up?.isSevered !== true;
     this.world.broker.sever(connection);
     return false;
   }
@@ -154,25 +163,50 @@ export class MasterProcess extends SimProcess<MasterHost> {
     this.dispatch({ type: 'tick', reign: this.world.random.hex(16), random: this.world.random.next() });
   }
 
+  override controlChanged(state: 'up' | 'down' | 'locked'): void {
+    super.controlChanged(state);
+    if (state === 'up') this.dispatch({ type: 'controlUp', reign: this.world.random.hex(16) });
+    else this.dispatch({ type: state === 'down' ? 'controlDown' : 'locked' });
+  }
+
+  receiveControl(parcel: Envelope): void {
+    this.receive(parcel, false);
+  }
+
+  protected get replyTo(): string {
+    return this.control?.replyTo ?? this.lock;
+  }
+
   protected settle(connection: Connection): void {
-    const receiver = (parcel: Envelope) => this.enter(() => this.receive(parcel));
-    connection.up(() => {
-      const { broker } = this.world;
-      if (broker.takeLock(connection, receiver)) {
-        broker.unbindControl(connection);
-        const freshBroker = !broker.knowsLog;
-        broker.hasControl = true;
-        if (this.machine.view.holdsLog) this.declareLog();
-        connection.down(() => this.enter(() => this.becomeUp(freshBroker)));
-        if (broker.isBlocked) this.tellBlocked(true);
-      } else {
-        if (broker.hasControl) broker.bindControl(connection, receiver);
-        connection.down(() => this.enter(() => this.becomeLocked(connection)));
-      }
+    const { exclusive } = this.world.broker;
+    const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
+    exclusive.run(connection, takeName(REPLIES), {
+      enter,
+      done: ({ outcome, queue }) => {
+        if (outcome !== 'taken') return this.becomeLocked(connection);
+        this.lock = queue;
+        connection.up(() => exclusive.whenDeclaring(connection, () => this.declareAll(connection, enter)));
+      },
     });
   }
 
+  /** At the broker, with the lock. */
+  private declareAll(connection: Connection, enter: (run: () => void) => void): void {
+    const { broker } = this.world;
+    broker.exclusive.release(connection, this.node);
+    const freshBroker = !broker.knowsLog;
+    broker.hasControl = true;
+    if (this.machine.view.holdsLog) this.declareLog(connection);
+    broker.exclusive.consume(connection, this.lock, (parcel) =>
+      enter(() => this.receive(parcel, this.control !== null)),
+    );
+    connection.down(() => enter(() => this.becomeUp(freshBroker)));
+    if (broker.isBlocked) this.tellBlocked(true);
+  }
+
   protected becomeDown(): void {
+    if (!this.isUp) return;
+    this.isUp = false;
     this.dispatch({ type: 'down' });
     for (const publish of this.pending) this.refused(publish);
   }
@@ -193,16 +227,23 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private becomeLocked(connection: Connection): void {
     if (!this.lockedOut) this.dispatch({ type: 'locked' });
     this.lockedOut = true;
+    if (this.control === null) connection.up(() => this.listenAsStandby(connection));
     this.retry(() => {
       if (this.connection === connection) this.settle(connection);
     });
   }
 
-  private receive(parcel: Envelope): void {
+  private listenAsStandby(connection: Connection): void {
+    const { exclusive, hasControl } = this.world.broker;
+    if (!hasControl || !exclusive.declare(connection, this.node)) return;
+    exclusive.consume(connection, this.node, (parcel) => this.enter(() => this.receive(parcel, false)), true);
+  }
+
+  private receive(parcel: Envelope, mayBeOvertaken: boolean): void {
     const message = unpack(parcel);
     const { world } = this;
     if (message?.type === 'heartbeat') this.clocks.record(message.node, world.clockOf(message.node), world.now);
-    if (message !== null) this.dispatch({ type: 'wire', message, replyTo: parcel.replyTo });
+    if (message !== null) this.dispatch({ type: 'wire', message, replyTo: parcel.replyTo, mayBeOvertaken });
   }
 
   private perform(effect: MasterEffect): void {
@@ -227,11 +268,11 @@ export class MasterProcess extends SimProcess<MasterHost> {
       case 'publish':
         return this.publish(effect);
       case 'broadcast':
-        return this.send('control exchange', effect.message, REPLIES);
+        return this.send('control exchange', effect.message);
       case 'send':
-        return this.send(effect.to, effect.message, REPLIES);
+        return this.send(effect.to, effect.message);
       case 'serve':
-        return this.serve(effect, REPLIES, effect.withChecksum);
+        return this.serve(effect, effect.withChecksum);
       case 'yield':
         return this.disconnect(effect.isOutnumbered ? YIELD_TO_OTHERS_MS : YIELD_MS);
       case 'confirmLock':
@@ -253,9 +294,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
         this.upgrades.delete(effect.request);
         return undefined;
       case 'ensureMember':
-        return this.connection?.up(() => (world.broker.knowsLog ? world.broker.declare(effect.node) : undefined));
+        return this.declaring((connection) => world.broker.knowsLog && world.broker.declare(effect.node, connection));
       case 'removeMember':
-        return this.connection?.up(() => world.deleteQueue(effect.node));
+        return this.declaring(() => world.deleteQueue(effect.node));
       case 'memberChange':
         return world.memberChanged(effect.request, effect.outcome.outcome);
       case 'force':
@@ -282,18 +323,23 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   /** A permission to begin is used up first, on the disk. */
   private tellBroker(): void {
-    this.soon(() => {
-      const { connection } = this;
-      connection?.up(() => {
-        this.declareLog();
+    this.soon(() =>
+      this.declaring((connection) => {
+        this.declareLog(connection);
         connection.down(() => this.enter(() => this.dispatch({ type: 'declared' })));
-      });
-    });
+      }),
+    );
   }
 
-  private declareLog(): void {
+  /** Sends a declaration, if the session is up. */
+  private declaring(run: (connection: Connection) => unknown): void {
+    const { connection, isUp } = this;
+    if (isUp) connection?.up(() => this.world.broker.exclusive.whenDeclaring(connection, () => run(connection)));
+  }
+
+  private declareLog(connection: Connection): void {
     const { broker } = this.world;
-    for (const member of this.machine.view.members) broker.declare(member);
+    for (const member of this.machine.view.members) broker.declare(member, connection);
     broker.knowsLog = true;
   }
 
@@ -302,7 +348,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const { id, records } = publish;
     if (connection === null || !this.isUp) return this.soon(() => this.refused(id));
     this.pending.add(id);
-    const parcel = pack({ ...header, records }, REPLIES, world.options.asBytes);
+    const parcel = pack({ ...header, records }, this.lock, world.options.asBytes);
     const mandatory = this.machine.view.members.length > 0;
     const route = () => {
       // An exchange that is not there costs the session.
@@ -313,9 +359,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
         mandatory,
         done: (end) =>
           this.enter(() => {
-            if (end !== 'confirmed') return this.returned(id, end === 'returned');
+            if (end === 'returned' || end === 'lost') return this.returned(id, end === 'returned');
             this.pending.delete(id);
-            this.dispatch({ type: 'confirmed', publish: id });
+            this.dispatch({ type: end, publish: id });
           }),
       });
     };
@@ -326,8 +372,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   /** No queue took it: they are declared again before the machine hears of it. */
   private returned(publish: number, unbound: boolean): void {
     const members = unbound ? this.machine.view.members : [];
-    this.connection?.up(() => {
-      for (const member of members) this.world.broker.declare(member);
+    this.declaring((connection) => {
+      for (const member of members) this.world.broker.declare(member, connection);
     });
     this.refused(publish);
   }

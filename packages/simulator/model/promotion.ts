@@ -2,7 +2,9 @@
  * The life of a promotable node: what services/promotable does around its two roles. A change of role
  * is a stop and a start in the other role, with the same disk.
  */
-import { Succession } from '#promotable/core/succession';
+import { Succession, type SuccessionSettings } from '#promotable/core/succession';
+import type { Connection } from './connection';
+import type { ControlSession } from './control-session';
 import { MasterProcess } from './master-process';
 import { SecondaryProcess } from './secondary-process';
 import type { ProcessHost, SimProcess } from './sim-process';
@@ -12,22 +14,25 @@ const CHANGE_MS = 200;
 
 export class Promotion {
   private readonly succession: Succession;
-  private isLooking = false;
+  /** The connection on which a look at the lock is under way; null: none is. */
+  private lookingOn: Connection | null = null;
 
   constructor(
-    private readonly world: ProcessHost,
-    node: string,
-    isFounder: boolean,
+    private readonly world: ProcessHost & { nextRequest(): number },
+    private readonly control: ControlSession,
+    settings: Omit<SuccessionSettings, 'heartbeatIntervalMs'>,
   ) {
-    this.succession = new Succession({ node, isFounder, heartbeatIntervalMs: 500 });
-    if (isFounder) this.succession.becomeMaster(world.now);
+    this.succession = new Succession({ ...settings, heartbeatIntervalMs: 500 });
+    if (settings.isFounder) this.succession.becomeMaster(world.now);
+  }
+
+  get isNominated(): boolean {
+    return this.succession.isNominated;
   }
 
   tick(process: SimProcess): void {
-    const { succession, world } = this;
-    if (process instanceof MasterProcess) {
-      if (succession.lead(world.now, process.machine.view.tenure) === 'follow') this.change(process, 'secondary');
-    } else if (process instanceof SecondaryProcess) this.follow(process);
+    if (process instanceof MasterProcess) this.lead(process);
+    else if (process instanceof SecondaryProcess) this.follow(process);
   }
 
   /** Ends the node's present role; the other one begins a moment later. */
@@ -35,23 +40,34 @@ export class Promotion {
     const { succession, world } = this;
     if (role === 'master') succession.becomeMaster(world.now);
     else succession.becomeSecondary(world.now, world.random.next());
-    this.isLooking = false;
     world.changeRole(process, role, 1 + world.random.below(CHANGE_MS));
   }
 
+  private lead(process: MasterProcess): void {
+    const { succession, world } = this;
+    const { view } = process.machine;
+    const decision = succession.lead(world.now, view.tenure, process.disk.full && view.hasSuccessor);
+    if (decision === 'follow') this.change(process, 'secondary');
+    if (decision === 'transfer') process.dispatch({ type: 'transfer', request: world.nextRequest(), to: null });
+  }
+
   private follow(process: SecondaryProcess): void {
-    const { standing } = process.machine;
-    const decision = this.succession.follow(this.world.now, standing);
-    if (decision === 'lead') this.change(process, 'master');
-    if (decision !== 'look' || this.isLooking) return;
-    this.isLooking = true;
-    process.lookAtLock((isFree) => {
-      this.isLooking = false;
-      if (this.succession.recordLook(this.world.now, isFree, standing?.rank ?? 0)) this.change(process, 'master');
-    });
-    // The answer is lost with the connection.
-    this.world.timeline.after(1_000, () => {
-      this.isLooking = false;
+    const { succession, world } = this;
+    for (const move of succession.follow(world.now, process.machine.standing)) {
+      if (move === 'lead') this.change(process, 'master');
+      else if (move === 'ask') process.dispatch({ type: 'preVote', random: world.random.next() });
+      else this.lookAtLock(process);
+    }
+  }
+
+  /** One look at a time. Its answer is lost with the connection. */
+  private lookAtLock(process: SecondaryProcess): void {
+    const { control, succession, world } = this;
+    if (this.lookingOn === control.up) return;
+    this.lookingOn = control.up;
+    control.lookAtLock((isFree) => {
+      this.lookingOn = null;
+      if (process.isAlive) succession.recordLook(world.now, isFree);
     });
   }
 }

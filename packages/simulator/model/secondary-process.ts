@@ -3,29 +3,24 @@
  * around the machine.
  */
 
-import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondaryView } from '#secondary/core/view';
 import type { FaultInjector } from '#secondary/faults/injector';
-import { REPLIES } from './broker';
-import type { Connection } from './connection';
+import type { ControlSession } from './control-session';
 import type { DiskModel } from './disk';
 import { type Envelope, unpack } from './envelope';
+import { REPLIES } from './exclusive-queues';
 import { hasFormatRecord } from './older-release';
 import type { ProcessHost } from './sim-process';
 import { SimProcess } from './sim-process';
 
-/**
- * How long the node id is left to others, as services/secondary/broker/secondary-broker.ts does it.
- */
-const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
-
 /** A machine that runs, and what it shows. */
-export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view'>;
+export type SecondaryCore = Pick<SecondaryMachine, 'step' | 'view' | 'hasRoom'>;
 
 export class SecondaryProcess extends SimProcess {
+  readonly leads = false;
   readonly machine: SecondaryView;
   /** How long a batch is held before the machine sees it, in milliseconds. */
   delayMs = 0;
@@ -37,15 +32,15 @@ export class SecondaryProcess extends SimProcess {
   private channel = 0;
   private isConsuming = false;
   private inHand = 0;
-  private withdrawals = 0;
 
   constructor(
     world: ProcessHost,
     node: string,
     disk: DiskModel,
+    protected override readonly control: ControlSession,
     private readonly core: SecondaryCore,
   ) {
-    super(world, node, disk);
+    super(world, node, disk, control);
     this.machine = core.view;
   }
 
@@ -63,15 +58,6 @@ export class SecondaryProcess extends SimProcess {
     for (const effect of effects) if (this.isAlive) this.perform(effect);
   }
 
-  /** Asks the broker whether a process has the lock. */
-  lookAtLock(told: (isFree: boolean) => void): void {
-    const { connection, world } = this;
-    connection?.up(() => {
-      const isFree = world.broker.holder === null;
-      connection.down(() => this.enter(() => told(isFree)));
-    });
-  }
-
   /** The broker has cancelled the consumer: its queue is gone. */
   cancelled(): void {
     this.closeChannel();
@@ -83,6 +69,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   protected tick(): void {
+    this.core.hasRoom = !this.disk.full;
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),
@@ -90,56 +77,38 @@ export class SecondaryProcess extends SimProcess {
     });
   }
 
-  protected settle(connection: Connection): void {
-    connection.up(() => {
-      const { broker, options } = this.world;
-      const receiver = (parcel: Envelope) => this.enter(() => this.receiveControl(parcel));
-      if (options.isPromotable === true) broker.hasControl = true;
-      const isBound = broker.hasControl && broker.bindControl(connection, receiver);
-      const isLocked = broker.hasControl && !isBound;
-      if (isBound && broker.isBlocked) this.tellBlocked(true);
-      connection.down(() => this.enter(() => (isBound ? this.becomeUp() : this.wait(connection, isLocked))));
-    });
+  override controlChanged(state: 'up' | 'down' | 'locked'): void {
+    this.isUp = state === 'up';
+    this.dispatch({ type: state });
+    super.controlChanged(state);
+  }
+
+  protected get replyTo(): string {
+    return this.control.replyTo;
+  }
+
+  protected settle(): void {
+    if (this.isWanted) this.consume();
   }
 
   protected becomeDown(): void {
     this.closeChannel();
-    this.dispatch({ type: 'down' });
   }
 
-  private becomeUp(): void {
-    this.isUp = true;
-    this.lockedOut = false;
-    this.dispatch({ type: 'up' });
-    if (this.isWanted) this.consume();
-  }
-
-  private wait(connection: Connection, isLocked: boolean): void {
-    if (isLocked && !this.lockedOut) {
-      this.lockedOut = true;
-      this.dispatch({ type: 'locked' });
-    }
-    this.retry(() => {
-      if (this.connection === connection) this.settle(connection);
-    });
-  }
-
-  /** What is still to be said goes out first. */
-  private withdraw(): void {
-    const { connection } = this;
-    this.withdrawals += 1;
-    const restMs = retryDelayMs(WITHDRAWN, this.withdrawals, this.world.random.next());
-    this.soon(() => {
-      if (this.connection === connection) this.disconnect(restMs);
-    });
+  protected override setBlocked(blocked: boolean): void {
+    super.setBlocked(blocked);
+    this.dispatch({ type: 'blocked', blocked });
   }
 
   private decode(parcel: Envelope): WireMessage | null {
     const message = unpack(parcel);
-    return message?.type === 'entries' && this.isOlder && hasFormatRecord(message.records) ? null : message;
+    if (message === null || !this.isOlder) return message;
+    return message.type === 'prevote' || (message.type === 'entries' && hasFormatRecord(message.records))
+      ? null
+      : message;
   }
 
-  private receiveControl(parcel: Envelope): void {
+  receiveControl(parcel: Envelope): void {
     const message = this.decode(parcel);
     if (message === null) return;
     const { replyTo } = parcel;
@@ -233,7 +202,7 @@ export class SecondaryProcess extends SimProcess {
         return disk.savePromise(promised, () => this.enter(() => this.dispatch({ type: 'promiseSaved', promised })));
       }
       case 'withdraw':
-        return this.withdraw();
+        return this.control.withdraw();
       case 'renewStore':
         return world.renewStore(node);
       case 'truncate':
@@ -249,9 +218,11 @@ export class SecondaryProcess extends SimProcess {
       case 'requeue':
         return this.later(effect.afterMs, () => this.connection?.up(() => world.broker.giveBack(node, effect.tag)));
       case 'send':
-        return this.send(effect.to ?? REPLIES, effect.message, node);
+        return this.send(effect.to ?? REPLIES, effect.message);
+      case 'broadcast':
+        return this.send('control exchange', effect.message);
       case 'serve':
-        return this.serve(effect, node, false);
+        return this.serve(effect, false);
       case 'lookUpChecksum':
         return this.soon(() => {
           const { index } = effect;

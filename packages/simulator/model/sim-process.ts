@@ -1,5 +1,5 @@
 /**
- * One start of a node: a machine, its driver's part, its connection. What was planned for a process
+ * One start of a node: a machine, its driver's part, its connections. What was planned for a process
  * that has ended does not happen; what comes to one that is stopped (SIGSTOP) waits until it goes
  * on.
  */
@@ -10,10 +10,12 @@ import { fittingRecords } from '#protocol/wire/batch-size';
 import type { WireMessage } from '#protocol/wire/messages';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
-import { type BrokerModel, REPLIES } from './broker';
+import type { BrokerModel } from './broker';
 import type { Connection } from './connection';
+import type { ControlSession, ControlUser } from './control-session';
 import type { DiskModel } from './disk';
 import { type Envelope, pack } from './envelope';
+import { REPLIES } from './exclusive-queues';
 import type { Faults } from './faults';
 import { asOlderNodeSends, hasFormatRecord } from './older-release';
 
@@ -73,14 +75,15 @@ interface Serving {
   readonly limit: number;
 }
 
-export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
+export abstract class SimProcess<Host extends ProcessHost = ProcessHost> implements ControlUser {
   isAlive = true;
   /** Since when the session stands and says what it has to; null: it does not. */
   private upSince: number | null = null;
+  /** The role's connection: the lock and the durable queues. It ends with the control session. */
   protected connection: Connection | null = null;
-  protected lockedOut = false;
   protected isBlocked = false;
   private frozen = false;
+  private isConnectDue = false;
   private backlog: (() => void)[] = [];
   private readonly serving = new Set<string>();
   /** Base of the snapshot that is on its way; null: none. */
@@ -92,6 +95,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
     protected readonly world: Host,
     readonly node: string,
     readonly disk: DiskModel,
+    /** Null: a master with a fixed role, whose one session carries everything. */
+    protected readonly control: ControlSession | null,
   ) {}
 
   /** The session stands. */
@@ -119,6 +124,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
 
   /** Seq of the last entry that readers see. */
   abstract readonly head: number;
+  abstract readonly leads: boolean;
   abstract readonly machine: object;
   abstract readonly shown: Shown;
   protected abstract tick(): void;
@@ -127,19 +133,34 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
       | { readonly type: 'dropped'; readonly baseIndex: number }
       | { readonly type: 'snapshotTaken'; readonly outline: OutlineView },
   ): void;
-  /** The connection stands: take what is exclusive, then be up. */
+  abstract receiveControl(parcel: Envelope): void;
+  /** The role's connection stands, or has ended. */
   protected abstract settle(connection: Connection): void;
   protected abstract becomeDown(): void;
+  /** The queue that this node wants answers in. */
+  protected abstract readonly replyTo: string;
 
   begin(): void {
     this.ticking();
-    this.later(1 + this.world.random.below(3), () => this.connect());
+    this.later(1 + this.world.random.below(3), () =>
+      this.control === null ? this.connect() : this.control.attach(this),
+    );
   }
 
-  /** kill -9. */
+  controlChanged(state: 'up' | 'down' | 'locked'): void {
+    if (state === 'up') this.connect();
+    if (state === 'down') this.disconnect(0);
+  }
+
+  controlBlocked(isBlocked: boolean): void {
+    this.setBlocked(isBlocked);
+  }
+
+  /** The role ends as by kill -9. */
   end(): void {
     this.isAlive = false;
     this.backlog = [];
+    this.control?.detach();
     if (this.connection !== null) this.world.broker.abandon(this.connection);
     this.disk.crash();
   }
@@ -172,44 +193,59 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
     this.later(1 + this.world.random.below(3), run);
   }
 
-  get address(): Connection | null {
-    return this.connection;
-  }
-
   /** Looks for the broker, for ever. */
   connect(): void {
-    if (this.connection !== null) return;
+    if (this.connection !== null || this.isConnectDue || this.control?.up === null) return;
     const opened = this.world.isBarred(this.node)
       ? null
       : this.world.broker.connect(this.node, () => this.enter(() => this.closed(opened)));
-    if (opened === null) return this.retry(() => this.connect());
+    if (opened === null) return this.connectAfter(this.retryMs);
     this.connection = opened;
     this.settle(opened);
   }
 
   protected retry(run: () => void): void {
-    this.later(1 + this.world.random.below(this.world.faults.reconnectMs), run);
+    this.later(this.retryMs, run);
   }
 
-  protected send(to: string | 'control exchange', message: WireMessage, replyTo: string): void {
-    if (this.connection === null || !this.isUp || this.isBlocked) return;
+  private get retryMs(): number {
+    return 1 + this.world.random.below(this.world.faults.reconnectMs);
+  }
+
+  private connectAfter(ms: number): void {
+    this.isConnectDue = true;
+    this.later(ms, () => {
+      this.isConnectDue = false;
+      this.connect();
+    });
+  }
+
+  /** The connection for wire messages; null: they are dropped. */
+  private get outbox(): Connection | null {
+    if (this.isBlocked) return null;
+    return this.control === null ? (this.isUp ? this.connection : null) : this.control.up;
+  }
+
+  protected send(to: string | 'control exchange', message: WireMessage): void {
+    const { outbox, replyTo } = this;
+    if (outbox === null) return;
     this.post(
-      this.connection,
+      outbox,
       to,
       pack(this.isOlder ? asOlderNodeSends(message) : message, replyTo, this.world.options.asBytes),
     );
   }
 
   /** As the store's readers do it: what is there when it is read, one answer at a time to each. */
-  protected serve({ to, node, header, lastIndex, limit }: Serving, replyTo: string, withChecksum: boolean): void {
+  protected serve({ to, node, header, lastIndex, limit }: Serving, withChecksum: boolean): void {
     if (this.serving.has(node)) return;
     this.serving.add(node);
     const { generation } = this.disk;
     this.soon(() => {
       this.serving.delete(node);
-      const { connection, disk } = this;
+      const { outbox: connection, replyTo, disk } = this;
       // Dropped meanwhile: whoever asks again is told so.
-      if (connection === null || !this.isUp || this.isBlocked || header.prevIndex < disk.base) return;
+      if (connection === null || header.prevIndex < disk.base) return;
       const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit));
       const records = fittingRecords(read, this.world.options.messageBytesMax ?? Number.POSITIVE_INFINITY);
       const message = withChecksum
@@ -234,8 +270,11 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
     this.later(5 + random.below(random.chance(0.3) ? SLOW_SNAPSHOT_MS : SNAPSHOT_MS), () => {
       if (this.awaited !== baseIndex) return;
       this.awaited = null;
-      const source = this.world.processes.get(to ?? this.world.broker.holder ?? '');
-      if (source === undefined || source.disk.base !== baseIndex || !this.isUp) return;
+      const { exclusive, hosts } = this.world.broker;
+      const owner = exclusive.connectionOf(to ?? REPLIES);
+      if (owner === null || this.outbox === null || !hosts.areLinked(owner.host, this.outbox.host)) return;
+      const source = this.world.processes.get(owner.node);
+      if (source === undefined || source.disk.base !== baseIndex) return;
       this.snapshot = source.disk.platter.slice(0, baseIndex);
       if (this.isOlder && hasFormatRecord(this.snapshot)) return;
       const outline = new LogOutline();
@@ -249,8 +288,9 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
     if (this.upSince !== null) this.upSince = this.world.now;
   }
 
-  /** The broker's alarm is told to every connection. */
+  /** The broker's alarm is told to a connection that publishes. A control session is told by the world. */
   tellBlocked(blocked: boolean): void {
+    if (this.control !== null) return;
     this.connection?.down(() => this.enter(() => this.setBlocked(blocked)));
   }
 
@@ -259,30 +299,23 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> {
     const { connection } = this;
     if (connection === null) return;
     this.world.broker.abandon(connection);
-    this.connection = null;
-    if (this.isBlocked) this.setBlocked(false);
-    this.isUp = false;
-    this.becomeDown();
-    this.later(pauseMs, () => this.connect());
+    this.closed(connection, pauseMs);
   }
 
   private post(connection: Connection, to: string, parcel: Envelope): void {
     const route = () => {
-      if (to === 'control exchange') this.world.broker.sendControl(parcel);
-      else this.world.broker.sendTo(to, parcel);
+      if (to === 'control exchange') this.world.broker.exclusive.broadcast(connection, parcel);
+      else this.world.broker.exclusive.send(connection, to, parcel);
     };
-    connection.up(route, { parcel, via: to === REPLIES ? 'replies' : 'control' });
+    connection.up(route, { parcel, via: to.startsWith(REPLIES) ? 'replies' : 'control' });
   }
 
-  private closed(connection: Connection | null): void {
+  private closed(connection: Connection | null, pauseMs = this.retryMs): void {
     if (connection === null || this.connection !== connection) return;
     this.connection = null;
-    if (this.isBlocked) this.setBlocked(false);
-    if (this.isUp) {
-      this.isUp = false;
-      this.becomeDown();
-    }
-    this.retry(() => this.connect());
+    if (this.isBlocked && this.control === null) this.setBlocked(false);
+    this.becomeDown();
+    this.connectAfter(pauseMs);
   }
 
   private ticking(): void {

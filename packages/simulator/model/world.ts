@@ -17,8 +17,10 @@ import { Timeline } from '#simulator/timeline';
 import { BrokenInvariant } from '../checks/broken-invariant';
 import { RunTrace } from '../trace';
 import { BrokerModel } from './broker';
+import { ControlSession } from './control-session';
 import { DiskModel, type DiskWatcher } from './disk';
 import type { Faults } from './faults';
+import { Hosts } from './hosts';
 import { MasterProcess } from './master-process';
 import { Promotion } from './promotion';
 import { type SecondaryCore, SecondaryProcess } from './secondary-process';
@@ -43,6 +45,8 @@ interface WorldOptions {
   readonly secondaries: readonly string[];
   /** Any node may lead: `masters` and `secondaries` both name all of them. Left out: roles are fixed. */
   readonly isPromotable?: boolean;
+  /** Number of hosts, each with a broker of one cluster; left out: one. */
+  readonly hosts?: number;
   readonly openMembership: boolean;
   readonly quorumAppend: boolean;
   /** Stores end with their processes; left out: they do not. */
@@ -103,6 +107,8 @@ export class World {
   private readonly barred = new Set<string>();
   /** Of the promotable nodes that are up, also while they change their role. */
   private readonly promotions = new Map<string, Promotion>();
+  /** Of the nodes that are up, except masters with a fixed role. */
+  private readonly controls = new Map<string, ControlSession>();
   private requests = 0;
 
   constructor(
@@ -112,7 +118,8 @@ export class World {
   ) {
     this.random = random.split('processes');
     this.diskRandom = random.split('disks');
-    this.broker = new BrokerModel(this.timeline, random.split('broker'), faults);
+    const hosts = new Hosts(options.hosts ?? 1, [...new Set([...options.masters, ...options.secondaries])]);
+    this.broker = new BrokerModel(this.timeline, random.split('broker'), faults, hosts);
   }
 
   get now(): number {
@@ -153,9 +160,10 @@ export class World {
 
   start(node: string): void {
     if (this.processes.has(node) || this.promotions.has(node)) return;
-    const { masters, isPromotable = false } = this.options;
+    const { masters, quorumAppend: hasPreVotes, isPromotable = false } = this.options;
     const isFounder = node === masters[0];
-    if (isPromotable) this.promotions.set(node, new Promotion(this, node, isFounder));
+    if (isPromotable)
+      this.promotions.set(node, new Promotion(this, this.controlOf(node), { node, isFounder, hasPreVotes }));
     this.startAs(node, masters.includes(node) && (isFounder || !isPromotable) ? 'master' : 'secondary');
   }
 
@@ -206,11 +214,18 @@ export class World {
     };
     const process =
       role === 'master'
-        ? new MasterProcess(this, node, disk, this.options.cores.master(this.masterSettings(node, disk.store), start))
+        ? new MasterProcess(
+            this,
+            node,
+            disk,
+            this.controls.get(node) ?? null,
+            this.options.cores.master(this.masterSettings(node, disk.store), start),
+          )
         : new SecondaryProcess(
             this,
             node,
             disk,
+            this.controlOf(node),
             this.options.cores.secondary(this.secondarySettings(node, disk.store), start),
           );
     this.processes.set(node, process);
@@ -220,6 +235,8 @@ export class World {
 
   kill(node: string): void {
     this.promotions.delete(node);
+    this.controls.get(node)?.end();
+    this.controls.delete(node);
     const process = this.processes.get(node);
     if (process === undefined) return;
     this.processes.delete(node);
@@ -278,6 +295,7 @@ export class World {
     if (!this.broker.isUp || this.broker.isBlocked === blocked) return;
     this.broker.setBlocked(blocked);
     for (const process of this.processes.values()) process.tellBlocked(blocked);
+    for (const control of this.controls.values()) control.tellBlocked(blocked);
   }
 
   deleteQueue(node: string): void {
@@ -339,6 +357,12 @@ export class World {
     this.timeline.after(RESTART_MS, () => this.start(node));
   }
 
+  private controlOf(node: string): ControlSession {
+    const control = this.controls.get(node) ?? new ControlSession(this, node);
+    this.controls.set(node, control);
+    return control;
+  }
+
   private secondarySettings(node: string, store: string): SecondarySettings {
     const inMemory = this.options.inMemory ?? false;
     const { isPromotable: promotable = false } = this.options;
@@ -353,6 +377,7 @@ export class World {
       store,
       secondaries: secondaries.filter((each) => each !== node),
       promotable: isPromotable,
+      isNominated: this.promotions.get(node)?.isNominated ?? false,
       openMembership,
       birth: node === this.options.masters[0] && this.logId === null ? 'auto' : 'never',
       logId: this.logId,

@@ -9,19 +9,24 @@
  * The lock is held from *declaring* on by the consuming connection and goes with it. It only spares
  * quarrels: safety comes from epochs. A publish, a member or a send outside *up* is refused or
  * dropped, never kept for later: what must arrive is known to the caller.
+ *
+ * A promotable node sends and receives all other wire messages on its control connection, which is this
+ * session's anchor. It can then lead before this session is up, and after it has ended.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpError, amqpErrorOf } from '#amqp/error';
 import { takeExclusive } from '#amqp/exclusive';
+import type { LinkOptions } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
-import { BrokerEdge, type EdgeEvents, type EdgeOptions } from '#node/broker-edge';
+import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '#node/broker-edge';
+import type { PromotableLink } from '#node/control/promotable-link';
 import type { RetryPolicy } from '#protocol/retry-policy';
 import type { ControlMessage, EntriesMessage, WireMessage } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
 import { EntriesPublisher } from './publisher';
 import { QueueRenewal } from './renewal';
-import type { SessionWork } from './session-work';
+import { type SessionWork, WorkLink } from './session-work';
 import { StandbyListener } from './standby-listener';
 import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
 
@@ -30,10 +35,10 @@ export interface MasterBrokerOptions extends EdgeOptions, MemberQueueSettings {
   /** The members, read at the start of each session and when the queues are repaired. */
   readonly members: () => readonly string[];
   /**
-   * This node is a secondary at other times: its own queue is of no use while it leads, and the next
-   * master declares it. Left out: it has none.
+   * The control connection of a promotable node. That node's own queue is of no use while it leads,
+   * and the next master declares it. Left out: the role is fixed.
    */
-  readonly hasOwnQueue?: boolean;
+  readonly control?: PromotableLink | undefined;
   /** Does this master hold a log, so that the entries exchange may be declared? Read as above. */
   readonly holdsLog: () => boolean;
   /** Has this master work now that needs no other node? Then it stays with its broker. */
@@ -57,14 +62,22 @@ export interface MasterBrokerEvents extends EdgeEvents {
    * No message comes before this event.
    */
   up(state: { readonly freshBroker: boolean }): void;
-  /** `sentAt`: by the sender's clock, in milliseconds; null: it does not say. */
-  message(message: WireMessage, replyTo: string | null, sentAt: number | null): void;
+  /** The control connection is up, or down. Only with `control`. */
+  controlChanged(isUp: boolean): void;
+  /**
+   * @param sentAt by the sender's clock, in milliseconds; null: it does not say
+   * @param mayBeOvertaken it came through the lock's queue, and this master has a reply queue too
+   */
+  message(message: WireMessage, replyTo: string | null, sentAt: number | null, mayBeOvertaken: boolean): void;
 }
 
 interface Ready {
   readonly freshBroker: boolean;
   readonly publisher: EntriesPublisher;
 }
+
+const WITHOUT_SESSION =
+  'this master lacks the lock or its queues: members fetch their entries, and the append queue and the committed stream wait';
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
 const MEND_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
@@ -85,11 +98,15 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
   private lastMismatch: string | null = null;
   private repairing: Promise<void> | null = null;
-  private readonly works: SessionWork[] = [];
+  private readonly works: WorkLink[] = [];
+  /** The role has ended, and its session may still be closing. */
+  private isClosed = false;
 
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
-    const { node, topology } = options;
-    super(options, events, topology.repliesQueue);
+    const { node, topology, control } = options;
+    const troubleChanged = (): void => events.troubleChanged(this.status().trouble);
+    const shape = control === undefined ? {} : { anchor: control, connections: spareOf(options), purpose: 'publish' };
+    super(options, { ...events, troubleChanged }, topology.repliesQueue, shape, control?.sizes);
     this.topology = new MasterTopology(topology, options, events.trace);
     this.standbyListener = new StandbyListener(topology, node, {
       heard: (delivery) => this.receive(topology.controlQueue(node), delivery),
@@ -97,20 +114,46 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     });
   }
 
-  /** Does this work too, in every session from the next one on. */
+  /** Does this work too, whenever the lock is held. Has to be called before `start`. */
   accompany(work: SessionWork): void {
-    this.works.push(work);
+    const options = { ...this.options, anchor: this.link, connections: spareOf(this.options) };
+    this.works.push(new WorkLink(work, options, this.events));
+  }
+
+  override start(): void {
+    const { events } = this;
+    this.options.control?.attach({
+      ...events,
+      up: () => events.controlChanged(true),
+      down: () => events.controlChanged(false),
+      message: (message, delivery) => events.message(message, replyToOf(delivery), sentAtOf(delivery), false),
+      leads: { worksAlone: () => this.worksAlone(), headersOf: (message) => this.headersOf(message) },
+    });
+    super.start();
+    for (const work of this.works) work.start();
   }
 
   override async close(): Promise<void> {
-    await Promise.all(this.works.map((work) => work.detach()));
-    await super.close();
+    this.isClosed = true;
+    const close = async (): Promise<void> => {
+      await Promise.all(this.works.map((work) => work.close()));
+      await super.close();
+    };
+    await (this.options.control?.detach(this.link, close) ?? close());
+  }
+
+  override status(): EdgeStatus {
+    const own = super.status();
+    const control = this.options.control?.status();
+    if (control === undefined) return own;
+    const { up, lockedOut, trouble, malformed } = own;
+    return { ...control, up, lockedOut, trouble: control.trouble ?? trouble, malformed: control.malformed + malformed };
   }
 
   /**
    * Publishes a batch to every member's queue. Resolves when the broker has confirmed it, also if
-   * there is no member. Rejects with an AmqpError: `nacked` (publish again after a delay; a queue
-   * that refuses for seconds is renewed first), `returned` (the queues are bound again first),
+   * there is no member. Rejects with an AmqpError: `nacked` (the other queues have it; one that
+   * refuses for seconds is renewed), `returned` (the queues are bound again first),
    * `too-large`, `overloaded`, `not-up`, or the reason of the channel's end. While the broker
    * blocks publishers, the promise stays pending.
    */
@@ -165,17 +208,19 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
    * @returns false when it was dropped; the protocol repeats it
    */
   sendControl(message: ControlMessage): boolean {
-    const { topology, controlExpiresMs } = this.options;
+    const { topology, controlExpiresMs, control } = this.options;
+    if (control !== undefined) return control.broadcast(message);
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, controlExpiresMs);
   }
 
   /**
    * Sends a message to one queue.
-   * @param expiresMs milliseconds for which it may wait in the queue; null: without a bound
    * @returns false when it was dropped; the protocol repeats it
    */
-  sendTo(queue: string, message: WireMessage, expiresMs: number | null = null): boolean {
-    return this.post({ exchange: '', routingKey: queue }, message, expiresMs);
+  sendTo(queue: string, message: WireMessage): boolean {
+    return (
+      this.options.control?.sendTo(queue, message) ?? this.post({ exchange: '', routingKey: queue }, message, null)
+    );
   }
 
   /**
@@ -192,7 +237,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   }
 
   override get warnings(): readonly string[] {
-    return [...super.warnings, ...this.topology.warnings, ...this.works.flatMap(({ warnings }) => warnings)];
+    const works = this.works.flatMap(({ warnings }) => warnings);
+    const isFetched = this.active === null && this.options.control?.status().up === true;
+    return [...super.warnings, ...(isFetched ? [WITHOUT_SESSION] : []), ...this.topology.warnings, ...works];
   }
 
   /**
@@ -207,7 +254,8 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   /**
    * Asks the broker whether this process still holds the lock. A process that was cut off may believe
    * so for as long as its connection seems to live. Resolves with true also without a session: then
-   * this process does not believe it.
+   * this process does not believe it. A promotable node must also hear its own broadcast, or it could
+   * have missed a master that leads without the lock.
    * @returns false when another process has the lock, nobody has it, or no answer came in time
    */
   async confirmLock(): Promise<boolean> {
@@ -224,7 +272,8 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
           return false;
         },
       );
-    const isHeld = await Promise.race([answer, overdue]);
+    const echo = this.options.control?.hearsEcho(waits.signal) ?? true;
+    const isHeld = await Promise.race([Promise.all([answer, echo]).then((all) => all.every(Boolean)), overdue]);
     waits.abort();
     return isHeld;
   }
@@ -253,7 +302,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
       noteWaiting: (oldest, how) => renewal.noteWaiting(oldest, how),
       noteRefused: (batch) => renewal.noteRefused(batch),
     });
-    await this.outbox.attach(session, 'control');
+    if (this.options.control === undefined) await this.outbox.attach(session, 'control');
     await this.consumeOwnQueue(session, 'replies');
     return { freshBroker, publisher };
   }
@@ -268,7 +317,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     const { repliesQueue } = this.options.topology;
     const retriable = (error: AmqpError) => error.code === 'locked';
     const onFailure = () => {
+      if (this.isClosed) return;
       this.becomeLockedOut('info', 'lock.waiting', repliesQueue);
+      if (this.options.control !== undefined) return;
       this.standbyListener.listen(session).catch((error: unknown) => this.events.callbackThrew(error));
     };
     this.ownQueue = await session.persist('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
@@ -308,20 +359,20 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
 
   protected override take(queue: string, delivery: ConsumeMessage): void {
     const message = this.read(queue, delivery);
-    if (message !== null) this.events.message(message, replyToOf(delivery), sentAtOf(delivery));
+    if (message === null || this.isClosed) return;
+    this.events.message(message, replyToOf(delivery), sentAtOf(delivery), this.options.control !== undefined);
   }
 
   protected override becomeUp({ freshBroker, publisher }: Ready, session: AmqpSession): void {
+    if (this.isClosed) return;
     this.active = { session, publisher };
     this.reportUp(() => this.events.up({ freshBroker }));
-    if (this.options.hasOwnQueue === true) void this.dropOwnQueue(session);
-    for (const work of this.works) work.attach(session);
+    if (this.options.control !== undefined) void this.dropOwnQueue(session);
   }
 
   protected override becomeDown(error: AmqpError): void {
     this.active = null;
-    for (const work of this.works) void work.detach();
-    super.becomeDown(error);
+    if (!this.isClosed) super.becomeDown(error);
   }
 
   /** A queue that stays costs the broker room, up to its bound. */
@@ -340,6 +391,11 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     this.events.trace(level, 'exchange.mismatch', { reason: error.message });
     this.tellTrouble(error.message);
   }
+}
+
+/** The connections of a session that has an anchor. */
+function spareOf({ connections }: EdgeOptions): LinkOptions['connections'] {
+  return connections === 1 ? 0 : 1;
 }
 
 function notUp(): AmqpError {

@@ -3,8 +3,8 @@
  * returns it, or until the channel ends.
  *
  * A batch that no queue accepted is first returned (basic.return) and then confirmed. So the return
- * is kept under the batch's message id, and turns the confirm into a failure. A nacked or returned
- * batch is rejected only after the queues were repaired, so that the caller may publish it again at
+ * is kept under the batch's message id, and turns the confirm into a failure. A returned batch is
+ * rejected only after the queues were bound again, so that the caller may publish it again at
  * once. The end of the channel settles every pending batch. While the broker blocks publishers, a
  * batch stays pending without a bound. Confirms: https://www.rabbitmq.com/docs/confirms
  */
@@ -34,7 +34,7 @@ interface Repairs {
   noteConfirmed(): void;
   /** The oldest pending batch after a publish or an answer; null: none. */
   noteWaiting(oldest: PublishBatch | null, how: { readonly answered: boolean }): void;
-  /** The broker has nacked a batch. Resolves when it may be published again. */
+  /** The broker has nacked a batch. Resolves when the queues that keep refusing were renewed. */
   noteRefused(batch: PublishBatch): Promise<void>;
 }
 
@@ -97,8 +97,8 @@ export class EntriesPublisher {
     this.pendingBytes -= pending.bytes;
     const [oldest] = this.pending.values();
     this.repairs.noteWaiting(oldest?.batch ?? null, { answered: true });
-    if (error?.code === 'nacked') void this.refuseAfter(this.repairs.noteRefused(pending.batch), pending, error);
-    else if (error !== null) pending.reject(error);
+    if (error?.code === 'nacked') void Promise.allSettled([this.repairs.noteRefused(pending.batch)]);
+    if (error !== null) pending.reject(error);
     else if (pending.returned) void this.refuseAfter(this.repairs.bindAgain(), pending, returnedError());
     else {
       this.repairs.noteConfirmed();

@@ -4,7 +4,8 @@
  *     down ──the lock is free──▶ up ──the connection is lost, the lock is released──▶ down
  *       └────another process has it────▶ locked out ──the lock is free──▶ up
  *
- * The lock avoids contested elections. Safety comes from epochs and votes.
+ * The lock avoids contested elections. Safety comes from epochs and votes. A promotable node also has
+ * a control connection, which needs no lock.
  */
 import type { Identity } from '#protocol/identity';
 
@@ -22,6 +23,7 @@ export interface LockOwner {
 /** The link of one master to the broker. */
 export class BrokerLink {
   private isUp = false;
+  private isControlUp = false;
   private isLockedOut = false;
   private isBlocked = false;
   private heard: LockOwner | null = null;
@@ -30,7 +32,12 @@ export class BrokerLink {
   private why: string | null = null;
 
   get connected(): boolean {
-    return this.isUp;
+    return this.isUp || this.isControlUp;
+  }
+
+  /** Wire messages can be exchanged without the lock. */
+  get hasControl(): boolean {
+    return this.isControlUp && !this.released;
   }
 
   get lockedOut(): boolean {
@@ -81,7 +88,11 @@ export class BrokerLink {
 
   becomeDown(): void {
     this.isUp = false;
-    this.isBlocked = false;
+    if (!this.isControlUp) this.isBlocked = false;
+  }
+
+  setControl(isUp: boolean): void {
+    this.isControlUp = isUp;
   }
 
   /** Releases the lock. The driver later reports `up` or `locked`. */

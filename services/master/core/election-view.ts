@@ -94,7 +94,7 @@ export class ElectionView {
       self: self.node,
       isStuck: this.canForce,
       contradictedBy: this.contradictedBy(now),
-      isLockedOut: this.state.broker.lockedOut,
+      isLockedOut: this.state.isLockedOut,
       isReigning: this.state.reigning !== null,
       hasListened: listening.isComplete(now),
       isBlocked: this.state.broker.blocked,

@@ -3,6 +3,7 @@
  * claims, votes, adopting a log, an operator's force, releasing the lock. The rules of one claim are
  * in election/candidacy.ts.
  */
+import { electionTimeoutMs } from '#protocol/election-timeout';
 import { extendsLog, type Identity } from '#protocol/identity';
 import type { Promised } from '#protocol/promised';
 import { trace } from '#protocol/trace';
@@ -27,6 +28,8 @@ export class Elections {
   /** Highest epoch that any member has been heard to follow. */
   private highestSeen = 0;
   private isRenewing = false;
+  /** No claim is made before this time. */
+  private listensUntil = 0;
 
   constructor(
     private readonly state: MasterState,
@@ -40,11 +43,22 @@ export class Elections {
   }
 
   /**
+   * The lock is taken. Where a master may lead without it, that proves nothing: this node listens for
+   * one before it claims. On a fresh broker, or beside no other voter, there is none.
+   */
+  recordLock(now: number): void {
+    const { hasPreVotes, needsLock, declaration, settings } = this.state;
+    const mayHaveRival = hasPreVotes && needsLock && !declaration.isBrokerFresh && this.view.voters.length !== 1;
+    this.listensUntil = mayHaveRival ? now + electionTimeoutMs(settings.heartbeatIntervalMs) : 0;
+  }
+
+  /**
    * Votes for itself in an epoch above every known one. The claim is sent once the vote is durable.
    * It names the end of a durable log: a master that is elected for records which a failed write
    * then removes could lack committed ones.
    */
   claim(reign: string, step: Step): void {
+    if (this.state.isSuperseded || step.now < this.listensUntil) return;
     // The records of a reign that has ended may still be collected.
     if (!this.state.log.isIdle) return this.state.log.flush(step.out);
     if (this.view.contradictedBy(step.now) !== null) return;
@@ -139,7 +153,7 @@ export class Elections {
    * missing, and a node whose log is ahead has the newest.
    */
   countVote(vote: MessageOf<'vote'>, replyTo: string | null, step: Step): void {
-    if (this.isOutbidBy(vote)) this.stepDown(vote.epoch, step);
+    if (this.isOutbidBy(vote)) this.becomeOutbid(vote.epoch, step);
     else this.recordVote(vote, replyTo, step);
   }
 
@@ -165,9 +179,23 @@ export class Elections {
   }
 
   /**
-   * A node follows a higher epoch, or another reign of this epoch: ends this node's claim or reign.
-   * The next tick claims a higher epoch.
+   * A member follows a higher epoch, or another reign of this epoch. A master that may have been
+   * replaced without losing the lock does not claim again, unless an operator prepares a force.
    */
+  becomeOutbid(epoch: number, step: Step): void {
+    const { reigning, hasPreVotes, force } = this.state;
+    if (reigning !== null && hasPreVotes && !force.keepsLock(step.now)) this.giveWay(epoch, step);
+    else this.stepDown(epoch, step);
+  }
+
+  /** Steps down for good: this promotable node becomes a secondary. */
+  giveWay(epoch: number, step: Step): void {
+    this.dropForce(step);
+    this.stepDown(epoch, step);
+    this.state.isSuperseded = true;
+  }
+
+  /** Ends this node's claim or reign. The next tick claims an epoch above this one. */
   stepDown(epoch: number, step: Step): void {
     this.highestSeen = Math.max(this.highestSeen, epoch);
     if (this.state.reigning !== null) {

@@ -93,6 +93,15 @@ export interface Loaded {
   readonly records: readonly LogRecord[] | null;
 }
 
+/** A wire message has arrived. */
+export interface Received {
+  readonly type: 'wire';
+  readonly message: WireMessage;
+  readonly replyTo: string | null;
+  /** It came through the lock's queue, so later messages in the reply queue may have overtaken it. */
+  readonly mayBeOvertaken?: boolean;
+}
+
 /** An event of the master's machine. */
 export type MasterEvent =
   | Append
@@ -115,6 +124,12 @@ export type MasterEvent =
    * `freshBroker`: the broker knows of no log.
    */
   | { readonly type: 'up'; readonly freshBroker: boolean; readonly reign: string }
+  /**
+   * The control connection of a promotable node is up, or down. It carries all wire messages except
+   * batches, and is up whenever the lock is held. `reign` as in `up`.
+   */
+  | { readonly type: 'controlUp'; readonly reign: string }
+  | { readonly type: 'controlDown' }
   /** The broker has confirmed `declare`. */
   | { readonly type: 'declared' }
   | { readonly type: 'down' }
@@ -128,8 +143,10 @@ export type MasterEvent =
   /** Why the broker gives this node no session, in its words; null: it does. */
   | { readonly type: 'brokerTrouble'; readonly reason: string | null }
   | { readonly type: 'confirmed'; readonly publish: number }
+  /** Some queue has refused the batch; the others have it. */
+  | { readonly type: 'nacked'; readonly publish: number }
   | { readonly type: 'unconfirmed'; readonly publish: number; readonly random: number }
-  | { readonly type: 'wire'; readonly message: WireMessage; readonly replyTo: string | null }
+  | Received
   /** Time has passed. `reign` as in `up`; `random` in [0, 1). */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number }
   | ChangeMember

@@ -51,8 +51,11 @@ export class Leading {
   }
 
   announceToAll(reign: Reign, step: Step): void {
-    if (!this.state.broker.hasLock || this.view.isSilent(step.now)) return;
-    this.state.announcer.announceToAll(step.now, reign, step.out);
+    if (this.mayAnnounce(step)) this.state.announcer.announceToAll(step.now, reign, step.out);
+  }
+
+  private mayAnnounce({ now }: Step): boolean {
+    return this.state.canSend && !this.view.isSilent(now);
   }
 
   announceTo(replyTo: string | null, reign: Reign, step: Step): void {
@@ -121,7 +124,7 @@ export class Leading {
       const answer = refused('recovering', UNCONFIRMED, this.view.situation(step.now));
       step.out.push({ do: 'readIndex', request, answer });
     }
-    if (reads.isDue) this.announceToAll(reign, step);
+    if (reads.isDue && this.mayAnnounce(step)) this.state.announcer.announceToMembers(step.now, reign, step.out);
   }
 
   tickReign(reign: Reign, step: Step): void {
@@ -130,7 +133,9 @@ export class Leading {
       // After a failed write the first configuration may name other members than before.
       this.state.membership.followConfiguration();
     }
-    if (this.state.announcer.isDue(step.now)) this.announceToAll(reign, step);
+    const { stalls, announcer, broker } = this.state;
+    stalls?.checkDisk(step.now, step.out);
+    if (this.mayAnnounce(step)) announcer.tick(step.now, reign, broker.hasLock, step.out);
     if (this.state.publisher.isRetryDue(step.now))
       for (const node of this.view.members) step.out.push({ do: 'ensureMember', node });
     this.state.publisher.tick();
@@ -164,6 +169,8 @@ export class Leading {
     membership.followConfiguration();
     reign.recount();
     reign.release(step.out);
+    // Without the lock there is no session to declare on; the next one declares all queues.
+    if (!this.state.broker.hasLock) return;
     for (const node of membership.members) if (!former.includes(node)) step.out.push({ do: 'ensureMember', node });
   }
 
@@ -211,9 +218,9 @@ export class Leading {
    * node that is up was heard: one may be in the middle of a fetch, or of a snapshot.
    */
   isHeldByFollowers(now: number, index: number): boolean {
-    const { broker, reigning, listening, membership } = this.state;
+    const { isLockedOut, reigning, listening, membership } = this.state;
     const { table } = membership;
-    if (broker.lockedOut) return true;
+    if (isLockedOut) return true;
     if (reigning === null || !listening.isComplete(now)) return false;
     const holders = table.tracker.holdersOf(index);
     return table.followers.every((node) => holders.includes(node) || !table.agrees(node));
@@ -222,9 +229,9 @@ export class Leading {
   /** An operator, or this node itself, wants another master. */
   transfer({ request, to }: Extract<MasterEvent, { type: 'transfer' }>, step: Step): void {
     const answer = (transfer: Transfer) => step.out.push({ do: 'transfer', request, transfer });
-    const { reigning, handover, membership, broker } = this.state;
+    const { reigning, handover, membership, canSend } = this.state;
     const refusal = this.view.refusal(step.now);
-    if (reigning?.open !== true || !broker.hasLock) {
+    if (reigning?.open !== true || !canSend) {
       answer(refusal ?? { outcome: 'impossible', detail: 'This node is not the master.' });
       return;
     }
@@ -244,12 +251,12 @@ export class Leading {
 
   /** Ends the reign in favour of the successor, once that holds everything. */
   checkHandover(reign: Reign, step: Step): void {
-    const { handover, log, membership, broker } = this.state;
+    const { handover, log, membership } = this.state;
     const { successor } = handover;
     if (successor === null) return;
     const { lastIndex } = log.outline;
     const isCommitted = log.isIdle && log.commitIndex === lastIndex;
-    const isReady = broker.hasLock && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
+    const isReady = this.state.canSend && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
     const decided = handover.check(step.now, isReady);
     if (decided === null) return;
     const { request, to } = decided;

@@ -8,25 +8,27 @@
  *     claiming ──another process has the lock──▶ standby
  *     reigning ──a higher epoch is seen──▶ standby
  *
- * A reign outlives the link to the broker and the lock: only a higher epoch ends it. While another
- * process has the lock, the reign accepts no appends but keeps its waiting clients. The other
+ * A nominated node claims without the lock, and a promotable master leads without it (`needsLock` in
+ * state.ts). Any other reign also outlives the lock: only a higher epoch ends it. While another
+ * process has the lock, that reign accepts no appends but keeps its waiting clients. The other
  * process may be this node's own half-open connection, and safety comes from epochs, not from the
  * lock.
  *
  * The parts do not know each other. They are in state.ts; view.ts reads them. This file takes the
- * events; elections.ts and leading.ts act on the parts.
+ * events; elections.ts, leading.ts and rivals.ts act on the parts.
  */
 import { extendsLog, isForeign } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
 import type { OutlineView } from '#protocol/log/outline';
 import { trace } from '#protocol/trace';
-import { isSameEpoch, type MemberMessage, type MessageOf, type WireMessage } from '#protocol/wire/messages';
+import { isSameEpoch, type MemberMessage, type MessageOf } from '#protocol/wire/messages';
 import { Admission, type Moment } from './admission/admission';
 import { Elections, OUTNUMBERED } from './elections';
-import type { MasterEffect, MasterEvent, Step } from './events';
+import type { MasterEffect, MasterEvent, Received, Step } from './events';
 import { Leading } from './leading';
 import { upgradeLog } from './log-format';
 import { refused } from './refusals';
+import { Rivals } from './rivals';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { MasterState } from './state';
 import { MasterView } from './view';
@@ -45,6 +47,7 @@ export class MasterMachine {
   private readonly admission: Admission;
   private readonly leading: Leading;
   private readonly elections: Elections;
+  private readonly rivals: Rivals;
   /** The value that was traced last; null: none yet. */
   private readOnly: boolean | null = null;
   private nextCommitSaveAt = 0;
@@ -57,6 +60,7 @@ export class MasterMachine {
     this.admission = new Admission(this.view, start);
     this.leading = new Leading(this.state, this.view);
     this.elections = new Elections(this.state, this.view, this.leading);
+    this.rivals = new Rivals(this.state, this.view, this.elections);
   }
 
   /** The HTTP edge listens at this URL; '' until it does. */
@@ -76,8 +80,10 @@ export class MasterMachine {
   step(now: number, event: MasterEvent): MasterEffect[] {
     const step: Step = { now, out: [] };
     if (this.isReplaced) return step.out;
+    if (event.type !== 'wire' && this.state.reigning !== null) this.state.stalls?.checkMajority(now, step.out);
     this.handle(event, step);
-    const { reigning, declaration, publisher } = this.state;
+    const { reigning, declaration, publisher, stalls } = this.state;
+    if (event.type === 'wire' && reigning !== null) stalls?.checkMajority(now, step.out);
     if (reigning !== null && declaration.isDone) publisher.publish(reigning, step.out);
     if (reigning !== null) this.leading.answerReads(reigning, step);
     // A trim that an operator waits for takes effect at once.
@@ -121,6 +127,11 @@ export class MasterMachine {
         return this.installSnapshot(event.outline, step);
       case 'up':
         return this.up(event, step);
+      case 'controlUp':
+        this.state.broker.setControl(true);
+        return this.state.canSend ? this.resume(event.reign, step) : undefined;
+      case 'controlDown':
+        return this.state.broker.setControl(false);
       case 'declared':
         return this.becomeDeclared(step);
       case 'down':
@@ -143,11 +154,13 @@ export class MasterMachine {
       case 'brokerTrouble':
         return this.state.broker.setTrouble(event.reason);
       case 'confirmed':
+      // The member whose queue has refused it fetches the records. To repeat the batch would delay the others.
+      case 'nacked':
         return this.state.publisher.recordConfirm(event.publish);
       case 'unconfirmed':
         return this.state.publisher.recordFailure(step.now, event, step.out);
       case 'wire':
-        return this.receive(event.message, event.replyTo, step);
+        return this.receive(event, step);
       case 'tick':
         return this.tick(event, step);
       case 'remove':
@@ -228,12 +241,18 @@ export class MasterMachine {
   private up(event: Extract<MasterEvent, { type: 'up' }>, step: Step): void {
     this.state.broker.becomeUp();
     this.state.listening.begin(step.now);
-    const { claiming, reigning } = this.state;
     // If the reign's configuration is durable, the new session has declared the exchange.
-    this.state.declaration.recordSession(event.freshBroker, reigning?.isFounded === true);
+    this.state.declaration.recordSession(event.freshBroker, this.state.reigning?.isFounded === true);
+    this.elections.recordLock(step.now);
+    this.resume(event.reign, step);
+  }
+
+  /** This node can send again. */
+  private resume(reign: string, step: Step): void {
+    const { claiming, reigning } = this.state;
     if (reigning !== null) this.leading.announceToAll(reigning, step);
     else if (claiming !== null) claiming.sendClaim(step.now, step.out);
-    else this.elections.claim(event.reign, step);
+    else this.elections.claim(reign, step);
   }
 
   /** The broker knows of the log, so the nodes may learn of it now (log-declaration.ts). */
@@ -246,6 +265,7 @@ export class MasterMachine {
   private locked(step: Step): void {
     this.state.broker.becomeLockedOut();
     this.state.listening.end();
+    if (!this.state.needsLock) return;
     // The log that was ahead may follow the master that has the lock now.
     this.state.contradictedBy = null;
     this.elections.dropForce(step);
@@ -253,17 +273,18 @@ export class MasterMachine {
     step.out.push(trace('info', 'lock.refused', {}));
   }
 
-  private receive(message: WireMessage, replyTo: string | null, step: Step): void {
+  private receive(received: Received, step: Step): void {
+    const { message, replyTo } = received;
     switch (message.type) {
       case 'announce':
-        return this.receiveAnnouncement(message, step);
+      case 'claim':
+      case 'prevote':
+        return this.rivals.receive(message, replyTo, step);
       case 'entries':
       case 'diverged':
       case 'trimmed':
-        return this.receiveLog(message, step);
-      case 'claim':
-        if (message.node !== this.state.self.node) this.state.broker.recordRival();
-        return undefined;
+        return this.state.canSend ? this.receiveLog(message, step) : undefined;
+      case 'prevoted':
       case 'renew':
       case 'copy':
       case 'copied':
@@ -274,24 +295,8 @@ export class MasterMachine {
       case 'join':
       case 'leave':
       case 'vote':
-        return this.receiveFrom(message, replyTo, step);
+        return this.state.canSend ? this.receiveFrom(message, received, step) : undefined;
     }
-  }
-
-  /**
-   * Takes the announcement of another master that has the lock. It ends a reign of this node in an
-   * earlier epoch or an earlier branch. A master of a foreign log deposes none.
-   */
-  private receiveAnnouncement({ node, httpUrl, epoch, log, equal }: MessageOf<'announce'>, step: Step): void {
-    if (!this.state.broker.lockedOut || node === this.state.self.node) return;
-    const { isUseless, identity } = this.view;
-    this.state.broker.recordOwner({ node, httpUrl, log, ...(equal && { equal }) });
-    if (this.view.isUseless && !isUseless) step.out.push(trace('error', 'standby.useless', { peer: node }));
-    if (log === null || isForeign(log, identity)) return;
-    const isLater = extendsLog(log, identity);
-    if (isLater ? this.state.reigning !== null : log === identity && epoch > this.view.epoch.epoch)
-      this.elections.stepDown(epoch, step);
-    if (isLater) this.elections.adoptLog(log, step);
   }
 
   private receiveLog(message: MessageOf<'entries' | 'diverged' | 'trimmed'>, step: Step): void {
@@ -303,7 +308,7 @@ export class MasterMachine {
     this.elections.applyVerdict(claiming, step);
   }
 
-  private receiveFrom(message: MemberMessage, replyTo: string | null, step: Step): void {
+  private receiveFrom(message: MemberMessage, received: Received, step: Step): void {
     if (message.epoch > this.view.epoch.epoch + EPOCH_JUMP_MAX) return;
     const { reigning, listening, membership } = this.state;
     const { identity } = this.view;
@@ -315,18 +320,19 @@ export class MasterMachine {
     if (identity === null && log !== null) listening.hasHeardOfALog = true;
     this.elections.lookForLogs(step);
     if (membership.removed.includes(node)) return;
-    if (membership.members.includes(node)) this.receiveFromMember(message, replyTo, step);
-    else this.receiveFromOther(message, replyTo, step);
+    if (membership.members.includes(node)) this.receiveFromMember(message, received, step);
+    else this.receiveFromOther(message, received.replyTo, step);
   }
 
-  private receiveFromMember(message: MemberMessage, replyTo: string | null, step: Step): void {
+  private receiveFromMember(message: MemberMessage, { replyTo, mayBeOvertaken = false }: Received, step: Step): void {
     const { reigning } = this.state;
     this.state.membership.table.recordHeard(step.now, message, step.out);
-    if (message.type === 'join') this.recordJoin(message, step);
+    if (replyTo !== null) this.state.announcer.inboxes.record(message.node, replyTo);
+    if (message.type === 'join') this.recordJoin(message, mayBeOvertaken, step);
     if ((message.type === 'join' || message.type === 'heartbeat') && replyTo !== null)
       this.leading.renew(message, replyTo, step);
     if (message.type === 'vote') this.elections.countVote(message, replyTo, step);
-    else if (this.elections.isOutbidBy(message)) this.elections.stepDown(message.epoch, step);
+    else if (this.elections.isOutbidBy(message)) this.elections.becomeOutbid(message.epoch, step);
     else if (!isSameEpoch(message, this.view.epoch)) this.tellEpoch(replyTo, step);
     else if (reigning !== null) this.leading.receiveFromFollower(message, replyTo, reigning, step);
   }
@@ -353,10 +359,11 @@ export class MasterMachine {
     if (this.view.members.includes(node)) this.state.membership.table.recordForeign(step.now, message, step.out);
   }
 
-  private recordJoin(message: MessageOf<'join'>, step: Step): void {
+  /** A join that an ack has overtaken names less than was acknowledged, although nothing is lost. */
+  private recordJoin(message: MessageOf<'join'>, mayBeOvertaken: boolean, step: Step): void {
     const { table } = this.state.membership;
     const { node, store } = message;
-    if (this.state.reigning !== null && table.isRolledBack(message)) {
+    if (this.state.reigning !== null && !mayBeOvertaken && table.isRolledBack(message)) {
       table.recordRolledBack(message);
       const facts = { peer: node, store, lastIndex: message.lastIndex };
       step.out.push(trace('error', 'member.rolled-back', facts));
@@ -381,7 +388,7 @@ export class MasterMachine {
       this.elections.saveCommit(step);
       this.state.log.drop((index) => this.leading.isHeldByFollowers(step.now, index), step.out);
     }
-    if (!this.state.broker.hasLock) return;
+    if (!this.state.canSend) return;
     this.elections.endOutdatedReign(step);
     if (this.state.claiming !== null) {
       this.state.claiming.tick(step.now, step.out);

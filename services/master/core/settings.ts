@@ -25,6 +25,11 @@ export interface MasterCoreSettings extends Voter {
    * may not.
    */
   readonly promotable?: boolean;
+  /**
+   * This node has won a pre-vote, or the last master has named it as successor: it may claim without
+   * the lock. Left out: it may not.
+   */
+  readonly isNominated?: boolean;
   /** Entries at the end of the log whose ids stay known at least, as of each trim. Left out or null: all. */
   readonly idRetention?: number | null;
   /** False: this master reigns without votes and accepts appends without a quorum. */

@@ -19,6 +19,7 @@ import { Handover } from './leadership/handover';
 import { PendingIds } from './leadership/pending-ids';
 import { Publisher } from './leadership/publisher';
 import type { Reign } from './leadership/reign';
+import { StallWatch } from './leadership/stall-watch';
 import { Membership } from './members/membership';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
@@ -40,6 +41,8 @@ export class MasterState {
   readonly handover = new Handover();
   readonly membership: Membership;
   readonly announcer: Announcer;
+  /** Null: this node's log has no failover without the lock. */
+  readonly stalls: StallWatch | null;
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
   readonly publisher: Publisher;
@@ -49,6 +52,8 @@ export class MasterState {
   /** The last claim found that the log of this node is ahead and lacks entries that are committed here; null: none. */
   contradictedBy: Voter | null = null;
   isStopping = false;
+  /** Another node leads, or has a better claim: this one is to become a secondary (rivals.ts). */
+  isSuperseded = false;
   /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */
   httpUrl = '';
   private current: Phase = { name: 'standby' };
@@ -73,7 +78,32 @@ export class MasterState {
     this.listening = new Listening(unhealthyAfterMs);
     this.membership = new Membership(settings, this.log.outline);
     const { self, log, membership: members } = this;
-    this.announcer = new Announcer({ self, log, members, edge: this }, heartbeatIntervalMs);
+    this.stalls = this.hasPreVotes ? new StallWatch({ log, members }, heartbeatIntervalMs) : null;
+    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: this }, heartbeatIntervalMs);
+  }
+
+  /** Do the nodes of this log elect a master by pre-vote, without waiting for the lock? */
+  get hasPreVotes(): boolean {
+    return this.settings.promotable === true && this.settings.quorumAppend;
+  }
+
+  /**
+   * Must this node hold the lock to claim or to lead? Not where a majority stands behind it. A sole
+   * voter has none but itself.
+   */
+  get needsLock(): boolean {
+    if (!this.hasPreVotes || (this.reigning === null && this.settings.isNominated !== true)) return true;
+    return (this.log.outline.newestConfiguration().members?.voters.length ?? 0) < 2;
+  }
+
+  /** May this node claim, announce and take its members' messages now? */
+  get canSend(): boolean {
+    return this.broker.hasLock || (this.broker.hasControl && !this.needsLock);
+  }
+
+  /** Another process has the lock, and this node needs it. */
+  get isLockedOut(): boolean {
+    return this.broker.lockedOut && this.needsLock;
   }
 
   get phase(): Phase {

@@ -26,7 +26,9 @@ type PhaseName = 'standby' | 'recovering' | 'reigning';
 
 /** The facts by which a promotable node decides to become a secondary again. */
 export interface Tenure {
-  /** Another process has the lock. */
+  /** Another node leads, or has a better claim. */
+  readonly isSuperseded: boolean;
+  /** Another process has the lock, and this node needs it. */
   readonly isLockedOut: boolean;
   /** … and stands for election, or leads. */
   readonly hasRival: boolean;
@@ -34,6 +36,8 @@ export interface Tenure {
   readonly hasReleasedLock: boolean;
   /** It takes appends, or would if the other gates let it. */
   readonly isLeading: boolean;
+  /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
+  readonly progress: number | null;
 }
 
 /** A read-only view of one master. */
@@ -122,7 +126,7 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get phaseName(): PhaseName {
-    if (this.state.broker.lockedOut) return 'standby';
+    if (this.state.isLockedOut) return 'standby';
     return this.state.reigning?.open === true ? 'reigning' : 'recovering';
   }
 
@@ -147,7 +151,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** The master that reigns instead, as last heard; null: none. */
   get reigningElsewhere(): LockOwner | null {
-    return this.state.broker.lockedOut ? this.state.broker.owner : null;
+    return this.state.isLockedOut ? this.state.broker.owner : null;
   }
 
   /** Is this a standby beside nodes of which any may lead? It would be one node more, so it never leads. */
@@ -185,7 +189,11 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get isCutOff(): boolean {
-    return this.state.settings.promotable === true && !this.state.broker.connected;
+    return this.state.settings.promotable === true && !this.state.canSend;
+  }
+
+  get isUnheard(): boolean {
+    return this.state.stalls?.isUnheard === true;
   }
 
   /**
@@ -193,8 +201,9 @@ export class MasterView extends ElectionView implements GateFacts {
    * been replaced, and not yet have noticed that its connection is dead.
    */
   get isAuthoritative(): boolean {
-    const { broker, settings } = this.state;
-    return this.phaseName === 'reigning' && broker.hasLock && (this.quorum.ok || settings.promotable !== true);
+    const { canSend, settings } = this.state;
+    const isBacked = settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
+    return this.phaseName === 'reigning' && canSend && isBacked;
   }
 
   /** Are there entries that a failover could lose, and enough voters to commit them now? */
@@ -208,13 +217,14 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** Whether this node can go on as a master, where another node could lead (succession.ts). */
   get tenure(): Tenure {
-    const { broker, reigning } = this.state;
-    const { lockedOut, hasRival, hasReleased } = broker;
-    return { isLockedOut: lockedOut, hasRival, hasReleasedLock: hasReleased, isLeading: reigning?.open === true };
+    const { broker, claiming, reigning, isLockedOut, isSuperseded } = this.state;
+    const { hasRival, hasReleased: hasReleasedLock } = broker;
+    const progress = reigning !== null || broker.hasLock ? null : (claiming?.progress ?? 0);
+    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading: reigning?.open === true, progress };
   }
 
   /** Is a node up that could lead next? */
-  get hasHeir(): boolean {
+  get hasSuccessor(): boolean {
     return !('detail' in this.state.membership.successor(null));
   }
 

@@ -5,7 +5,7 @@
  *     closing ──timeout──▶ exit 74           opening ──the store cannot be opened──▶ exit 74
  *
  * A role change and a repair are the same operation, a stop and a start within the process: waiting
- * clients are answered, the broker connection is closed, and the store is closed and reopened.
+ * clients are answered, the role's broker session is closed, and the store is closed and reopened.
  * Opening the store installs a snapshot, renews its id or salvages it. The next role starts from the
  * store alone, so everything that is proven of a restart holds here too.
  */
@@ -53,11 +53,11 @@ export interface TenurePlan<T extends Tenure> {
 }
 
 export class NodeHost<T extends Tenure> {
+  readonly brokers: BrokerAddresses;
   private readonly edge = new RoleEdge();
   private readonly stopping = new AbortController();
   private readonly server: HttpServer;
   private readonly metrics: MetricsPage;
-  private readonly brokers: BrokerAddresses;
   private readonly stores: StoreOpener;
   private current: { readonly tenure: T; readonly ending: AbortController; readonly since: number } | null = null;
   private reopening: { readonly reason: Reason; readonly done: Promise<unknown> } | null = null;

@@ -1,41 +1,57 @@
 /**
  * Decides when a promotable node changes its role: it is a secondary, or the master.
  *
- *     following ──no master is heard, and the lock is free──▶ leading
- *     following ──the last master has named this node as its successor──▶ leading
- *     leading ──another process has the lock, and leads or stands for election──▶ following
+ *     following ──no master is heard, and a majority grants its pre-vote──▶ leading, nominated
+ *     following ──the last master has named this node as its successor──▶ leading, nominated
+ *     following ──no master is heard, no voter answers, and the lock is free──▶ leading
+ *     leading ──another node leads, or has a better claim──▶ following
  *     leading ──it could not be elected, or could not commit──▶ following, and tries later each time
+ *
+ * A nominated node claims without the lock, which a silent host can keep for as long as it is away.
+ * The way through the lock remains for a sole voter, a force, a bootstrap, and voters of a release
+ * without pre-votes.
  *
  * Safety does not depend on any of this. Who may take appends is decided by epochs and votes (Raft
  * §5.2); a node that leads at the wrong moment is refused. The rules make one node, and soon, the one
  * that tries:
  *
- * - A look at the lock costs nothing and disturbs nobody, so a node looks as soon as an announcement
- *   is overdue. A master that hangs keeps the lock until the broker misses its AMQP heartbeats.
- * - Nodes take turns by their rank, so that two of them do not meet at the lock.
+ * - A node asks for pre-votes after an election timeout. It looks at the lock after half that time,
+ *   and asks at once if it is free: the master has crashed.
+ * - Nodes take turns by their rank, and one that has granted a pre-vote lets the asking node try.
  * - Directly after it has connected, a node waits longer: when the broker was restarted, the master
- *   is to find the lock free.
- * - A node that lacks much, or has no vote, leaves the others some time. So does one that met another
- *   log: of two logs, the one that most nodes hold gets a master.
+ *   is to return first.
+ * - A node that lacks much, has a full disk or has no vote leaves the others some time. So does one
+ *   that met another log: of two logs, the one that most nodes hold gets a master.
  */
+import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
 
 /** How a node stands as a secondary; the fields are those of secondary/core/voting/standing.ts. */
 export interface Following {
   readonly isVoter: boolean;
   readonly rank: number;
   readonly lag: number;
-  readonly heardAt: number | null;
+  readonly hasRoom: boolean;
+  readonly quietSince: number;
+  readonly hasHeard: boolean;
+  readonly hasWonPreVote: boolean;
+  readonly grantedAt: number | null;
+  readonly refusedAt: number | null;
   readonly foreignAt: number | null;
   readonly successor: string | null;
 }
 
 /** How a node stands as a master; the fields are those of `Tenure` in master/core/view.ts. */
 export interface Leading {
+  readonly isSuperseded: boolean;
   readonly isLockedOut: boolean;
   readonly hasRival: boolean;
   readonly hasReleasedLock: boolean;
   readonly isLeading: boolean;
+  readonly progress: number | null;
 }
+
+/** What a secondary does: look at the lock and report it to `recordLook`, ask for pre-votes, or change its role. */
+export type Move = 'look' | 'ask' | 'lead';
 
 export interface SuccessionSettings {
   readonly node: string;
@@ -43,115 +59,164 @@ export interface SuccessionSettings {
   readonly heartbeatIntervalMs: number;
   /** This node may begin the log, and leads without a vote if nobody else does. */
   readonly isFounder: boolean;
+  /** False with QUORUM_APPEND=false: there are no votes, so only the lock can choose one node. */
+  readonly hasPreVotes: boolean;
 }
 
-/** Time after which an announcement that is due counts as missing. */
-const OVERDUE_MS = 100;
-/** Intervals that the former master has to take the lock again when all have lost their connection. */
+/** Intervals that the former master has to return when all have lost their connection. */
 const RETURN_INTERVALS = 3;
-/** Time that a successor has to take the lock before others look at it. */
+/** Time that a successor has to claim before others try. */
 const SUCCESSOR_MS = 2_000;
 /** Records that a node may lack and still be among the first to try: a fetch or two. */
 const LAG_MAX = 4_096;
 const DISADVANTAGE_MS = 5_000;
 /** Time between two looks at the lock. */
 const LOOK_MS = 100;
-/** Time by which each rank tries later: longer than a node takes to become a master. */
-const RANK_MS = 400;
+/** Time by which each rank asks later: longer than a pre-vote takes. */
+const ASK_RANK_MS = 150;
+/** Time by which each rank takes the lock later: longer than a node takes to become a master. */
+const LOCK_RANK_MS = 400;
 /** Pause after a tenure that came to nothing: doubled each time, up to the longest; that one after a lock given up. */
 const PAUSE_MS = { first: 250, longest: 8_000 };
+/** A nominated candidate gets up to so many election timeouts for a step, as a slow disk may need. */
+const CANDIDATE_TIMEOUTS_MAX = 16;
+/** After a transfer for a full disk that came to nothing. */
+const TRANSFER_AGAIN_MS = 60_000;
 
 /** The succession of one node. Times are milliseconds of the monotonic clock. */
 export class Succession {
-  /** Since when the node is a master, or is connected as a secondary; null: it is not. */
-  private since: number | null = null;
+  /** This node may claim without the lock. It ends once the node has led. */
+  isNominated = false;
+  private readonly timeoutMs: number;
   private nextLookAt = 0;
+  private nextAskAt = 0;
+  private nextTransferAt = 0;
   /** Since when the lock was found free; null: it was not. */
   private freeSince: number | null = null;
+  /** Since when this node asks for pre-votes; null: it does not. */
+  private askingSince: number | null = null;
   private pauseUntil = 0;
   /** Tenures in a row that came to nothing. */
   private failures = 0;
   private hasLed = false;
   /** The core has released the lock: others could do better, and need time to try. */
   private hasGivenUp = false;
-  /** The last master has handed over to this node: it waits for the lock. */
-  private isCalled = false;
+  /** The last progress of a candidate, and its time. */
+  private step: { readonly progress: number | null; readonly at: number } = { progress: 0, at: 0 };
 
-  constructor(private readonly settings: SuccessionSettings) {}
+  constructor(private readonly settings: SuccessionSettings) {
+    this.timeoutMs = electionTimeoutMs(settings.heartbeatIntervalMs);
+  }
 
   /**
    * Decides as a secondary.
    * @param standing null: this node must not lead now
-   * @returns `look`: look at the lock, and report it to `recordLook`
    */
-  follow(now: number, standing: Following | null): 'stay' | 'look' | 'lead' {
-    if (standing === null) {
-      this.since = null;
+  follow(now: number, standing: Following | null): readonly Move[] {
+    if (standing?.isVoter && (standing.successor === this.settings.node || standing.hasWonPreVote)) {
+      this.isNominated = true;
+      return ['lead'];
+    }
+    if (standing === null || now < this.overdueAt(standing)) {
       this.freeSince = null;
-      return 'stay';
+      this.askingSince = null;
+      if (standing?.hasHeard) this.failures = 0;
+      return [];
     }
-    this.since ??= now;
-    if (standing.successor === this.settings.node && standing.isVoter) {
-      this.isCalled = true;
-      return 'lead';
-    }
-    if (!standing.isVoter && !this.settings.isFounder) return 'stay';
-    if (standing.foreignAt !== null && now - standing.foreignAt < DISADVANTAGE_MS) return 'stay';
-    const silentMs = now - (standing.heardAt ?? this.since);
-    if (silentMs < this.patienceMs(standing)) {
-      this.freeSince = null;
-      if (standing.heardAt !== null) this.failures = 0;
-      return 'stay';
-    }
-    if (now < this.nextLookAt || now < this.pauseUntil) return 'stay';
+    if (now < this.pauseUntil) return [];
+    if (this.mayTakeLock(now, standing)) return ['lead'];
+    const moves: Move[] = this.takeAsk(now, standing) ? ['ask'] : [];
+    if (now < this.nextLookAt) return moves;
     this.nextLookAt = now + LOOK_MS;
-    return 'look';
+    return [...moves, 'look'];
   }
 
-  /** The lock was looked at. @returns whether this node leads now */
-  recordLook(now: number, isFree: boolean, rank: number): boolean {
-    if (!isFree) {
-      this.freeSince = null;
-      return false;
-    }
-    this.freeSince ??= now;
-    return now - this.freeSince >= rank * RANK_MS;
+  /** The lock was looked at. */
+  recordLook(now: number, isFree: boolean): void {
+    this.freeSince = isFree ? (this.freeSince ?? now) : null;
   }
 
   /** The node is the master from now on, or tries to be. */
   becomeMaster(now: number): void {
-    this.since = now;
+    this.step = { progress: 0, at: now };
     this.hasLed = false;
     this.hasGivenUp = false;
   }
 
   /** The node is a secondary again. `random` in [0, 1). */
   becomeSecondary(now: number, random: number): void {
-    this.since = null;
     this.freeSince = null;
-    this.isCalled = false;
+    this.askingSince = null;
+    this.isNominated = false;
     if (this.hasLed && !this.hasGivenUp) return;
     this.failures += 1;
     const pauseMs = this.hasGivenUp ? PAUSE_MS.longest : PAUSE_MS.first * 2 ** (this.failures - 1);
     this.pauseUntil = now + Math.min(PAUSE_MS.longest, pauseMs) * (0.5 + random / 2);
   }
 
-  /** Decides as a master. */
-  lead(now: number, tenure: Leading): 'stay' | 'follow' {
-    if (tenure.isLeading) this.hasLed = true;
+  /**
+   * Decides as a master.
+   * @param canLeaveFullDisk this node's disk is full, and a node with room could lead
+   */
+  lead(now: number, tenure: Leading, canLeaveFullDisk: boolean): 'stay' | 'follow' | 'transfer' {
+    if (tenure.isLeading) {
+      this.hasLed = true;
+      this.isNominated = false;
+    }
     if (tenure.hasReleasedLock) this.hasGivenUp = true;
-    if (tenure.hasReleasedLock) return 'follow';
-    if (!tenure.isLockedOut) return 'stay';
-    if (this.isCalled && now - (this.since ?? now) < SUCCESSOR_MS) return 'stay';
+    if (tenure.hasReleasedLock || tenure.isSuperseded) return 'follow';
+    if (this.isNominated && tenure.progress !== null) return this.hasTimedOut(now, tenure) ? 'follow' : 'stay';
+    this.step = { progress: null, at: now };
     // The lock may be held by this node's own connection, which the broker does not know to be dead.
-    return tenure.hasRival || !tenure.isLeading ? 'follow' : 'stay';
+    if (tenure.isLockedOut && (tenure.hasRival || !tenure.isLeading)) return 'follow';
+    if (!canLeaveFullDisk || now < this.nextTransferAt) return 'stay';
+    this.nextTransferAt = now + TRANSFER_AGAIN_MS;
+    return 'transfer';
   }
 
-  private patienceMs({ heardAt, lag, isVoter, successor }: Following): number {
+  /** A candidate does not vote, so one that is not elected soon must make way for the others. */
+  private hasTimedOut(now: number, { progress, isLockedOut }: Leading): boolean {
+    if (progress !== this.step.progress) this.step = { progress, at: now };
+    const limitMs = this.timeoutMs * Math.min(CANDIDATE_TIMEOUTS_MAX, 2 ** this.failures);
+    return now - this.step.at >= (isLockedOut ? Math.max(limitMs, SUCCESSOR_MS) : limitMs);
+  }
+
+  /** The time from which this node looks at the lock. */
+  private overdueAt({ quietSince, hasHeard, isVoter, hasRoom, successor, foreignAt }: Following): number {
+    if (!isVoter && !this.settings.isFounder) return Number.POSITIVE_INFINITY;
+    const returnMs = hasHeard ? 0 : RETURN_INTERVALS * this.settings.heartbeatIntervalMs;
+    const usualMs = Math.max(this.timeoutMs / 2, returnMs, successor === null ? 0 : SUCCESSOR_MS);
+    const at = quietSince + usualMs + (isVoter && hasRoom ? 0 : DISADVANTAGE_MS);
+    return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
+  }
+
+  private asksForPreVotes({ isVoter }: Following): boolean {
+    return isVoter && this.settings.hasPreVotes;
+  }
+
+  /** @returns true when a pre-vote is to be sent now */
+  private takeAsk(now: number, standing: Following): boolean {
+    const { timeoutMs } = this;
+    const { rank, lag, grantedAt } = standing;
+    if (!this.asksForPreVotes(standing) || now < this.nextAskAt) return false;
+    const lostAt = this.overdueAt(standing) + (this.freeSince === null ? timeoutMs / 2 : 0);
+    const turnAt = Math.max(lostAt, (grantedAt ?? Number.NEGATIVE_INFINITY) + timeoutMs);
+    if (now < turnAt + rank * ASK_RANK_MS + (lag > LAG_MAX ? timeoutMs / 2 : 0)) return false;
+    this.askingSince ??= now;
+    // Broadcasts also go to the queues of a dead broker, which take only so many.
     const { heartbeatIntervalMs } = this.settings;
-    const overdueMs = heartbeatIntervalMs + OVERDUE_MS;
-    const usualMs = heardAt === null ? RETURN_INTERVALS * heartbeatIntervalMs : overdueMs;
-    const patienceMs = successor === null ? usualMs : Math.max(usualMs, SUCCESSOR_MS);
-    return isVoter && lag <= LAG_MAX ? patienceMs : patienceMs + DISADVANTAGE_MS;
+    this.nextAskAt = now + (now - this.askingSince < 2 * timeoutMs ? repeatMs(heartbeatIntervalMs) : timeoutMs / 2);
+    return true;
+  }
+
+  /** A free lock proves little where a master may lead without it, so the voters are asked first. */
+  private mayTakeLock(now: number, standing: Following): boolean {
+    const { freeSince, askingSince, timeoutMs } = this;
+    const { rank, lag, refusedAt } = standing;
+    if (freeSince === null || now < freeSince + rank * LOCK_RANK_MS) return false;
+    if (lag > LAG_MAX && now < freeSince + DISADVANTAGE_MS) return false;
+    if (!this.asksForPreVotes(standing)) return true;
+    const isUnanswered = askingSince !== null && now >= askingSince + timeoutMs / 2;
+    return isUnanswered && (refusedAt === null || now >= refusedAt + timeoutMs);
   }
 }

@@ -1,40 +1,25 @@
 /**
- * A secondary's side of the broker: its control queue, which proves that no other process runs
- * under its node id; its backlog; what it tells the master.
+ * A secondary's side of the broker: the control connection (services/node/control), and a connection
+ * that only consumes its backlog. A backlog whose broker is lost can stall that one for seconds; the
+ * node then votes and fetches all the same. It also never publishes, so the broker reads its
+ * settlements during an alarm.
  *
- * States of a session, and how each is left:
- *   *locked out*  another process has the control queue of this node id; tried again about every second → *unbound*
- *   *unbound*     no master has declared the control exchange yet; tried again about every second → *up*
- *   *up*          any end of a connection or of the control channel, the control queue deleted → the next session; `withdraw` → *resting*
- *   *resting*     the control queue is left to others for a while, longer each time, then as at the start
- * The master alone declares exchanges and members' queues; a secondary finds them or waits. A
- * control exchange that is deleted and made anew has forgotten its bindings, and nobody tells the
- * queues, so a silent control queue is bound again every few seconds.
+ * The master alone declares members' queues; a secondary finds its queue or reports that it is missing.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
-import type { QueueOptions } from '#amqp/channel';
-import { AmqpError } from '#amqp/error';
-import { isFree, isPlaceOf, takeExclusive } from '#amqp/exclusive';
+import { AmqpLink } from '#amqp/link';
 import { PROBE_TYPE } from '#amqp/probe';
-import { type AmqpSession, pause } from '#amqp/session';
-import { replyToOf } from '#amqp/wire';
-import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '#node/broker-edge';
+import { readWire, replyToOf } from '#amqp/wire';
+import type { EdgeEvents, EdgeStatus } from '#node/broker-edge';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
-import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
-import type { WireMessage } from '#protocol/wire/messages';
+import { ControlLink, type ControlOptions } from '#node/control/control-link';
+import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { SecondaryTracing } from '../tracing';
 
-/** `EdgeOptions`, and what a secondary needs. */
-export interface SecondaryBrokerOptions extends EdgeOptions {
-  /** How long a heartbeat may wait in a queue: a few intervals, in milliseconds. */
-  readonly heartbeatExpiresMs: number;
-  /** A control queue that heard nothing for this long is bound again, in milliseconds. */
-  readonly controlSilenceMs: number;
-  /**
-   * Declares the control exchange where it is missing: this node may have to become the master before
-   * there is one. Left out: the master alone declares it.
-   */
-  readonly declaresControl?: boolean;
+/** `ControlOptions`, and what a secondary needs. */
+export interface SecondaryBrokerOptions extends ControlOptions {
+  /** The control connection of the process. Left out: this role has its own. */
+  readonly control?: ControlLink | undefined;
   /** Unsettled deliveries at a time. Default 64. */
   readonly prefetch?: number;
   /** Reads the headers of a batch. Left out or null: nobody traces the entries. */
@@ -66,61 +51,79 @@ export interface SecondaryBrokerStatus extends EdgeStatus {
   readonly redelivered: number;
 }
 
-/**
- * Bounded, for a process that is stopped in a debugger; announcements repeat, and an answer that is
- * lost is fetched again.
- */
-const CONTROL_QUEUE: QueueOptions = {
-  durable: false,
-  exclusive: true,
-  autoDelete: true,
-  arguments: { 'x-max-length-bytes': 64 * 1024 * 1024 },
-};
-const LOCK_RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 1000 };
-/** A node whose master has another log looks again whether its own is there. */
-const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
-const CLOSE_TIMEOUT_MS = 1_000;
 const PREFETCH = 64;
 
-export class SecondaryBroker extends BrokerEdge<void, SecondaryBrokerOptions, SecondaryBrokerEvents> {
+export class SecondaryBroker {
+  private readonly control: ControlLink;
+  private readonly backlog: AmqpLink<void>;
   private readonly entries: QueueConsumer;
-  /** The master's, as its last announcement named it. */
-  private replies: string;
-  private waitsForExchange = false;
-  /** The session; null: there is none. */
-  private session: AmqpSession | null = null;
   private redelivered = 0;
-  /** Times in a row that this node withdrew. */
-  private withdrawals = 0;
+  private malformed = 0;
 
-  constructor(options: SecondaryBrokerOptions, events: SecondaryBrokerEvents) {
+  constructor(
+    private readonly options: SecondaryBrokerOptions,
+    private readonly events: SecondaryBrokerEvents,
+  ) {
     const { node, topology, prefetch = PREFETCH } = options;
-    super(options, events, topology.controlQueue(node));
-    this.replies = topology.repliesQueue;
-    const backlog = { queue: topology.entriesQueue(node), prefetch, restarted: 'entries.consumer-restarted' } as const;
-    this.entries = new QueueConsumer(backlog, {
+    const host = { trace: events.trace, callbackThrew: (error: unknown) => events.callbackThrew(error) };
+    this.control = options.control ?? new ControlLink(options, host);
+    const queue = { queue: topology.entriesQueue(node), prefetch, restarted: 'entries.consumer-restarted' } as const;
+    this.entries = new QueueConsumer(queue, {
+      ...host,
       delivery: (delivery, handle) => this.takeEntries(delivery, handle),
       missing: () => events.entriesMissing(),
-      callbackThrew: (error) => events.callbackThrew(error),
-      trace: events.trace,
     });
+    this.backlog = new AmqpLink<void>(
+      { ...options, anchor: this.control, connections: options.connections === 1 ? 0 : 1, purpose: 'consume' },
+      {
+        ...host,
+        setUp: async () => undefined,
+        up: (_, session) => this.entries.attach(session),
+        down: () => this.entries.detach(),
+        blockedChanged: () => undefined,
+        troubleChanged: () => undefined,
+        trace: (level, event, facts) => events.trace(level === 'info' ? 'debug' : level, event, facts),
+      },
+    );
   }
 
-  override status(): SecondaryBrokerStatus {
-    return { ...super.status(), consuming: this.entries.consuming, redelivered: this.redelivered };
+  /** Starts to connect. It tries again until `close`. */
+  start(): void {
+    this.control.attach({ ...this.events, message: (message, delivery) => this.takeControl(message, delivery) });
+    this.backlog.start();
+  }
+
+  /** Sends the buffered messages, and frees the node id unless the process keeps it. No callback follows. */
+  async close(): Promise<void> {
+    const stopped = this.entries.stop();
+    await this.control.detach(this.backlog, async () => void (await Promise.all([stopped, this.backlog.close()])));
+    if (this.options.control === undefined) await this.control.close();
+  }
+
+  status(): SecondaryBrokerStatus {
+    const status = this.control.status();
+    const { redelivered, entries } = this;
+    return { ...status, malformed: status.malformed + this.malformed, consuming: entries.consuming, redelivered };
+  }
+
+  /** Things that keep the broker from its work although the session lives, for people. */
+  get warnings(): readonly string[] {
+    const { trouble } = this.backlog.status();
+    const fetching = trouble === null ? [] : [`this node cannot consume its queue, and fetches instead: ${trouble}`];
+    return [...this.control.warnings, ...fetching];
   }
 
   /**
-   * To the master; answers come to the control queue. False: dropped, and repeated by the protocol.
+   * False: dropped, and repeated by the protocol.
+   * @param queue null: the one under the lock's name
    */
-  send(message: WireMessage): boolean {
-    return this.sendTo(this.replies, message);
+  sendTo(queue: string | null, message: WireMessage): boolean {
+    return this.control.sendTo(queue ?? this.options.topology.repliesQueue, message);
   }
 
-  /** To the queue that a claim named. False: dropped, and repeated by the protocol. */
-  sendTo(queue: string, message: WireMessage): boolean {
-    const expiresMs = message.type === 'heartbeat' ? this.options.heartbeatExpiresMs : null;
-    return this.post({ exchange: '', routingKey: queue }, message, expiresMs);
+  /** To every node that is connected. False: dropped, and repeated by the protocol. */
+  broadcast(message: ControlMessage): boolean {
+    return this.control.broadcast(message);
   }
 
   /**
@@ -156,109 +159,32 @@ export class SecondaryBroker extends BrokerEdge<void, SecondaryBrokerOptions, Se
     handle.requeue();
   }
 
-  /**
-   * Says what is still to be said, ends the session, and leaves the node id to others for a while.
-   */
-  async withdraw(): Promise<void> {
-    const { session } = this;
-    if (session === null) return;
-    this.session = null;
-    this.withdrawals += 1;
-    this.restFor(retryDelayMs(WITHDRAWN, this.withdrawals, Math.random()));
-    await session.close(CLOSE_TIMEOUT_MS);
+  /** As `ControlLink.withdraw`. */
+  withdraw(): Promise<void> {
+    return this.control.withdraw();
   }
 
-  /** Whether no living master has the lock of the log; false when that is not known. Never rejects. */
-  async isLockFree(): Promise<boolean> {
-    const { session } = this;
-    if (session === null) return false;
-    try {
-      return await isFree(session, this.options.topology.repliesQueue);
-    } catch (error) {
-      if (error instanceof AmqpError) return false;
-      throw error;
-    }
+  /** As `ControlLink.forgetWithdrawals`. */
+  forgetWithdrawals(): void {
+    this.control.forgetWithdrawals();
   }
 
-  /** The master is this node's own: the next withdrawal is a first one. */
-  returnHome(): void {
-    this.withdrawals = 0;
-  }
-
-  protected override async setUp(session: AmqpSession): Promise<void> {
-    const { topology, node } = this.options;
-    await this.rest(session);
-    const retriable = ({ code }: AmqpError) => code === 'locked' || code === 'missing';
-    const options = { policy: LOCK_RETRY, retriable, onFailure: (error: AmqpError) => this.becomeWaiting(error) };
-    const queue = await session.persist('control queue', options, () =>
-      takeExclusive(session, topology.controlQueue(node), CONTROL_QUEUE),
-    );
-    this.ownQueue = queue;
-    await session.persist('control binding', options, async (channel) => {
-      if (this.options.declaresControl === true) await channel.declareFanout(topology.controlExchange);
-      await channel.bindQueue(queue, topology.controlExchange);
-    });
-    await this.outbox.attach(session, 'replies');
-    await this.consumeOwnQueue(session, 'control');
-  }
-
-  protected override take(queue: string, delivery: ConsumeMessage): void {
-    const message = this.read(queue, delivery);
-    if (message === null) return;
+  private takeControl(message: WireMessage, delivery: ConsumeMessage): void {
     if (message.type === 'entries') this.options.tracing?.arrive(delivery.properties.headers);
-    const replyTo = replyToOf(delivery);
-    if (message.type === 'announce' && replyTo !== null && isPlaceOf(this.options.topology.repliesQueue, replyTo))
-      this.replies = replyTo;
-    this.events.control(message, replyTo);
+    this.events.control(message, replyToOf(delivery));
   }
 
   private takeEntries(delivery: ConsumeMessage, handle: DeliveryHandle): void {
-    const { topology, node } = this.options;
+    const { topology, node, tracing } = this.options;
     if (delivery.properties.type === PROBE_TYPE) return handle.settle();
     if (delivery.fields.redelivered) this.redelivered += 1;
-    const message = this.read(topology.entriesQueue(node), delivery);
-    if (message === null) return handle.settle();
-    this.options.tracing?.arrive(delivery.properties.headers);
-    this.events.delivery(message, handle);
-  }
-
-  private becomeWaiting({ code }: AmqpError): void {
-    const { topology, node } = this.options;
-    if (code === 'locked') this.becomeLockedOut('error', 'node.duplicate-id', topology.controlQueue(node));
-    if (code === 'missing' && !this.waitsForExchange) {
-      this.waitsForExchange = true;
-      this.events.trace('info', 'broker.no-master-yet', { exchange: topology.controlExchange });
+    const read = readWire(topology.entriesQueue(node), delivery);
+    if ('malformed' in read) {
+      this.malformed += 1;
+      this.events.malformed(read.malformed);
+      return handle.settle();
     }
-  }
-
-  protected override becomeUp(_: undefined, session: AmqpSession): void {
-    this.waitsForExchange = false;
-    this.session = session;
-    this.reportUp(() => this.events.up());
-    this.entries.attach(session);
-    this.keepBound(session).catch((error: unknown) => this.events.callbackThrew(error));
-  }
-
-  protected override becomeDown(error: AmqpError): void {
-    this.session = null;
-    this.entries.detach();
-    super.becomeDown(error);
-  }
-
-  /** Runs as long as the session. */
-  private async keepBound(session: AmqpSession): Promise<void> {
-    const { topology, controlSilenceMs } = this.options;
-    while (session.isOpen) {
-      await pause(controlSilenceMs, session.signal);
-      if (!session.isOpen || performance.now() - this.heardAtMs < controlSilenceMs) continue;
-      try {
-        await session.onThrowAwayChannel('control binding', (channel) =>
-          channel.bindQueue(this.ownQueue, topology.controlExchange),
-        );
-      } catch (error) {
-        // No exchange now, or the session ended; both are tried again or over.
-        if (!(error instanceof AmqpError)) throw error;
-      }
-    }
+    tracing?.arrive(delivery.properties.headers);
+    this.events.delivery(read.message, handle);
   }
 }

@@ -5,7 +5,7 @@
 import type { OutlineView } from '#protocol/log/outline';
 import type { FetchEffect, LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
-import type { WireMessage } from '#protocol/wire/messages';
+import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 
 /**
  * The driver's number for a broker delivery; null for a batch in answer to a fetch, which needs no
@@ -19,6 +19,10 @@ export type SecondaryEvent =
   | { readonly type: 'up' }
   /** The session with the broker is over, and every tag with it. */
   | { readonly type: 'down' }
+  /** The broker has blocked or unblocked its publishers. */
+  | { readonly type: 'blocked'; readonly blocked: boolean }
+  /** Ask the voters for pre-votes, or ask again. */
+  | { readonly type: 'preVote'; readonly random: number }
   /** Another process runs under this node id. */
   | { readonly type: 'locked' }
   /** The entries queue does not exist, or was deleted while it was consumed. */
@@ -61,8 +65,10 @@ export type SecondaryEffect =
   | { readonly do: 'settle'; readonly tag: number }
   /** Return the delivery to the broker after a delay, so that it does not spin. */
   | { readonly do: 'requeue'; readonly tag: number; readonly afterMs: number }
-  /** Send to the queue `to`; null: to the master's replies queue. */
+  /** Send to the queue `to`; null: to the one under the lock's name. */
   | { readonly do: 'send'; readonly to: string | null; readonly message: WireMessage }
+  /** Send to every node that is connected. */
+  | { readonly do: 'broadcast'; readonly message: ControlMessage }
   /** Read the store's running CRC-32 at an index, then report `checksum`. */
   | { readonly do: 'lookUpChecksum'; readonly index: number }
   /** Consume the entries queue, in this session and the next ones. */

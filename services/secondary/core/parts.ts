@@ -15,7 +15,9 @@ import { Reporter } from './reporter';
 import { Session } from './session';
 import type { SecondarySettings, SecondaryStart } from './settings';
 import { Ballot } from './voting/ballot';
+import { ElectionTimer } from './voting/election-timer';
 import { MasterWatch } from './voting/master-watch';
+import { PreVote } from './voting/pre-vote';
 
 /** Each part is created once, and lives as long as the machine. */
 export interface SecondaryParts {
@@ -34,6 +36,10 @@ export interface SecondaryParts {
   readonly ballot: Ballot;
   /** What the master announced last. */
   readonly master: MasterWatch;
+  /** For how long no master was heard. */
+  readonly timer: ElectionTimer;
+  /** This node's own pre-vote. */
+  readonly preVote: PreVote;
   /** Whether this log is the master's. */
   readonly integrity: Integrity;
   /** Whether the master is one of another log. */
@@ -65,6 +71,7 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
   const isFollowed = ballot.follows({ epoch: outline.lastEpoch, reign: outline.lastReign });
   const isSynced = promised.epoch > 0 && isFollowed && !hasLed;
   const buffer = new ReorderBuffer(settings.reorderBytesMax);
+  const master = new MasterWatch(intervalMs);
   return {
     self,
     counters,
@@ -73,10 +80,12 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
     deliveries: new Deliveries(),
     gap: new GapRepair(settings.gapTimeoutMs),
     ballot,
-    master: new MasterWatch(intervalMs),
+    master,
+    timer: new ElectionTimer(intervalMs),
+    preVote: new PreVote(self, intervalMs),
     integrity: new Integrity({ node, outline, log, following: ballot }, intervalMs),
     foreign: new ForeignWatch(),
-    reporter: new Reporter({ self, inMemory, log, following: ballot, promotable }, intervalMs),
+    reporter: new Reporter({ self, inMemory, log, following: ballot, master, promotable }, intervalMs),
     session: new Session(),
   };
 }

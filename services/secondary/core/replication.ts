@@ -100,7 +100,7 @@ export class Replication {
     const { ballot, integrity, log } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
     if (!integrity.agrees) integrity.recordTrimmed(message.baseIndex);
-    else log.takeSnapshot(message, null, out);
+    else log.takeSnapshot(message, this.parts.master.queue, out);
   }
 
   /** Compares the running checksums at the announced head, where both are known. */
@@ -150,16 +150,17 @@ export class Replication {
     out.push(trace('info', 'node.ready', { applied }));
   }
 
-  heartbeat(out: SecondaryEffect[]): void {
+  /** @param to left out: the master's queue */
+  heartbeat(out: SecondaryEffect[], to?: string | null): void {
     const { ackedIndex, differsAt } = this.view;
-    this.parts.reporter.heartbeat(ackedIndex, differsAt, out);
+    this.parts.reporter.heartbeat(ackedIndex, differsAt, out, to);
   }
 
   /** The sender is of a stale epoch: it learns of the one followed here, once an interval. */
-  fence(now: number, out: SecondaryEffect[]): void {
+  fence(now: number, out: SecondaryEffect[], to?: string | null): void {
     const { counters, session, reporter } = this.parts;
     counters.staleEpoch += 1;
-    if (session.connected && reporter.isFenceDue(now)) this.heartbeat(out);
+    if (session.connected && reporter.isFenceDue(now)) this.heartbeat(out, to);
   }
 
   /** @returns true when records were appended; while the log is unchecked they are buffered */

@@ -16,6 +16,8 @@ interface ReporterParts {
   readonly log: ReplicaLog;
   /** The epoch followed, which every message names. */
   readonly following: { readonly id: Sender };
+  /** The queue that messages go to; null: the one under the lock's name. */
+  readonly master: { readonly queue: string | null };
   /** This node may become the master. */
   readonly promotable: boolean;
 }
@@ -26,6 +28,8 @@ export class Reporter {
   httpUrl = '';
   /** Whether the store takes entries: a node with a full disk is no better master than another. */
   hasRoom = true;
+  /** The queue that the last join went to. */
+  private joinedQueue: string | null = null;
   private nextHeartbeatAt = 0;
   private nextFenceAt = 0;
   private nextMissingAt = 0;
@@ -69,48 +73,71 @@ export class Reporter {
   }
 
   /** After a start or a reconnection, and while no master is known. It replaces a heartbeat. */
-  join(now: number, out: SecondaryEffect[]): void {
+  join(now: number, out: SecondaryEffect[], to: string | null = this.parts.master.queue): void {
+    this.joinedQueue = to;
     this.nextHeartbeatAt = now + this.intervalMs;
     const { following, self, log, inMemory } = this.parts;
     const { outline } = log;
     const storeKind = inMemory ? 'memory' : 'disk';
     const end = saidEnd(outline.last, outline.lastSeq);
     const { httpUrl } = this;
-    send({ type: 'join', ...following.id, ...self, ...end, storeKind, httpUrl, ...this.abilities }, out);
+    out.push({
+      do: 'send',
+      to,
+      message: { type: 'join', ...following.id, ...self, ...end, storeKind, httpUrl, ...this.abilities },
+    });
+  }
+
+  /** A master judges only the joins in its own reply queue for lost records, so each new one gets a join. */
+  joinIfMoved(now: number, out: SecondaryEffect[]): void {
+    if (this.joinedQueue !== this.parts.master.queue) this.join(now, out);
   }
 
   /**
    * @param index up to which the log of the epoch followed is durable here; 0: not checked yet
    * @param differsAt as `Integrity.differsAt`
    */
-  heartbeat(index: number, differsAt: number | null, out: SecondaryEffect[]): void {
+  heartbeat(
+    index: number,
+    differsAt: number | null,
+    out: SecondaryEffect[],
+    to: string | null = this.parts.master.queue,
+  ): void {
     const { log } = this.parts;
     const checksum = log.checksumAt(index);
     const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
     const position = this.position(index);
-    send({ type: 'heartbeat', ...position, buffered: 0, httpUrl: this.httpUrl, ...said, ...this.abilities }, out);
+    out.push({
+      do: 'send',
+      to,
+      message: { type: 'heartbeat', ...position, buffered: 0, httpUrl: this.httpUrl, ...said, ...this.abilities },
+    });
   }
 
   /** @param index as for a heartbeat */
   ack(index: number, out: SecondaryEffect[]): void {
-    send({ type: 'ack', ...this.position(index) }, out);
+    this.send({ type: 'ack', ...this.position(index) }, out);
   }
 
   /** Answers an announcement: this node still follows its reign. `index`: as for a heartbeat. */
   confirm(round: number, index: number, out: SecondaryEffect[]): void {
-    send({ type: 'ack', ...this.position(index), round }, out);
+    this.send({ type: 'ack', ...this.position(index), round }, out);
   }
 
   /** Asks for the records from `from` on; `lastEpoch`, `lastReign`: of the record before it. */
   fetch(range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit'>, out: SecondaryEffect[]): void {
     const { following, self } = this.parts;
-    send({ type: 'fetch', ...following.id, node: self.node, ...range }, out);
+    this.send({ type: 'fetch', ...following.id, node: self.node, ...range }, out);
   }
 
   /** The process stops in order. */
   leave(out: SecondaryEffect[]): void {
     const { following, self } = this.parts;
-    send({ type: 'leave', ...following.id, node: self.node }, out);
+    this.send({ type: 'leave', ...following.id, node: self.node }, out);
+  }
+
+  private send(message: WireMessage, out: SecondaryEffect[]): void {
+    out.push({ do: 'send', to: this.parts.master.queue, message });
   }
 
   private position(index: number): Omit<MessageOf<'ack'>, 'type'> {
@@ -119,8 +146,4 @@ export class Reporter {
     // Field by field: acks are the most frequent of all messages, and spreads are slow.
     return { epoch, reign, log, node: self.node, store: self.store, index, applied: this.parts.log.durableSeq };
   }
-}
-
-function send(message: WireMessage, out: SecondaryEffect[]): void {
-  out.push({ do: 'send', to: null, message });
 }

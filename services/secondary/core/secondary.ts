@@ -72,6 +72,7 @@ export class SecondaryMachine {
   step(now: number, event: SecondaryEvent): SecondaryEffect[] {
     const out: SecondaryEffect[] = [];
     if (this.isReplaced) return out;
+    this.parts.timer.advance(now);
     this.handle(now, event, out);
     this.replication.repair(now, event.type === 'tick' ? event.random : null, out);
     return out;
@@ -82,9 +83,14 @@ export class SecondaryMachine {
     switch (event.type) {
       case 'up':
         session.becomeUp();
+        this.restartTimer(now, false);
         return reporter.join(now, out);
       case 'down':
         return this.down();
+      case 'blocked':
+        return this.restartTimer(now, event.blocked);
+      case 'preVote':
+        return this.askForPreVotes(now, event.random, out);
       case 'locked':
         session.becomeLockedOut();
         out.push(trace('error', 'node.duplicate-id', { node: self.node }));
@@ -128,6 +134,7 @@ export class SecondaryMachine {
   private tick(now: number, inHand: number, out: SecondaryEffect[]): void {
     const { session, integrity, ballot, reporter, master } = this.parts;
     this.replication.inHand = inHand;
+    master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
@@ -145,20 +152,60 @@ export class SecondaryMachine {
     else this.replication.consume(out);
   }
 
-  private join(now: number, out: SecondaryEffect[]): void {
-    if (this.parts.session.connected) this.parts.reporter.join(now, out);
+  private join(now: number, out: SecondaryEffect[], to?: string | null): void {
+    if (this.parts.session.connected) this.parts.reporter.join(now, out, to);
+  }
+
+  private restartTimer(now: number, isBlocked: boolean): void {
+    this.parts.timer.restart(now, isBlocked);
+    this.parts.preVote.cancel();
+  }
+
+  /** A stale master or candidate must neither suppress an election nor divert this node's acks. */
+  private hear(now: number, message: MessageOf<'claim' | 'announce'>, replyTo: string | null): void {
+    const { ballot, master, timer, preVote } = this.parts;
+    const isNew = message.type === 'claim' ? ballot.isAbove(message) : ballot.isToFollow(message);
+    if (!isNew && !ballot.follows(message)) return;
+    master.recordAddress(now, replyTo);
+    timer.hear(now, message);
+    if (timer.quietSince === now) preVote.cancel();
+  }
+
+  private askForPreVotes(now: number, random: number, out: SecondaryEffect[]): void {
+    const { preVote, timer, ballot, self } = this.parts;
+    if (!preVote.isOpen) out.push(trace('info', 'election.pre-vote', { silentMs: Math.round(now - timer.quietSince) }));
+    const round = preVote.ask(now, random);
+    out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round } });
+  }
+
+  /** A node that would not vote does not answer. */
+  private answerPreVote(
+    now: number,
+    { node, round }: MessageOf<'prevote'>,
+    to: string | null,
+    out: SecondaryEffect[],
+  ): void {
+    const { preVote, timer, ballot, integrity, self } = this.parts;
+    if (to === null || node === self.node || !integrity.agrees) return;
+    const granted = timer.isMasterLost(now);
+    if (granted) preVote.recordGrant(now);
+    out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.id, ...self, round, granted } });
   }
 
   private control(now: number, { message, replyTo, fail }: Received, out: SecondaryEffect[]): void {
     const { ballot, integrity, session } = this.parts;
     if (message.epoch > ballot.epoch + EPOCH_JUMP_MAX) return undefined;
     if (!ballot.accepts(message)) return this.refuseForeign(now, message, replyTo, out);
-    if (message.type === 'claim' || message.type === 'announce') this.parts.master.hear(now, message);
+    if (message.type === 'claim' || message.type === 'announce') this.hear(now, message, replyTo);
     switch (message.type) {
       case 'claim':
         return this.claimed({ claim: message, replyTo }, out);
       case 'announce':
-        return this.announced(now, message, out);
+        return this.announced(now, message, replyTo, out);
+      case 'prevote':
+        return this.answerPreVote(now, message, replyTo, out);
+      case 'prevoted':
+        return this.parts.preVote.recordAnswer(now, message);
       case 'entries':
         if (!integrity.agrees) return integrity.recordTheirs(now, message, out);
         return session.paused ? undefined : this.replication.entries(now, message, { tag: null, fail }, out);
@@ -200,7 +247,7 @@ export class SecondaryMachine {
     const { session, foreign, log: own } = this.parts;
     if (message.type !== 'claim' && message.type !== 'announce') return;
     if (message.type === 'claim') this.vote({ claim: message, replyTo }, out);
-    else this.join(now, out);
+    else this.join(now, out, replyTo);
     const { identity } = this.view;
     const { node, log } = message;
     if (message.type === 'claim' && isPrefixOf(log, identity)) return;
@@ -250,15 +297,16 @@ export class SecondaryMachine {
     else this.join(now, out);
   }
 
-  private announced(now: number, message: MessageOf<'announce'>, out: SecondaryEffect[]): void {
+  private announced(now: number, message: MessageOf<'announce'>, replyTo: string | null, out: SecondaryEffect[]): void {
     const { ballot, foreign, master, gap, placement, log } = this.parts;
     if (message.log === null) return undefined;
     if (ballot.isToFollow(message)) {
       this.leaveEpoch();
       return ballot.promiseReign(message, out);
     }
-    if (!ballot.follows(message)) return this.replication.fence(now, out);
+    if (!ballot.follows(message)) return this.replication.fence(now, out, replyTo);
     if (!ballot.isDurable || ballot.learnIdentity(message, out)) return;
+    this.parts.reporter.joinIfMoved(now, out);
     if (message.round !== undefined) this.parts.reporter.confirm(message.round, this.view.ackedIndex, out);
     foreign.clear();
     if (master.isSilent(now)) gap.endBackoff(now);

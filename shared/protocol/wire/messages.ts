@@ -178,7 +178,19 @@ export const wireSchemas = {
      * this number. Nodes that do not know the field do not answer.
      */
     round: position.optional(),
+    /**
+     * The master cannot commit: it hears no majority, or its disk finishes no write. This announcement
+     * restarts no election timer.
+     */
+    stalled: z.literal(true).optional(),
   }),
+  /**
+   * promotable secondary → control: would the voters take part in an election (Raft thesis §9.6)?
+   * `round` is random, and the answers repeat it.
+   */
+  prevote: z.object({ ...sender, node, round: position }),
+  /** Answer to `prevote`. `granted`: the sender has not heard a master lately either. */
+  prevoted: z.object({ ...sender, node, store, round: position, granted: z.boolean() }),
   /** master → control: Raft's RequestVote. */
   claim: z.object({ ...sender, ...end, node, store }),
   /** secondary → the claim's reply_to: Raft's RequestVote reply. */
@@ -237,8 +249,8 @@ export type WireMessage = PlainMessage | EntriesMessage;
 type WireType = WireMessage['type'];
 /** The wire message of one kind. */
 export type MessageOf<Type extends WireType> = Extract<WireMessage, { readonly type: Type }>;
-/** What a master sends to all nodes at once. */
-export type ControlMessage = MessageOf<'announce' | 'claim'>;
+/** What a node sends to all nodes at once. */
+export type ControlMessage = MessageOf<'announce' | 'claim' | 'prevote'>;
 /** What a master takes from a member, or from a node that wants to be one. */
 export type MemberMessage = MessageOf<'ack' | 'heartbeat' | 'join' | 'leave' | 'fetch' | 'vote'>;
 

@@ -6,7 +6,7 @@ import type { WireMessage } from '#protocol/wire/messages';
 const RECORDS_SHOWN_MAX = 5;
 const PREVIEW_LENGTH_MAX = 40;
 /** Random ids and capability flags, which explain nothing about replication. */
-const OMITTED_FIELDS = /^(type|records|voters|learners|removed|httpUrl|knows.*|store.*|.*reign|.*log)$/i;
+const OMITTED_FIELDS = /^(type|records|voters|learners|removed|httpUrl|round|knows.*|store.*|.*reign|.*log)$/i;
 
 /** Whether messages of this type are sent periodically, even by an idle cluster. */
 export function isRoutine(type: string): boolean {
@@ -18,6 +18,8 @@ export function labelOf(message: WireMessage): string {
   if (message.type === 'entries') return `batch ${seqsOf(message.records) ?? ''}`.trim();
   if (message.type === 'ack') return `ack ${message.applied}`;
   if (message.type === 'vote') return message.granted ? 'vote yes' : 'vote no';
+  if (message.type === 'prevote') return 'pre-vote?';
+  if (message.type === 'prevoted') return message.granted ? 'pre-vote yes' : 'pre-vote no';
   return message.type === 'claim' ? 'vote?' : message.type;
 }
 
@@ -28,6 +30,10 @@ export function describeMessage(message: WireMessage): string {
       return `a batch with ${describeRecords(message.records)}`;
     case 'ack':
       return message.applied === 0 ? 'an ack' : `an ack up to entry ${message.applied}`;
+    case 'prevote':
+      return 'a request for pre-votes';
+    case 'prevoted':
+      return message.granted ? 'a pre-vote' : 'a refusal to pre-vote';
     case 'claim':
       return `a vote request for epoch ${message.epoch}`;
     case 'vote':

@@ -58,6 +58,10 @@ export class AppendQueue implements SessionWork {
 
   constructor(private readonly options: AppendQueueOptions) {}
 
+  get queue(): string {
+    return this.options.topology.appendsQueue;
+  }
+
   get warnings(): readonly string[] {
     return this.trouble === null ? [] : [`appends from the queue: ${this.trouble}`];
   }

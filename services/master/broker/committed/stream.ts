@@ -31,7 +31,7 @@ import { StreamEnd } from './stream-end';
 
 /**
  * A chunk. From 256 unconfirmed messages on RabbitMQ stops reading from the whole connection
- * (`stream_messages_soft_limit`), which the log's own batches share.
+ * (`stream_messages_soft_limit`).
  */
 const CHUNK_ENTRIES = 200;
 const CHUNK_BYTES = 256 * 1024;
@@ -68,12 +68,12 @@ export class CommittedStream implements SessionWork {
 
   constructor(private readonly options: CommittedStreamOptions) {}
 
-  private get stream(): string {
+  get queue(): string {
     return this.options.topology.committedStream;
   }
 
   get warnings(): readonly string[] {
-    return this.trouble === null ? [] : [`the stream ${this.stream} is stalled: ${this.trouble}`];
+    return this.trouble === null ? [] : [`the stream ${this.queue} is stalled: ${this.trouble}`];
   }
 
   attach(session: AmqpSession): void {
@@ -111,7 +111,7 @@ export class CommittedStream implements SessionWork {
 
   /** Resolves when the reign is over. */
   private async publishReign(session: AmqpSession): Promise<void> {
-    const { stream } = this;
+    const { queue: stream } = this;
     const { bounds, trace, reader } = this.options;
     const { epoch } = reader.position();
     await declareClientQueue(session, { queue: stream, settings: streamArguments(bounds) }, trace);
@@ -139,8 +139,8 @@ export class CommittedStream implements SessionWork {
       next += await this.publishFrom(next, run);
       this.published = next - 1;
       const { head, commit } = reader.position();
-      pace.recordAnswered(this.stream, { at, lastIndex, isBehind: commit - next >= CHUNK_ENTRIES });
-      const pauseMs = pace.pauseMs(this.stream, performance.now(), head);
+      pace.recordAnswered(this.queue, { at, lastIndex, isBehind: commit - next >= CHUNK_ENTRIES });
+      const pauseMs = pace.pauseMs(this.queue, performance.now(), head);
       if (pauseMs > 0) await pause(pauseMs, run.session.signal);
     }
   }
@@ -154,7 +154,7 @@ export class CommittedStream implements SessionWork {
   private async findNext(run: Run): Promise<number> {
     const { reader, fail } = this.options;
     const { signal } = run.session;
-    const end = await StreamEnd.open(run.session, this.stream, fail);
+    const end = await StreamEnd.open(run.session, this.queue, fail);
     try {
       const isShown = await end.hasShown(EMPTY_AFTER_MS, signal);
       if (!isShown && (await this.publishFirst(run)) && !(await end.hasShown(SHOWN_WITHIN_MS, signal)))
@@ -198,7 +198,7 @@ export class CommittedStream implements SessionWork {
   private async publishAll(messages: readonly StreamMessage[], { publisher, session }: Run): Promise<void> {
     for (let attempt = 1; ; attempt += 1) {
       const all = await Promise.allSettled(
-        messages.map(({ body, options }) => publisher.publish(this.stream, body, options)),
+        messages.map(({ body, options }) => publisher.publish(this.queue, body, options)),
       );
       const refusals = all.flatMap((one) => (one.status === 'rejected' ? [one.reason as AmqpError] : []));
       const [refusal] = refusals;

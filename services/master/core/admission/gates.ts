@@ -27,6 +27,8 @@ export interface GateFacts {
   readonly members: readonly string[];
   /** The link to the broker is lost, and another node may lead by now. */
   readonly isCutOff: boolean;
+  /** No majority was heard for an election timeout, so another node may lead by now. */
+  readonly isUnheard: boolean;
   /** The node that the leadership is being handed over to; null: none. */
   readonly successor: string | null;
   readonly quorum: Quorum;
@@ -66,6 +68,8 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
     return refuse('overloaded', 'The broker has blocked its publishers: its memory or disk alarm is on.');
   if (!quorum.ok) return withoutQuorum();
   if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now));
+  if (master.isUnheard)
+    return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
   if (master.inFlightBytes >= master.inFlightBytesMax)
     return refuse('overloaded', `${master.inFlightBytes} bytes are in flight, which is the limit.`);
   if (master.waiting >= WAITERS_MAX)

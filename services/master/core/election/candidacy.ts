@@ -8,9 +8,11 @@
  *     catching up ──done, or the source is silent──▶ `retry`
  *     catching up ──the source lacks records that are committed here──▶ `contradicted`
  *
- * `retry` means that the master claims again, one epoch higher. The claim is repeated every
- * heartbeat interval, because a secondary that was away has not received it.
+ * `retry` means that the master claims again, one epoch higher. The claim is repeated, because a
+ * node that was away or changing its role has not received it: quickly at first, then every heartbeat
+ * interval.
  */
+import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -143,7 +145,9 @@ export class Candidacy {
 
   sendClaim(now: number, out: MasterEffect[]): void {
     if (!this.isPromised) return;
-    this.nextClaimAt = now + this.options.heartbeatIntervalMs;
+    const { heartbeatIntervalMs: intervalMs } = this.options;
+    const isRecent = now - this.claimedAt < electionTimeoutMs(intervalMs);
+    this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(intervalMs) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
 

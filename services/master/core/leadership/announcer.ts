@@ -1,49 +1,78 @@
 /**
  * Sends the announcements of a reign: Raft's empty AppendEntries, with the head and the commit
- * index. One goes to all nodes every heartbeat interval, one to each node that does not follow the
- * reign yet, and one to all once everything is committed. Otherwise the next records tell the commit
- * index; after the last one nothing would, and readers of committed entries would wait at the
- * secondaries for up to an interval. The master asks at each tick, which bounds the rate.
+ * index. One is broadcast every heartbeat interval, and one goes to each node that does not follow
+ * the reign yet. All others go to the members' own queues (inboxes.ts), at most one a tick:
+ *
+ * - when everything is committed. Otherwise the next records tell the commit index; after the last
+ *   one nothing would, and readers of committed entries would wait for up to an interval;
+ * - when the durable queues do not bring new records in time, so that the members fetch them;
+ * - several times per election timeout, where a member could stand for election.
+ *
+ * Linearizable reads send theirs at once.
  */
+import { repeatMs } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
+import { Inboxes } from './inboxes';
 import type { Reign } from './reign';
 
 /** The parts of a master that an announcement is made from. */
 interface AnnouncerParts {
   readonly self: Voter;
   readonly log: ReplicaLog;
-  /** The nodes that an operator has removed, and the learners (null: none are announced). */
-  readonly members: { readonly removed: readonly string[]; readonly learners: readonly Voter[] | null };
+  /** The members, the nodes that an operator has removed, and the learners (null: none are announced). */
+  readonly members: {
+    readonly members: readonly string[];
+    readonly removed: readonly string[];
+    readonly learners: readonly Voter[] | null;
+  };
+  /** Null: no other node stands for election while this one holds the lock. */
+  readonly stalls: { readonly isStalled: boolean } | null;
   /** URL of this node's HTTP edge; '' until it listens. */
   readonly edge: { readonly httpUrl: string };
 }
 
 /** Sends nothing before the reign's configuration is durable. Times are milliseconds. */
 export class Announcer {
-  private dueAt = 0;
-  /** Commit index in the last announcement to all. */
-  private announcedCommit = 0;
+  readonly inboxes = new Inboxes();
+  private broadcastAt = 0;
+  /** The last announcement to all members. */
+  private last = { at: 0, commit: 0, headIndex: 0 };
+  /** The durable index at the last two ticks, the older first. A batch may wait one tick to leave. */
+  private durableAtTicks: readonly [number, number] = [0, 0];
 
   constructor(
     private readonly parts: AnnouncerParts,
     private readonly intervalMs: number,
   ) {}
 
-  isDue(now: number): boolean {
+  /**
+   * Sends the announcement that is due, if any.
+   * @param isPublishing batches can be published to the durable queues
+   */
+  tick(now: number, reign: Reign, isPublishing: boolean, out: MasterEffect[]): void {
     const { commitIndex, durableIndex } = this.parts.log;
-    return now >= this.dueAt || (commitIndex === durableIndex && commitIndex > this.announcedCommit);
+    const [older, newer] = this.durableAtTicks;
+    this.durableAtTicks = [newer, durableIndex];
+    if (now >= this.broadcastAt) return this.announceToAll(now, reign, out);
+    const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
+    const isQueueLate = durableIndex > this.last.headIndex && (!isPublishing || reign.replicatedIndex < older);
+    const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + repeatMs(this.intervalMs);
+    if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, reign, out);
   }
 
   announceToAll(now: number, reign: Reign, out: MasterEffect[]): void {
     if (!reign.isFounded) return;
-    this.dueAt = now + this.intervalMs;
-    this.announcedCommit = this.parts.log.commitIndex;
-    const round = reign.reads.nextRound();
-    const message = this.announcement(reign);
-    out.push({ do: 'broadcast', message: round === null ? message : { ...message, round } });
+    this.broadcastAt = now + this.intervalMs;
+    out.push({ do: 'broadcast', message: this.next(now, reign) });
+  }
+
+  announceToMembers(now: number, reign: Reign, out: MasterEffect[]): void {
+    if (!reign.isFounded) return;
+    const message = this.next(now, reign);
+    for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
   /** The last announcement of a reign: this node is to lead next. */
@@ -55,8 +84,17 @@ export class Announcer {
     if (reign.isFounded) out.push({ do: 'send', to: queue, message: this.announcement(reign) });
   }
 
+  /** An announcement for all members, with a new round if a read waits. */
+  private next(now: number, reign: Reign): MessageOf<'announce'> {
+    const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
+    this.last = { at: now, commit, headIndex };
+    const round = reign.reads.nextRound();
+    const message = this.announcement(reign);
+    return round === null ? message : { ...message, round };
+  }
+
   private announcement(reign: Reign): MessageOf<'announce'> {
-    const { self, log, members, edge } = this.parts;
+    const { self, log, members, edge, stalls } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
     const positions = { headIndex, head, commit, ...log.saidFirst };
@@ -66,6 +104,6 @@ export class Announcer {
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
     const message = { type: 'announce', ...reign.sender, node, ...positions, ...nodes, httpUrl } as const;
     const checksum = log.checksumAt(headIndex);
-    return checksum === null ? message : { ...message, checksum };
+    return { ...message, ...(checksum !== null && { checksum }), ...(stalls?.isStalled && { stalled: true }) };
   }
 }

@@ -3,7 +3,7 @@
  * The number and the bytes of unconfirmed batches are bounded. Records beyond the bound wait here
  * and count as in flight.
  *
- * A publish fails if it is nacked or returned, or if its channel is lost. Then everything from the
+ * A publish fails if it is returned, or if its channel is lost. Then everything from the
  * first unconfirmed record is published again, in order. Duplicates are harmless; a gap would have
  * to be fetched. A late answer to a batch of an earlier round is ignored.
  */
@@ -26,8 +26,9 @@ export interface Publish {
 
 interface Sent {
   readonly id: number;
-  readonly count: number;
-  readonly bytes: number;
+  /** Of its records that are still kept. */
+  count: number;
+  bytes: number;
   confirmed: boolean;
 }
 
@@ -70,7 +71,7 @@ export class PublishWindow {
       bytes += record.bytes.length;
     }
     records.length = Math.max(fittingRecords(records, bytesMax).length, 1);
-    bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
+    bytes = bytesOf(records);
     const publish = { id: this.nextId, records };
     this.nextId += 1;
     this.sent.push({ id: publish.id, count: records.length, bytes, confirmed: false });
@@ -111,6 +112,25 @@ export class PublishWindow {
     this.sentBytes = 0;
   }
 
+  /**
+   * Drops the records up to `index`, which are not published again. A batch that has left keeps its
+   * place, so that a broker which confirms nothing gets no more.
+   */
+  dropUpTo(index: number): void {
+    const dropped = this.records.splice(0, index - (this.records[0]?.index ?? 0) + 1);
+    let at = 0;
+    for (const batch of this.sent) {
+      const records = dropped.slice(at, at + batch.count);
+      const bytes = bytesOf(records);
+      at += records.length;
+      batch.count -= records.length;
+      batch.bytes -= bytes;
+      this.sentBytes -= bytes;
+    }
+    this.sentCount -= at;
+    this.retainedBytes -= bytesOf(dropped);
+  }
+
   /** Drops every record: the reign has ended, or there are no members. */
   clear(): void {
     this.restart();
@@ -130,4 +150,8 @@ export class PublishWindow {
     this.records = this.records.slice(records);
     this.sentCount -= records;
   }
+}
+
+function bytesOf(records: readonly LogRecord[]): number {
+  return records.reduce((sum, record) => sum + record.bytes.length, 0);
 }

@@ -7,8 +7,9 @@
  * If nobody waits for another node, as with w=1, a few records wait for the next tick (as in
  * Nagle's algorithm, RFC 896): a batch for each of them would take the CPU from the next append.
  *
- * After a batch that the broker rejected, all unconfirmed records are published again, in order,
- * after a delay.
+ * After a batch that reached no queue, all unconfirmed records are published again, in order, after a
+ * delay. While the queues are stalled, members fetch; committed records are then dropped here before
+ * they fill MAX_IN_FLIGHT_BYTES.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { trace } from '#protocol/trace';
@@ -50,6 +51,8 @@ export class Publisher {
   private failures = 0;
 
   private readonly unawaitedBytesMax: number;
+  /** From so many unconfirmed bytes on, committed records are dropped. */
+  private readonly retainedBytesMax: number;
 
   constructor(
     private readonly broker: BrokerLink,
@@ -58,9 +61,11 @@ export class Publisher {
     { inFlightBytesMax }: Pick<MasterCoreSettings, 'inFlightBytesMax'>,
   ) {
     this.unawaitedBytesMax = Math.min(UNAWAITED_BYTES_MAX, inFlightBytesMax / 4);
+    this.retainedBytesMax = inFlightBytesMax / 2;
   }
 
   publish(reign: Reign, out: MasterEffect[]): void {
+    if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(reign.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
     if (this.travelling !== null && !this.isDueAfter(this.travelling, reign)) return;
     const batch = this.window.take(this.limit.bytesMax);
@@ -101,7 +106,7 @@ export class Publisher {
    * is published again once the link is up.
    */
   recordFailure(now: number, failed: { readonly publish: number; readonly random: number }, out: MasterEffect[]): void {
-    if (!this.window.recordFailure(failed.publish) || !this.broker.connected) return;
+    if (!this.window.recordFailure(failed.publish) || !this.broker.hasLock) return;
     this.travelling = null;
     this.failures += 1;
     this.counters.resends += 1;

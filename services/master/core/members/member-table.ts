@@ -222,6 +222,11 @@ export class MemberTable {
     return this.detector.isAlive(node);
   }
 
+  /** Milliseconds since the member's last message; null: it was never heard. */
+  silentMs(now: number, node: string): number | null {
+    return this.detector.silentMs(now, node);
+  }
+
   stateOf(now: number, id: string): MemberState {
     return {
       id,

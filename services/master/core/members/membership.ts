@@ -14,7 +14,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import { othersOf } from '#protocol/nodes';
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
-import { nodeCount } from '#protocol/write-concern';
+import { majority, nodeCount } from '#protocol/write-concern';
 import type { ChangeMember } from '../events';
 import { type Quorum, quorumOf } from '../quorum-gate';
 import type { Situation } from '../refusals';
@@ -140,6 +140,15 @@ export class Membership {
   get hasMajority(): boolean {
     const up = this.votersAlive;
     return isMajority(this.configuration.voters, (voter) => includesVoter(up, voter));
+  }
+
+  /** The latest time since which a majority of the voters, this node included, was heard. */
+  majorityHeardAt(now: number): number {
+    const { table, self } = this;
+    const { voters } = this.configuration;
+    const silences = voters.map((voter) => (sameVoter(voter, self) ? 0 : table.silentMs(now, voter.node)));
+    const heard = silences.filter((ms) => ms !== null).sort((a, b) => a - b);
+    return now - (heard[majority(voters.length) - 1] ?? Number.POSITIVE_INFINITY);
   }
 
   /** Names of the voters that are up with the store that has the vote. */
@@ -301,6 +310,9 @@ export class Membership {
   }
 }
 
-function mostUpToDate(voters: readonly Voter[], { tracker }: MemberTable): Voter | undefined {
-  return [...voters].sort((a, b) => tracker.indexOf(b) - tracker.indexOf(a))[0];
+/** Of equals, the one heard last: a node that has just died still counts as alive for seconds. */
+function mostUpToDate(voters: readonly Voter[], table: MemberTable): Voter | undefined {
+  const { tracker } = table;
+  const silentMs = ({ node }: Voter): number => table.silentMs(0, node) ?? 0;
+  return [...voters].sort((a, b) => tracker.indexOf(b) - tracker.indexOf(a) || silentMs(a) - silentMs(b))[0];
 }

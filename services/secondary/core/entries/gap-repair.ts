@@ -10,6 +10,9 @@
  *     each     ──the gap is filled──▶ whole
  *
  * The node that catches up sets the pace: it fetches again when the last answer is appended.
+ *
+ * A queue can stall for many seconds when a broker is lost. So after a fetch has brought records, or
+ * a new epoch has begun, the next gap is fetched at once, until the queue delivers new records again.
  */
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 
@@ -27,6 +30,8 @@ export class GapRepair {
   private attempts = 0;
   /** Whether a fetch was sent, or must wait, in this gap. */
   private asked = false;
+  /** The queue has delivered nothing new since records were last fetched. */
+  private isQueueLate = false;
 
   constructor(private readonly gapTimeoutMs: number) {}
 
@@ -40,7 +45,8 @@ export class GapRepair {
       return false;
     }
     if (this.dueAt !== null) return false;
-    this.dueAt = urgent ? now : now + this.gapTimeoutMs;
+    this.isQueueLate ||= urgent;
+    this.dueAt = this.isQueueLate ? now : now + this.gapTimeoutMs;
     return true;
   }
 
@@ -50,6 +56,7 @@ export class GapRepair {
    */
   recordProgress(now: number, fetched: boolean): void {
     this.attempts = 0;
+    this.isQueueLate = fetched;
     if (this.dueAt === null) return;
     if (fetched) this.dueAt = now;
     else if (!this.asked) this.dueAt = now + this.gapTimeoutMs;

@@ -18,10 +18,12 @@ interface Announcement {
 /** Announcements missed before the master counts as having been away. */
 const SILENT_INTERVALS = 3;
 
-/** Times are milliseconds of the monotonic clock. `isReached` changes by the methods only. */
+/** Times are milliseconds of the monotonic clock. The public fields change by the methods only. */
 export class MasterWatch {
   /** Whether this node has reached the head first announced after connecting. */
   isReached = false;
+  /** The queue for messages to the master or candidate; null: the one under the lock's name. */
+  queue: string | null = null;
   /** The last announcement in the epoch followed; null: none. */
   private last: Announcement | null = null;
   /** The seq to be reached; null until the first announcement after connecting. */
@@ -29,9 +31,8 @@ export class MasterWatch {
   private removed: readonly string[] = [];
   /** As last announced; null: the master does not tie readiness to a vote. */
   private learners: readonly Voter[] | null = [];
-  private heard: number | null = null;
   private leader = '';
-  private named: string | null = null;
+  private addressedAt = 0;
 
   constructor(private readonly heartbeatIntervalMs: number) {}
 
@@ -55,25 +56,20 @@ export class MasterWatch {
     return this.last?.httpUrl ?? null;
   }
 
-  /** Time of the last claim or announcement since this node connected; null: none yet. */
-  get heardAt(): number | null {
-    return this.heard;
-  }
-
   /** The last master that announced itself; '' for none. It is kept when its epoch is over. */
   get lastLeader(): string {
     return this.leader;
   }
 
-  /** The node that the last master has named as its successor; null: it has named none. */
-  get successor(): string | null {
-    return this.named;
+  /** A claim or announcement of the epoch followed, or of a later one, wants answers in `queue`. */
+  recordAddress(at: number, queue: string | null): void {
+    this.queue = queue;
+    this.addressedAt = at;
   }
 
-  /** A node claims an epoch or announces itself, in whatever epoch. */
-  hear(at: number, message: MessageOf<'claim' | 'announce'>): void {
-    this.heard = at;
-    this.named = message.type === 'announce' ? (message.successor ?? null) : null;
+  /** Falls back to the lock's name once the sender is silent: a new holder of the lock listens there. */
+  expireAddress(now: number): void {
+    if (now - this.addressedAt > SILENT_INTERVALS * this.heartbeatIntervalMs) this.queue = null;
   }
 
   /** Whether an operator has removed the node from the log, as last announced. */
@@ -116,8 +112,6 @@ export class MasterWatch {
   /** The connection is lost. */
   disconnect(): void {
     this.forget();
-    this.heard = null;
-    this.named = null;
     this.isReached = false;
   }
 }

@@ -13,8 +13,18 @@ export interface Standing {
   readonly rank: number;
   /** Records that it lacks, as far as it knows. */
   readonly lag: number;
-  /** Time of the last claim or announcement since it connected; null: none yet. */
-  readonly heardAt: number | null;
+  /** Its disk takes entries. */
+  readonly hasRoom: boolean;
+  /** Since when it has heard no master or candidate that could lead it. */
+  readonly quietSince: number;
+  /** It has heard one since it connected. */
+  readonly hasHeard: boolean;
+  /** A majority of the voters has granted its pre-vote. */
+  readonly hasWonPreVote: boolean;
+  /** When it granted another node's pre-vote in this silence; null: it has not. */
+  readonly grantedAt: number | null;
+  /** When its own pre-vote was last refused in this silence; null: it was not. */
+  readonly refusedAt: number | null;
   /** Time at which a master or candidate of another log was heard, if none of this log was since; else null. */
   readonly foreignAt: number | null;
   /** The node that the last master has named as its successor; null: none. */
@@ -22,8 +32,9 @@ export interface Standing {
 }
 
 /** Null: the node must not lead now. Its log differs, or it is paused, removed or cut off. */
-export function standingOf({ self, session, integrity, foreign, master, log }: SecondaryParts): Standing | null {
-  const isConnected = session.connected && !session.lockedOut && !session.paused;
+export function standingOf(parts: SecondaryParts): Standing | null {
+  const { self, session, integrity, foreign, master, log, timer, preVote, reporter } = parts;
+  const isConnected = session.connected && !session.lockedOut && !session.paused && !timer.isBlocked;
   const { members } = log.outline.newestConfiguration();
   const isRemoved = master.hasRemoved(self.node) || members?.removed?.includes(self.node) === true;
   if (!isConnected || !integrity.agrees || isRemoved) return null;
@@ -33,8 +44,13 @@ export function standingOf({ self, session, integrity, foreign, master, log }: S
     isVoter: nodes.includes(self.node) && includesVoter(members?.voters ?? [], self),
     rank: Math.max(0, heirs.indexOf(self.node)),
     lag: Math.max(0, master.headIndex - log.outline.lastIndex),
-    heardAt: master.heardAt,
+    hasRoom: reporter.hasRoom,
+    quietSince: timer.quietSince,
+    hasHeard: timer.hasHeard,
+    hasWonPreVote: preVote.isWon(members?.voters ?? []),
+    grantedAt: preVote.grantedAt,
+    refusedAt: preVote.refusedAt,
     foreignAt: foreign.heardAt,
-    successor: master.successor,
+    successor: timer.successor,
   };
 }

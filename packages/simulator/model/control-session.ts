@@ -1,0 +1,194 @@
+/**
+ * A node's control connection, as in services/node/control: its inbox, and the reply queue of a
+ * promotable node. That node's session belongs to its process, and outlives each role.
+ */
+import { isNameFree, takeName } from '#protocol/exclusive-names';
+import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Timeline } from '#simulator/timeline';
+import type { BrokerModel } from './broker';
+import type { Connection } from './connection';
+import type { Envelope } from './envelope';
+import { REPLIES } from './exclusive-queues';
+import type { Faults } from './faults';
+
+/** How long the node id is left to others. */
+const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
+
+/** The part of the world (world.ts) that a session uses. */
+export interface ControlHost {
+  readonly timeline: Timeline;
+  readonly random: SeededRandom;
+  readonly faults: Faults;
+  readonly broker: BrokerModel;
+  readonly options: { readonly isPromotable?: boolean };
+  isBarred(node: string): boolean;
+}
+
+/** The role that uses the session. */
+export interface ControlUser {
+  readonly isFrozen: boolean;
+  /** It takes the messages of the reply queue too. */
+  readonly leads: boolean;
+  enter(run: () => void): void;
+  controlChanged(state: 'up' | 'down' | 'locked'): void;
+  controlBlocked(isBlocked: boolean): void;
+  receiveControl(parcel: Envelope): void;
+}
+
+export class ControlSession {
+  /** The connection while the session is up; otherwise null. */
+  up: Connection | null = null;
+  private connection: Connection | null = null;
+  private user: ControlUser | null = null;
+  private inbox = '';
+  private replyQueue = '';
+  private isLockedOut = false;
+  private isBlocked = false;
+  private isStarted = false;
+  private isEnded = false;
+  private withdrawals = 0;
+  /** What has come while the process was frozen. */
+  private readonly backlog: (() => void)[] = [];
+
+  constructor(
+    private readonly world: ControlHost,
+    private readonly node: string,
+  ) {}
+
+  /** The queue for answers. */
+  get replyTo(): string {
+    return this.user?.leads === true ? this.replyQueue : this.inbox;
+  }
+
+  attach(user: ControlUser): void {
+    this.user = user;
+    if (this.isLockedOut) user.controlChanged('locked');
+    if (this.up !== null) user.controlChanged('up');
+    if (this.isBlocked) user.controlBlocked(true);
+    if (!this.isStarted) this.connect();
+    this.isStarted = true;
+  }
+
+  /** Messages are dropped until the next role attaches. */
+  detach(): void {
+    this.user = null;
+    this.flush();
+  }
+
+  /** The process is gone. */
+  end(): void {
+    this.isEnded = true;
+    if (this.connection !== null) this.world.broker.abandon(this.connection);
+  }
+
+  tellBlocked(isBlocked: boolean): void {
+    this.up?.down(() => this.enter(() => this.setBlocked(isBlocked)));
+  }
+
+  /** Asks the broker whether a living process has the lock. No answer comes if the session ends. */
+  lookAtLock(done: (isFree: boolean) => void): void {
+    if (this.up === null) return;
+    this.world.broker.exclusive.run(this.up, isNameFree(REPLIES), { enter: (run) => this.enter(run), done });
+  }
+
+  /** Leaves the node id to others for a while. What is still to be said goes out first. */
+  withdraw(): void {
+    const { connection, world } = this;
+    this.withdrawals += 1;
+    const restMs = retryDelayMs(WITHDRAWN, this.withdrawals, world.random.next());
+    this.later(1 + world.random.below(3), () => {
+      if (connection === null || this.connection !== connection) return;
+      world.broker.abandon(connection);
+      this.closed(connection, restMs);
+    });
+  }
+
+  private connect(): void {
+    const { world, node } = this;
+    const closed = (): void => this.enter(() => this.closed(opened, this.retryMs()));
+    const opened: Connection | null = world.isBarred(node) ? null : world.broker.connect(node, closed);
+    this.connection = opened;
+    if (opened === null) this.later(this.retryMs(), () => this.connect());
+    else this.takeInbox(opened);
+  }
+
+  private takeInbox(connection: Connection): void {
+    const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
+    const retry = (): void => this.later(this.retryMs(), () => enter(() => this.takeInbox(connection)));
+    this.world.broker.exclusive.run(connection, takeName(this.node), {
+      enter,
+      done: ({ outcome, queue }) => {
+        if (outcome === 'held' && !this.isLockedOut) this.user?.controlChanged('locked');
+        this.isLockedOut ||= outcome === 'held';
+        if (outcome !== 'taken') return retry();
+        connection.up(() => {
+          const isBound = this.bind(connection, queue);
+          connection.down(() => enter(() => (isBound ? this.becomeUp(connection) : retry())));
+        });
+      },
+    });
+  }
+
+  /** False: there is no control exchange yet. */
+  private bind(connection: Connection, inbox: string): boolean {
+    const { broker, options } = this.world;
+    const { exclusive } = broker;
+    const isPromotable = options.isPromotable === true;
+    broker.hasControl ||= isPromotable;
+    if (!broker.hasControl) return false;
+    const receive = (parcel: Envelope, isReply: boolean): void =>
+      this.enter(() => {
+        if (this.up === connection && (!isReply || this.user?.leads === true)) this.user?.receiveControl(parcel);
+      });
+    this.inbox = inbox;
+    exclusive.consume(connection, inbox, (parcel) => receive(parcel, false), true);
+    if (!isPromotable) return true;
+    this.replyQueue = exclusive.newReplyQueue();
+    exclusive.declare(connection, this.replyQueue);
+    exclusive.consume(connection, this.replyQueue, (parcel) => receive(parcel, true));
+    return true;
+  }
+
+  private becomeUp(connection: Connection): void {
+    this.up = connection;
+    this.isLockedOut = false;
+    this.user?.controlChanged('up');
+    if (this.world.broker.isBlocked) this.tellBlocked(true);
+  }
+
+  private closed(connection: Connection | null, restMs: number): void {
+    if (connection === null || this.connection !== connection) return;
+    const wasUp = this.up !== null;
+    this.connection = null;
+    this.up = null;
+    this.setBlocked(false);
+    if (wasUp) this.user?.controlChanged('down');
+    this.later(restMs, () => this.connect());
+  }
+
+  private setBlocked(isBlocked: boolean): void {
+    if (isBlocked === this.isBlocked) return;
+    this.isBlocked = isBlocked;
+    this.user?.controlBlocked(isBlocked);
+  }
+
+  private retryMs(): number {
+    return 1 + this.world.random.below(this.world.faults.reconnectMs);
+  }
+
+  private later(ms: number, run: () => void): void {
+    this.world.timeline.after(ms, () => this.enter(run));
+  }
+
+  private enter(run: () => void): void {
+    if (this.isEnded) return;
+    if (this.user?.isFrozen !== true) return run();
+    this.backlog.push(run);
+    this.user.enter(() => this.backlog.shift()?.());
+  }
+
+  private flush(): void {
+    for (const run of this.backlog.splice(0)) this.enter(run);
+  }
+}

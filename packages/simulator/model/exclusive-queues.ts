@@ -1,0 +1,148 @@
+/**
+ * The exclusive queues of the brokers: locks, inboxes and reply queues. Each lives on the broker of its
+ * connection. One that cannot be reached stays declared and bound, as with Khepri, and too many messages
+ * to it block their sender's connection.
+ */
+import type { NameAnswer, NameProcedure, NameRequest } from '#protocol/exclusive-names';
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Timeline } from '#simulator/timeline';
+import type { Connection } from './connection';
+import type { Envelope } from './envelope';
+import type { Faults } from './faults';
+import type { Hosts } from './hosts';
+
+export type Receiver = (parcel: Envelope) => void;
+
+/** The name of the lock, with which the names of all reply queues begin. */
+export const REPLIES = 'replies';
+
+/** Unanswered messages after which credit flow blocks a connection. */
+const CREDIT = 800;
+
+interface Exclusive {
+  readonly connection: Connection;
+  /** Null: it is not consumed yet. */
+  receiver: Receiver | null;
+  /** It is bound to the control exchange. */
+  isBound: boolean;
+}
+
+interface Parts {
+  readonly timeline: Timeline;
+  readonly random: SeededRandom;
+  readonly faults: Faults;
+  readonly hosts: Hosts;
+}
+
+export class ExclusiveQueues {
+  private readonly queues = new Map<string, Exclusive>();
+  /** Declarations of an isolated broker. */
+  private waiting: (() => void)[] = [];
+  private replyQueues = 0;
+
+  constructor(private readonly parts: Parts) {}
+
+  /** The name of the lock's queue that the majority of the brokers can reach; null: there is none. */
+  get lock(): string | null {
+    for (const [name, { connection }] of this.queues)
+      if (/^replies(\.\d)?$/.test(name) && !this.parts.hosts.isIsolated(connection.host)) return name;
+    return null;
+  }
+
+  connectionOf(queue: string | null): Connection | null {
+    return this.queues.get(queue ?? '')?.connection ?? null;
+  }
+
+  newReplyQueue(): string {
+    this.replyQueues += 1;
+    return `${REPLIES}.${100 + this.replyQueues}`;
+  }
+
+  /** False while another connection has it. */
+  declare(connection: Connection, queue: string): boolean {
+    if (!this.queues.has(queue)) this.queues.set(queue, { connection, receiver: null, isBound: false });
+    return this.connectionOf(queue) === connection;
+  }
+
+  consume(connection: Connection, queue: string, receiver: Receiver, isBound = false): void {
+    if (this.connectionOf(queue) === connection) this.queues.set(queue, { connection, receiver, isBound });
+  }
+
+  /** Deletes the queues of a connection, or one of them. */
+  release(connection: Connection, only?: string): void {
+    for (const [name, queue] of this.queues)
+      if (queue.connection === connection && (only ?? name) === name) this.queues.delete(name);
+  }
+
+  broadcast(from: Connection, parcel: Envelope): void {
+    for (const [name, { isBound }] of this.queues) if (isBound) this.send(from, name, parcel);
+  }
+
+  /** To nobody when the queue is not there. */
+  send(from: Connection, name: string, parcel: Envelope): void {
+    const { random, faults, hosts } = this.parts;
+    const { connection: to, receiver = null } = this.queues.get(name) ?? {};
+    if (to === undefined || receiver === null) return;
+    if (!hosts.reaches(from.host, to.host)) return this.spendCredit(from);
+    if (random.chance(faults.controlLossRate)) return;
+    to.down(() => receiver(parcel), { parcel, via: name.startsWith(REPLIES) ? 'replies' : 'control' });
+  }
+
+  /** Runs a declaration that has reached the broker, as soon as the cluster takes one. */
+  whenDeclaring(connection: Connection, run: () => void): void {
+    const { hosts, timeline } = this.parts;
+    const retry = (): void => this.whenDeclaring(connection, run);
+    if (connection.isSevered) return;
+    if (hosts.isIsolated(connection.host)) this.waiting.push(retry);
+    else if (hosts.declaresAt > timeline.now) timeline.at(hosts.declaresAt, retry);
+    else run();
+  }
+
+  /** The links between the brokers are back. */
+  resume(): void {
+    for (const run of this.waiting.splice(0)) run();
+  }
+
+  /**
+   * Runs a procedure with one round trip for each request. It ends with the connection.
+   * @param enter runs a turn of the node's event loop
+   */
+  run<Result>(
+    connection: Connection,
+    steps: NameProcedure<Result>,
+    { enter, done }: { readonly enter: (run: () => void) => void; readonly done: (result: Result) => void },
+  ): void {
+    const proceed = (step: IteratorResult<NameRequest, Result>): void => {
+      if (step.done === true) return done(step.value);
+      const answered = (answer: NameAnswer): void => connection.down(() => enter(() => proceed(steps.next(answer))));
+      connection.up(() => this.perform(connection, step.value, answered));
+    };
+    proceed(steps.next());
+  }
+
+  /** A confirmed publish to the queue. */
+  probe(from: Connection, queue: string, answered: (answer: NameAnswer) => void): void {
+    const { hosts, timeline } = this.parts;
+    const to = this.connectionOf(queue);
+    if (to === null) answered('none');
+    else if (hosts.areLinked(from.host, to.host)) answered('alive');
+    else timeline.at(hosts.refusesAt(timeline.now), () => answered('dead'));
+  }
+
+  private perform(connection: Connection, request: NameRequest, answered: (answer: NameAnswer) => void): void {
+    const { queue } = request;
+    if (request.do === 'probe') return this.probe(connection, queue, answered);
+    if (request.do === 'declare' && (this.connectionOf(queue) ?? connection) !== connection) return answered('refused');
+    this.whenDeclaring(connection, () => {
+      if (request.do === 'delete') this.release(connection, queue);
+      answered(request.do === 'delete' || this.declare(connection, queue) ? 'done' : 'refused');
+    });
+  }
+
+  private spendCredit(from: Connection): void {
+    const { hosts, timeline } = this.parts;
+    if (timeline.now >= from.credit.renewedAt) from.credit = { spent: 0, renewedAt: hosts.refusesAt(timeline.now) };
+    from.credit.spent += 1;
+    if (from.credit.spent >= CREDIT) from.blockUntil(from.credit.renewedAt);
+  }
+}

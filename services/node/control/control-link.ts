@@ -1,0 +1,257 @@
+/**
+ * Keeps a node's control connection: its inbox, which also proves that no other process runs under its
+ * node id, and its outbox. It carries every wire message except the batches in the durable queues.
+ *
+ * States of a session, and how each is left:
+ *   *locked out*  another process has the inbox of this node id; tried again about every second → *unbound*
+ *   *unbound*     no master has declared the control exchange yet; tried again about every second → *up*
+ *   *up*          any end of the connection or of an essential channel, a queue deleted → the next session; `withdraw` → *resting*
+ *   *resting*     the inbox is left to others for a while, longer each time, then as at the start
+ *
+ * Once up it declares nothing, because a declaration waits for seconds after a broker is lost. The
+ * exception is a control exchange that was deleted and declared again: it has forgotten its bindings and
+ * nobody tells the queues, so an inbox that gets no broadcast is bound again every few seconds.
+ */
+import type { ConsumeMessage } from 'amqplib/callback_api';
+import type { QueueOptions } from '#amqp/channel';
+import { AmqpError } from '#amqp/error';
+import { isFree, LockedError, takeExclusive } from '#amqp/exclusive';
+import type { AmqpLink, Anchor, Mooring } from '#amqp/link';
+import { type AmqpSession, pause } from '#amqp/session';
+import type { Envelope } from '#amqp/wire';
+import { BrokerEdge, type EdgeEvents, type EdgeOptions } from '#node/broker-edge';
+import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
+import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
+
+export interface ControlOptions extends EdgeOptions {
+  /** Milliseconds for which a broadcast or a heartbeat may wait in a queue: a few heartbeat intervals. */
+  readonly expiresMs: number;
+  /** An inbox that got no broadcast for this long is bound again, in milliseconds. */
+  readonly controlSilenceMs: number;
+}
+
+/** The role that uses the control connection. Its exclusive queue is the inbox. */
+export interface ControlRole extends Omit<EdgeEvents, 'trace' | 'callbackThrew'> {
+  /** The inbox is bound and consumed. No message comes before this. */
+  up(): void;
+  message(message: WireMessage, delivery: ConsumeMessage): void;
+  /** Present in a master: its answers go to the reply queue. */
+  readonly leads?: {
+    worksAlone(): boolean;
+    headersOf(message: WireMessage): Envelope['headers'];
+  };
+}
+
+/** What belongs to the process, whatever its role. */
+export type ControlHost = Pick<EdgeEvents, 'trace' | 'callbackThrew'>;
+
+/**
+ * Bounded, for a process that is stopped in a debugger; announcements repeat, and an answer that is
+ * lost is fetched again.
+ */
+const INBOX: QueueOptions = {
+  durable: false,
+  exclusive: true,
+  autoDelete: true,
+  arguments: { 'x-max-length-bytes': 64 * 1024 * 1024 },
+};
+const LOCK_RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 1000 };
+/** A node whose master has another log looks again whether its own is there. */
+const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
+const CLOSE_TIMEOUT_MS = 1_000;
+
+/** The control connection of a secondary with a fixed role. A promotable node extends it. */
+export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> implements Anchor {
+  /** Null: there is none. */
+  protected session: AmqpSession | null = null;
+  private readonly slot: { role: ControlRole | null };
+  /** Sessions of former roles that are being closed. */
+  private retiring: Promise<unknown> = Promise.resolve();
+  private waitsForExchange = false;
+  private broadcastAtMs = 0;
+  /** Times in a row that this node withdrew. */
+  private withdrawals = 0;
+
+  constructor(options: ControlOptions, host: ControlHost) {
+    const slot: ControlLink['slot'] = { role: null };
+    const events: EdgeEvents = {
+      ...host,
+      locked: () => slot.role?.locked(),
+      down: (error) => slot.role?.down(error),
+      blockedChanged: (reason) => slot.role?.blockedChanged(reason),
+      troubleChanged: (reason) => slot.role?.troubleChanged(reason),
+      messageLimitChanged: (bytesMax) => slot.role?.messageLimitChanged(bytesMax),
+      malformed: (what) => slot.role?.malformed(what),
+    };
+    super(options, events, options.topology.controlQueue(options.node), { connections: 1, purpose: 'control' });
+    this.slot = slot;
+  }
+
+  protected get role(): ControlRole | null {
+    return this.slot.role;
+  }
+
+  /** Hands the messages to this role from now on, and tells it the present state. */
+  attach(role: ControlRole): void {
+    this.slot.role = role;
+    const { lockedOut, blocked, trouble } = this.status();
+    if (this.sizes.limit.isLowered) role.messageLimitChanged(this.sizes.limit.bytesMax);
+    if (trouble !== null) role.troubleChanged(trouble);
+    if (lockedOut) role.locked();
+    if (this.session !== null) role.up();
+    if (blocked) role.blockedChanged('an alarm that began earlier');
+    this.start();
+  }
+
+  /**
+   * Ends a role: messages are dropped until the next one attaches. Its session is closed in the
+   * background, because a close waits behind a pending declaration.
+   */
+  async detach(link: Pick<AmqpLink<unknown>, 'isBorrowing'>, close: () => Promise<void>): Promise<void> {
+    const { isBorrowing } = link;
+    this.slot.role = null;
+    this.retiring = Promise.all([this.retiring, close()]).then(() => undefined);
+    if (isBorrowing) await this.retiring;
+  }
+
+  override async close(): Promise<void> {
+    await this.retiring;
+    await super.close();
+  }
+
+  /** A role's session follows that of the former role, which may hold the lock or the last connection. */
+  async whenUp(signal: AbortSignal): Promise<Mooring | null> {
+    await this.retiring;
+    return this.link.whenUp(signal);
+  }
+
+  /** Sends a message to one queue. False: dropped, and repeated by the protocol. */
+  sendTo(queue: string, message: WireMessage): boolean {
+    const expiresMs = message.type === 'heartbeat' ? this.options.expiresMs : null;
+    return this.post({ exchange: '', routingKey: queue }, message, expiresMs, this.replyTo);
+  }
+
+  /** Sends a message to every node that is connected. False: dropped, and repeated by the protocol. */
+  broadcast(message: ControlMessage): boolean {
+    const { topology, expiresMs } = this.options;
+    return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, expiresMs, this.replyTo);
+  }
+
+  /** Sends what is buffered, ends the session, and leaves the node id to others for a while. */
+  async withdraw(): Promise<void> {
+    const { session } = this;
+    if (session === null) return;
+    this.session = null;
+    this.withdrawals += 1;
+    this.restFor(retryDelayMs(WITHDRAWN, this.withdrawals, Math.random()));
+    await session.close(CLOSE_TIMEOUT_MS);
+  }
+
+  /** The master is this node's own: the next withdrawal is a first one. */
+  forgetWithdrawals(): void {
+    this.withdrawals = 0;
+  }
+
+  /** Whether no living master has the lock of the log; false when that is not known. Never rejects. */
+  async isLockFree(): Promise<boolean> {
+    const { session } = this;
+    if (session === null) return false;
+    try {
+      return await isFree(session, this.options.topology.repliesQueue);
+    } catch (error) {
+      if (error instanceof AmqpError) return false;
+      throw error;
+    }
+  }
+
+  /** The queue for answers. */
+  protected get replyTo(): string {
+    return this.ownQueue;
+  }
+
+  protected override async setUp(session: AmqpSession): Promise<void> {
+    const { topology, node } = this.options;
+    await this.rest(session);
+    const retriable = ({ code }: AmqpError): boolean => code === 'locked' || code === 'missing';
+    const options = { policy: LOCK_RETRY, retriable, onFailure: (error: AmqpError) => this.becomeWaiting(error) };
+    this.ownQueue = await session.persist('control queue', options, () =>
+      takeExclusive(session, topology.controlQueue(node), INBOX),
+    );
+    await this.declare(session);
+    await session.persist('control binding', options, (channel) =>
+      channel.bindQueue(this.ownQueue, topology.controlExchange),
+    );
+    await this.outbox.attach(session, 'replies');
+    await this.consumeOwnQueue(session, 'control');
+  }
+
+  /** Declares what the node needs beside its inbox. With fixed roles the master declares the exchange. */
+  protected async declare(_session: AmqpSession): Promise<void> {
+    return undefined;
+  }
+
+  protected override receive(queue: string, delivery: ConsumeMessage): void {
+    const isBroadcast = delivery.fields.exchange === this.options.topology.controlExchange;
+    if (isBroadcast) this.broadcastAtMs = performance.now();
+    // This node's own broadcast does not show that the broker reaches any other node.
+    if (!isBroadcast || delivery.properties.appId !== this.options.node) super.receive(queue, delivery);
+  }
+
+  protected override take(queue: string, delivery: ConsumeMessage): void {
+    const message = this.read(queue, delivery);
+    if (message !== null) this.role?.message(message, delivery);
+  }
+
+  protected override headersOf(message: WireMessage): Envelope['headers'] {
+    return this.role?.leads?.headersOf(message);
+  }
+
+  protected override worksAlone(): boolean {
+    return this.role?.leads?.worksAlone() ?? false;
+  }
+
+  protected override becomeUp(_: undefined, session: AmqpSession): void {
+    this.waitsForExchange = false;
+    this.session = session;
+    this.reportUp(() => this.role?.up());
+    this.keepBound(session).catch((error: unknown) => this.events.callbackThrew(error));
+  }
+
+  protected override becomeDown(error: AmqpError): void {
+    this.session = null;
+    super.becomeDown(error);
+  }
+
+  private becomeWaiting(error: AmqpError): void {
+    const { topology, node } = this.options;
+    if (error instanceof LockedError && error.isHeld)
+      this.becomeLockedOut('error', 'node.duplicate-id', topology.controlQueue(node));
+    if (error.code === 'missing' && !this.waitsForExchange) {
+      this.waitsForExchange = true;
+      this.events.trace('info', 'broker.no-master-yet', { exchange: topology.controlExchange });
+    }
+  }
+
+  /** Runs as long as the session. */
+  private async keepBound(session: AmqpSession): Promise<void> {
+    const { topology, controlSilenceMs } = this.options;
+    while (session.isOpen) {
+      await pause(controlSilenceMs, session.signal);
+      if (!session.isOpen || performance.now() - this.broadcastAtMs < controlSilenceMs) continue;
+      try {
+        await session.onThrowAwayChannel('control binding', (channel) =>
+          channel.bindQueue(this.ownQueue, topology.controlExchange),
+        );
+      } catch (error) {
+        if (!(error instanceof AmqpError)) throw error;
+        // A missing exchange is tried again. Brokers can forget the inbox during a partition.
+        if (error.code === 'missing' && error.message.includes('no queue')) session.end(error);
+      }
+    }
+  }
+}
+
+/** Makes the options of a control connection. `missedMs`: as `missedHeartbeatsMs`. */
+export function controlOptionsOf(edge: EdgeOptions, missedMs: number): ControlOptions {
+  return { ...edge, expiresMs: missedMs, controlSilenceMs: 2 * missedMs };
+}

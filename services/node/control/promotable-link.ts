@@ -1,0 +1,130 @@
+/**
+ * The control connection of a promotable node. It belongs to the process and outlives each role, so an
+ * election needs no declaration: beside the inbox it holds the reply queue of a future master.
+ *
+ * It connects to the node's home broker first (home-broker.ts), and returns there when it can.
+ */
+import { randomInt, randomUUID } from 'node:crypto';
+import type { ConsumeMessage } from 'amqplib/callback_api';
+import type { QueueOptions } from '#amqp/channel';
+import { AmqpError, describeUrl } from '#amqp/error';
+import { PROBE_TYPE, probeQueue } from '#amqp/probe';
+import { AmqpSession, pause } from '#amqp/session';
+import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
+import { ControlLink } from './control-link';
+import { findHomeBroker } from './home-broker';
+
+/** Bounded like the inbox: acks and heartbeats are repeated, so the oldest may be dropped. */
+const REPLY_QUEUE: QueueOptions = {
+  durable: false,
+  exclusive: true,
+  autoDelete: false,
+  arguments: { 'x-max-length-bytes': 64 * 1024 * 1024 },
+};
+/** Between two tries to return home. A host's broker is often up some seconds after its node. */
+const HOME_RETRY: RetryPolicy = { delayMsMin: 2_000, delayMsMax: 10_000 };
+/** A node at home looks this often whether the addresses still say so. */
+const AT_HOME_MS = 60_000;
+const CLOSE_TIMEOUT_MS = 1_000;
+
+export class PromotableLink extends ControlLink {
+  private replyQueue = '';
+  private starting: Promise<void> | null = null;
+  /** By the id of a broadcast whose return is awaited. */
+  private readonly echoes = new Map<string, () => void>();
+
+  override start(): void {
+    const { brokers } = this.options;
+    this.starting ??= findHomeBroker(brokers.all).then((home) => {
+      brokers.turnTo(home);
+      super.start();
+    });
+  }
+
+  /**
+   * Resolves with true when a broadcast of this node has come back. Any master that leads without the
+   * lock was then heard too. False: there is no session, or the signal aborted.
+   */
+  async hearsEcho(signal: AbortSignal): Promise<boolean> {
+    const correlationId = randomUUID();
+    const to = { exchange: this.options.topology.controlExchange, routingKey: '' };
+    const properties = { type: PROBE_TYPE, correlationId, expiration: this.options.expiresMs };
+    if (!this.outbox.send({ ...to, body: Buffer.alloc(0), properties })) return false;
+    const isHeard = await new Promise<boolean>((resolve) => {
+      this.echoes.set(correlationId, () => resolve(true));
+      signal.addEventListener('abort', () => resolve(false), { once: true });
+    });
+    this.echoes.delete(correlationId);
+    return isHeard;
+  }
+
+  protected override get replyTo(): string {
+    return this.role?.leads === undefined ? this.ownQueue : this.replyQueue;
+  }
+
+  /** This node may have to become the master before there is one, so it declares the exchange too. */
+  protected override async declare(session: AmqpSession): Promise<void> {
+    const queue = this.newReplyQueue();
+    const channel = await session.openEssential('consume', 'reply queue');
+    await channel.declareFanout(this.options.topology.controlExchange);
+    await channel.declareQueue(queue, REPLY_QUEUE);
+    await channel.consume(queue, {
+      noAck: true,
+      onMessage: (delivery) => {
+        if (this.session === session && this.role?.leads !== undefined) this.receive(queue, delivery);
+      },
+      onCancel: () => void channel.close(CLOSE_TIMEOUT_MS),
+      onThrow: (error) => this.events.callbackThrew(error),
+    });
+    this.replyQueue = queue;
+  }
+
+  protected override receive(queue: string, delivery: ConsumeMessage): void {
+    if (delivery.properties.type === PROBE_TYPE) this.echoes.get(String(delivery.properties.correlationId))?.();
+    super.receive(queue, delivery);
+  }
+
+  protected override becomeUp(ready: undefined, session: AmqpSession): void {
+    super.becomeUp(ready, session);
+    if (this.options.brokers.count > 1)
+      this.returnHome(session).catch((error: unknown) => this.events.callbackThrew(error));
+  }
+
+  /** Releases up to 0.3.0 send acks only to the lock's name, or to that name followed by digits. */
+  private newReplyQueue(): string {
+    return `${this.options.topology.repliesQueue}.${randomInt(10 ** 14, 2 ** 48)}`;
+  }
+
+  /** Runs as long as the session. A node that hears nobody stays, because an election may be under way. */
+  private async returnHome(session: AmqpSession): Promise<void> {
+    const { brokers, expiresMs } = this.options;
+    let isHome = false;
+    for (let attempt = 1; ; attempt += 1) {
+      await pause(isHome ? AT_HOME_MS : retryDelayMs(HOME_RETRY, attempt, Math.random()), session.signal);
+      if (!session.isOpen) return;
+      const home = await findHomeBroker(brokers.all);
+      isHome = home === brokers.current;
+      if (isHome || !(await this.isUsable(home))) continue;
+      if (!session.isOpen || performance.now() - this.heardAtMs > expiresMs) continue;
+      this.events.trace('info', 'broker.returning-home', { url: describeUrl(home) });
+      brokers.turnTo(home);
+      return session.close(CLOSE_TIMEOUT_MS);
+    }
+  }
+
+  /** Whether that broker takes declarations and reaches the broker in use. */
+  private async isUsable(url: string): Promise<boolean> {
+    let trial: AmqpSession | null = null;
+    try {
+      const connection = await this.link.dial(url, 'home');
+      trial = new AmqpSession(connection, connection);
+      await trial.onThrowAwayChannel('home', (channel) => channel.declareQueue(this.newReplyQueue(), REPLY_QUEUE));
+      return (await probeQueue(trial, this.ownQueue)) === 'alive';
+    } catch (error) {
+      if (error instanceof AmqpError) return false;
+      throw error;
+    } finally {
+      await trial?.close(CLOSE_TIMEOUT_MS);
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Measures for how long this node has heard no master or candidate that could lead it.
+ *
+ * Silence counts only while the node could have heard one. After a reconnection or a broker alarm all
+ * nodes would be overdue at once, so the timer restarts. Time in which the process itself did not run
+ * is left out.
+ */
+import { electionTimeoutMs } from '#protocol/election-timeout';
+import type { MessageOf } from '#protocol/wire/messages';
+
+/** A longer time between two steps, as a share of the election timeout, means that the process was stopped. */
+const STOPPED_SHARE = 0.25;
+
+/** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
+export class ElectionTimer {
+  /** Start of the present silence. */
+  quietSince = 0;
+  /** Whether a master or candidate was heard since this node connected. */
+  hasHeard = false;
+  /** The node that the last master has named as its successor; null: it has named none. */
+  successor: string | null = null;
+  /** The broker blocks publishers, which silences every node. */
+  isBlocked = false;
+  private steppedAt: number | null = null;
+  private readonly timeoutMs: number;
+
+  constructor(heartbeatIntervalMs: number) {
+    this.timeoutMs = electionTimeoutMs(heartbeatIntervalMs);
+  }
+
+  /** Has to be called at the start of each step. */
+  advance(now: number): void {
+    const idleMs = now - (this.steppedAt ?? now);
+    if (idleMs > STOPPED_SHARE * this.timeoutMs) this.quietSince += idleMs;
+    this.steppedAt = now;
+  }
+
+  /** A claim or announcement of the epoch followed, or of a later one. */
+  hear(now: number, message: MessageOf<'claim' | 'announce'>): void {
+    this.successor = message.type === 'announce' ? (message.successor ?? null) : null;
+    if (message.type === 'announce' && message.stalled === true && this.successor === null) return;
+    this.quietSince = now;
+    this.hasHeard = true;
+  }
+
+  /** This node has connected, or the broker has blocked or unblocked publishers. */
+  restart(now: number, isBlocked = false): void {
+    this.quietSince = now;
+    this.hasHeard = false;
+    this.successor = null;
+    this.isBlocked = isBlocked;
+  }
+
+  /** Whether a pre-vote may be granted. Half the timeout, so that the first node to ask is not refused. */
+  isMasterLost(now: number): boolean {
+    return !this.isBlocked && now - this.quietSince >= this.timeoutMs / 2;
+  }
+}
