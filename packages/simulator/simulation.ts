@@ -1,6 +1,7 @@
 /**
  * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do
- * their work, everything is healed, and then the cluster has to converge; or, when more happened
+ * their work, everything is healed, and then the cluster has to converge and to survive the fault of
+ * a host; or, when more happened
  * than is promised to be survived (promise-ledger.ts), everybody who waits has to be answered. The
  * result says what was wrong, if anything; the same seed gives the same trace, in Node and in a
  * browser, and however far the caller goes at once.
@@ -9,6 +10,7 @@
 import type { MasterEffect } from '#master/core/events';
 import type { Entry } from '#protocol/entry';
 import { entryOf, type LogFormat, type LogRecord } from '#protocol/record';
+import { Availability } from './checks/availability';
 import { BrokenInvariant } from './checks/broken-invariant';
 import { consumptionFault } from './checks/consumption';
 import { History } from './checks/history';
@@ -123,6 +125,7 @@ export class Simulation {
       masters,
       secondaries,
       isPromotable,
+      hosts: this.profile.hosts,
       openMembership,
       quorumAppend: true,
       inMemory,
@@ -241,6 +244,7 @@ export class Simulation {
     this.trimmer.stop();
     if (ledger.isPromised) {
       yield* this.converge();
+      if (profile.hosts > 1) yield* this.loseHost();
       this.judge();
     } else yield* this.settle();
   }
@@ -276,6 +280,17 @@ export class Simulation {
     yield* this.until('L2: a last append is acknowledged by all', () => this.appendsAfter(acknowledged));
     yield* this.until('L1: the logs are equal', () => this.isConverged());
     if (this.profile.isPromotable) yield* this.restAsItIs();
+  }
+
+  private *loseHost(): Course {
+    const { world, clients, nemesis, checker } = this;
+    const holder = this.holder();
+    if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
+    const kill = (node: string): void => nemesis.kill(node);
+    const random = nemesis.random.split('availability');
+    yield* new Availability({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
+    yield* this.until('L1: the logs become equal after the host is back', () => this.isConverged());
+    yield* this.until('L2: every client is answered after the host is back', () => clients.open.size === 0);
   }
 
   /** Nothing goes wrong any more, so nobody else leads. */

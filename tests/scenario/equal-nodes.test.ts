@@ -66,7 +66,11 @@ test('the master dies, another node goes on, the first one is back and leads aga
   cluster.runUntil('a leads', () => cluster.leader === 'a', 1_500);
   expect(cluster.world.transfers.get(request)).toEqual({ outcome: 'ready', to: 'a' });
   append(cluster, 'third');
-  cluster.runUntil('all hold it', () => NODES.every((node) => cluster.messages(node).includes('third')), 2_000);
+  cluster.runUntil(
+    'all hold it',
+    () => NODES.every((node) => cluster.isUp(node) && cluster.messages(node).includes('third')),
+    2_000,
+  );
   expect(new Set(NODES.map((node) => cluster.log(node).join('\n'))).size).toBe(1);
 });
 

@@ -81,7 +81,7 @@ describe('bootstrap', () => {
   test('is repeated in format 3 wherever its write was torn', () => {
     logFormat = 3;
     const survived = new Set<number>();
-    for (let seed = 1; seed <= 12; seed += 1) {
+    for (let seed = 1; seed <= 24; seed += 1) {
       const cluster = new SimCluster({ seed, cores, faults: { tornRate: 1 } });
       cluster.slowStore('master', 50);
       cluster.start(...ALL);

@@ -34,7 +34,7 @@ test('when no node is missing but their stores are, the refusal names the voters
   expect(cluster.masterMachine.view.waitingFor(cluster.now)).toMatch(/majority of the voters \(master, /);
   expect(cluster.world.trace.lines().join('\n')).toMatch(/appends.refused/);
 
-  expect(cluster.force().state).toBe('ready');
+  cluster.runUntil('the force begins', () => cluster.force().state === 'ready', 10_000);
   const taken = () => cluster.masterMachine.view.refusal(cluster.now) === null;
   cluster.runUntil('it takes appends', taken, 30_000);
 });

@@ -179,6 +179,7 @@ test('nothing is trimmed before every member has said that it knows trims', () =
       const machine = REAL_CORES.secondary(...given);
       return {
         view: machine.view,
+        hasRoom: true,
         step: (...event: Parameters<typeof machine.step>) => machine.step(...event).map(unsaid),
       };
     },

@@ -84,9 +84,12 @@ export class Clients {
   }
 
   /** One append that has to succeed: at a healthy cluster. */
-  appendOnce(process: MasterProcess, writeConcern: WriteConcern): void {
+  appendOnce(process: MasterProcess, writeConcern: WriteConcern, acknowledged?: () => void): void {
     const operation = this.history.begin([this.text()]);
-    this.attempt({ operation, ids: [null], writeConcern, process, triesLeft: 0, expectedSeq: null }, null);
+    this.attempt(
+      { operation, ids: [null], writeConcern, process, triesLeft: 0, expectedSeq: null, acknowledged },
+      null,
+    );
   }
 
   /** An atomic append to streams. With `acknowledged` it waits for a majority, and then calls that. */

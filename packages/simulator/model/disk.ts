@@ -56,6 +56,8 @@ export class DiskModel {
   extraMs = 0;
   /** … and what it takes to save a promise. */
   promiseMs = 0;
+  /** What completes when the stall ends; null: the disk is not stalled. */
+  private stalled: (() => void)[] | null = null;
   /**
    * What is durable. Another array after a loss. Of the first `base` records the process has no more
    * than the outline and the ids; they stay here for those who check the run.
@@ -174,8 +176,8 @@ export class DiskModel {
 
   private keepSaving(promised: Promised, order: number, done: () => void): void {
     const { start } = this;
-    const { timeline, random } = this.parts;
-    timeline.after(1 + random.below(this.parts.faults.storeMs) + this.promiseMs + this.slowness(), () => {
+    const { random } = this.parts;
+    this.completeAfter(1 + random.below(this.parts.faults.storeMs) + this.promiseMs + this.slowness(), () => {
       if (start !== this.start) return;
       if (this.full) return this.keepSaving(promised, order, done);
       // A newer one that was quicker is not put back: one is written after the other.
@@ -314,13 +316,24 @@ export class DiskModel {
     if (!this.isBusy) this.next();
   }
 
+  /** No operation completes until the stall ends. */
+  setStalled(isStalled: boolean): void {
+    const waiting = this.stalled ?? [];
+    this.stalled = isStalled ? waiting : null;
+    if (!isStalled) for (const run of waiting) this.completeAfter(1, run);
+  }
+
+  private completeAfter(ms: number, run: () => void): void {
+    this.parts.timeline.after(ms, () => (this.stalled === null ? run() : this.stalled.push(run)));
+  }
+
   private next(): void {
     const task = this.queue[0];
     this.isBusy = task !== undefined;
     if (task === undefined) return;
     const { start } = this;
-    const { timeline, random, faults } = this.parts;
-    timeline.after(1 + random.below(faults.storeMs) + this.extraMs + this.slowness(), () => {
+    const { random, faults } = this.parts;
+    this.completeAfter(1 + random.below(faults.storeMs) + this.extraMs + this.slowness(), () => {
       if (start !== this.start) return;
       this.perform(task);
       if (start === this.start) this.next();

@@ -9,6 +9,7 @@ import type { PromiseLedger } from '../checks/promise-ledger';
 import { CALM } from '../model/faults';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
+import { breakHost, HOST_FAULTS } from './host-faults';
 import { type Action, type Profile, WILD_ACTIONS, type WildAction } from './profile';
 import { StrangeDisks } from './strange-disks';
 
@@ -25,6 +26,8 @@ export class Nemesis {
   readonly counts: Record<string, number> = {};
   private readonly strange: StrangeDisks;
   private isOver = false;
+  /** Ends the fault of a host; null: none has one. */
+  private healHost: (() => void) | null = null;
 
   constructor(
     readonly world: World,
@@ -115,6 +118,8 @@ export class Nemesis {
         return this.plan(ms, () => this.start(node));
       case 'transfer':
         return this.transfer(random.chance(0.5) ? node : null);
+      case 'break host':
+        return this.breakHostOf(node, random.chance(0.2) ? random.between(9_000, 18_000) : ms);
       case 'remove':
         return this.remove(node);
       case 'admit': {
@@ -131,6 +136,20 @@ export class Nemesis {
     this.note('admit', node);
     this.events.admitting(node);
     master.enter(() => master.dispatch({ type: 'admit', request: this.world.nextRequest(), node }));
+  }
+
+  private breakHostOf(node: string, ms: number): void {
+    const { world } = this;
+    if (this.healHost !== null) return;
+    this.note('break host', node);
+    const heal = breakHost(world, world.broker.hosts.hostOf(node), this.random.pick(HOST_FAULTS), (on) =>
+      this.kill(on),
+    );
+    this.healHost = () => {
+      this.healHost = null;
+      heal();
+    };
+    this.plan(ms, this.healHost);
   }
 
   /** An operator wants another master. */
@@ -196,6 +215,7 @@ export class Nemesis {
   heal(): void {
     const { world } = this;
     this.isOver = true;
+    this.healHost?.();
     // Also one that is not up yet: the word that it has the lock may be on its way.
     for (const { node } of world.processes.values())
       if (world.broker.hasForgotten && this.profile.masters.includes(node) && world.broker.holder !== node)

@@ -33,6 +33,7 @@ const ACTIONS = [
   'remove',
   'admit',
   'transfer',
+  'break host',
 ] as const;
 export type Action = (typeof ACTIONS)[number];
 
@@ -68,6 +69,8 @@ export interface Profile {
   readonly secondaries: readonly string[];
   /** Any node may lead: `masters` and `secondaries` both name all of them, `masters` also the guests. */
   readonly isPromotable: boolean;
+  /** Hosts, each with a broker of one cluster. With several, a run ends with the fault of one. */
+  readonly hosts: number;
   readonly schedule: Schedule;
   /** Milliseconds in which things go wrong. */
   readonly troubleMs: number;
@@ -108,6 +111,8 @@ export interface ProfileWish {
 const WILD_SHARE = 0.25;
 /** Runs in which any node may lead. */
 const PROMOTABLE_SHARE = 0.3;
+/** Those of them with three hosts. */
+const HOSTS_SHARE = 0.6;
 /** Runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
@@ -135,7 +140,7 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const tame = drawTame(random, wish);
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
-  const profile = (wish.promotable ?? isPromotable) ? withEqualNodes(tame) : tame;
+  const profile = (wish.promotable ?? isPromotable) ? withEqualNodes(tame, random.split('hosts')) : tame;
   const wild = random.split('wild');
   const isWild = wild.chance(WILD_SHARE);
   const fitsWild = !profile.inMemory && profile.name !== 'amnesia' && profile.name !== 'calm';
@@ -143,10 +148,12 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
 }
 
 /** The same number of nodes, and each of them may lead. */
-function withEqualNodes(profile: Profile): Profile {
+function withEqualNodes(profile: Profile, random: SeededRandom): Profile {
   const nodes = ['n0', ...profile.secondaries.map((_, at) => `n${at + 1}`)];
-  const actions = [...profile.actions, 'transfer'] as const;
-  return { ...profile, masters: nodes, secondaries: nodes, isPromotable: true, actions };
+  const hosts = nodes.length >= 3 && !profile.inMemory && random.chance(HOSTS_SHARE) ? 3 : 1;
+  const actions: Action[] = [...profile.actions, 'transfer'];
+  if (hosts > 1 && random.chance(0.5)) actions.push('break host');
+  return { ...profile, masters: nodes, secondaries: nodes, isPromotable: true, hosts, actions };
 }
 
 /** Drawn apart: a seed that is not wild draws what it would without this. */
@@ -220,6 +227,7 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
     masters: hasTwo ? ['m1', 'm2'] : ['m1'],
     secondaries: Array.from({ length: members }, (_, at) => `s${at + 1}`),
     isPromotable: false,
+    hosts: 1,
     schedule,
     troubleMs: schedule === 'random' ? random.between(4_000, 14_000) : random.between(8_000, 20_000),
     calmMs: [100_000, 1_500, 600, 250][severity] ?? 600,
@@ -251,7 +259,7 @@ function withHoles(faults: Faults, schedule: Schedule, random: SeededRandom): Fa
  * well, and some are told to pause.
  */
 function drawActions(random: SeededRandom, openMembership: boolean): Action[] {
-  const apart: readonly Action[] = ['admit', 'pause', 'transfer'];
+  const apart: readonly Action[] = ['admit', 'pause', 'transfer', 'break host'];
   const drawn = ACTIONS.filter(
     (action) => !apart.includes(action) && random.chance(0.5) && fits(action, openMembership),
   );
@@ -334,7 +342,7 @@ export function keepsAll({ masters, schedule, actions, inMemory, wild }: Profile
 export function describeProfile(profile: Profile): string {
   const { name, masters, secondaries, schedule, troubleMs, calmMs, actions, inMemory, faults, clients } = profile;
   const nodes = profile.isPromotable
-    ? `${masters.length} promotable nodes`
+    ? `${masters.length} promotable nodes on ${profile.hosts} host${profile.hosts === 1 ? '' : 's'}`
     : `${masters.length} masters, ${secondaries.length} secondaries`;
   const rates = Object.entries(faults)
     .filter(([key, value]) => value !== CALM[key as keyof Faults])

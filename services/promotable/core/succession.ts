@@ -200,7 +200,7 @@ export class Succession {
     const { rank, lag, grantedAt } = standing;
     if (!this.asksForPreVotes(standing) || now < this.nextAskAt) return false;
     const lostAt = this.overdueAt(standing) + (this.freeSince === null ? timeoutMs / 2 : 0);
-    const turnAt = Math.max(lostAt, (grantedAt ?? Number.NEGATIVE_INFINITY) + timeoutMs);
+    const turnAt = Math.max(lostAt, (grantedAt ?? Number.NEGATIVE_INFINITY) + timeoutMs / 2);
     if (now < turnAt + rank * ASK_RANK_MS + (lag > LAG_MAX ? timeoutMs / 2 : 0)) return false;
     this.askingSince ??= now;
     // Broadcasts also go to the queues of a dead broker, which take only so many.

@@ -165,7 +165,7 @@ export class Cast {
       'trace',
     ]);
     const { topology } = this;
-    const intervals = { heartbeatExpiresMs: 3_000, controlSilenceMs: 200 };
+    const intervals = { expiresMs: 3_000, controlSilenceMs: 200 };
     const options = {
       ...this.brokers(),
       heartbeatS: 5,

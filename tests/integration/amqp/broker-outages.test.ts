@@ -84,7 +84,7 @@ testWithPrivateNode(
     await node.ctl('eval', removal(controlQueue('s1')));
     await secondary.seen.next('down');
     await secondary.seen.next('up');
-    secondary.broker.send(ackOf(4));
+    secondary.broker.sendTo(null, ackOf(4));
     expect((await master.seen.next<[WireMessage]>('message'))[0]).toEqual(ackOf(4));
   },
 );
@@ -225,7 +225,7 @@ testWithPrivateNode('a broker that blocks its publishers is kept, although no ot
   await unblocked.seen.next('up');
   const heartbeats = setInterval(() => {
     master.broker.sendControl(announcement(1));
-    secondary.broker.send(ackOf(1));
+    secondary.broker.sendTo(null, ackOf(1));
   }, 100);
   try {
     await node.ctl('set_vm_memory_high_watermark', '0.00001');

@@ -269,7 +269,7 @@ describe('what comes in', () => {
     await seen.next('up');
     const secondary = cast.secondary();
     await secondary.seen.next('up');
-    expect(secondary.broker.send(ackOf(3))).toBe(true);
+    expect(secondary.broker.sendTo(null, ackOf(3))).toBe(true);
     const [message, replyTo] = await seen.next<[WireMessage, string]>('message');
     expect(message).toEqual(ackOf(3));
     expect(replyTo).toBe(cast.topology.controlQueue('s1'));

@@ -331,7 +331,7 @@ describe.each([TEST_QUEUE_TYPE])('the backlog in a %s queue', (type) => {
 
 it('an ack that was sent right before a clean close arrives', async () => {
   const { master, secondary } = await pair();
-  secondary.broker.send(ackOf(9));
+  secondary.broker.sendTo(null, ackOf(9));
   await secondary.broker.close();
   expect((await master.seen.next<[WireMessage]>('message'))[0]).toEqual(ackOf(9));
 });

@@ -35,6 +35,7 @@ import { type SecondaryParts, secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
 import type { DiskModel } from '#simulator/model/disk';
 import { type Cores, REAL_CORES } from '#simulator/model/world';
+import { PLANTED_AVAILABILITY_BUGS } from './availability';
 import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LIST_BUGS } from './lists';
@@ -235,6 +236,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_READ_BUGS,
   ...PLANTED_BORDER_BUGS,
   ...PLANTED_ROLE_BUGS,
+  ...PLANTED_AVAILABILITY_BUGS,
   ...PLANTED_TRIM_BUGS,
   ...PLANTED_READINESS_BUGS,
   ...PLANTED_STREAM_BUGS,

@@ -27,6 +27,8 @@ export interface SimOptions {
   readonly secondaries?: readonly string[];
   /** Nodes of which any may lead, instead of a master, a standby and secondaries; the first begins the log. */
   readonly promotable?: readonly string[];
+  /** Number of hosts, each with a broker; left out: one. */
+  readonly hosts?: number;
   readonly quorumAppend?: boolean;
   readonly openMembership?: boolean;
   /** Chance that a batch is lost on its way into a secondary's hands. */
@@ -84,6 +86,7 @@ export class SimCluster {
         masters: options.promotable ?? MASTERS,
         secondaries: this.members,
         isPromotable: options.promotable !== undefined,
+        hosts: options.hosts ?? 1,
         openMembership: options.openMembership ?? false,
         quorumAppend: options.quorumAppend ?? true,
         inMemory: options.inMemory ?? false,

@@ -1,5 +1,5 @@
 /** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
-import { append, beginning, isEqual, isWell } from './parts';
+import { append, beginning, isEqual, isWell, lose } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -57,7 +57,7 @@ export const TAKEOVER: Scene = {
     {
       acts: [{ do: 'kill', node: 'node-1' }],
       caption:
-        'The master crashes. node-2 takes the free lock at the broker and asks for votes. With the vote of node-3 it has a majority, and starts epoch 2.',
+        'The master crashes. node-2 finds the lock at the broker free, wins a pre-vote and asks for votes. With the vote of node-3 it has a majority, and starts epoch 2.',
       pace: 0.5,
       holds: ({ view }) => view.master === 'node-2' && view.epoch === 2 && view.closed === null,
     },
@@ -81,41 +81,36 @@ export const SPLIT_BRAIN: Scene = {
   title: 'A split-brain attempt',
   setup: { seed: 5, nodes: 3, leaders: 'any' },
   steps: [
-    beginning('Three nodes, each of which may lead. The lock at the broker allows one candidate at a time.'),
+    beginning('Three nodes, each of which may lead. The master holds the lock at the broker.'),
     {
       acts: [append('Msg1', 'all')],
       caption: 'node-1 leads in epoch 1. Msg1 is on all nodes.',
       holds: (seen) => seen.isAcknowledged('Msg1'),
     },
     {
-      acts: [{ do: 'freeze', node: 'node-1' }, { do: 'forget lock' }],
-      caption:
-        'The master freezes, and a partitioned broker loses track of its lock. Another node acquires the lock and is elected in epoch 2.',
-      holds: ({ view }) => view.master !== 'node-1' && view.master !== null && view.closed === null,
+      acts: [...lose(1, 'node-2', 'node-3'), append('Late', 'majority')],
+      caption: 'The master appends Late, which is lost on its way to the others. Its client waits.',
+      forMs: 100,
+      holds: (seen) => seen.outcomeOf('Late') === null && isEqual(seen.messagesOf('node-1'), ['Msg1', 'Late']),
     },
     {
-      acts: [append('Msg2', 'majority'), append('Late', 'majority', { to: 'node-1' })],
+      acts: [{ do: 'freeze', node: 'node-1' }, ...lose(0, 'node-2', 'node-3')],
       caption:
-        'A client appends Msg2 at the new master. Another one sends Late to the old master, which will find the request when it wakes.',
+        'The master freezes, and keeps its lock. After a second of silence node-2 asks for pre-votes. A majority need not wait for the lock, so node-2 is elected in epoch 2. Now two nodes believe that they lead.',
+      holds: (seen) => seen.view.master === 'node-2' && seen.view.closed === null && seen.node('node-1').holdsLock,
+    },
+    {
+      acts: [append('Msg2', 'majority', { to: 'node-2' })],
+      caption: 'A client appends Msg2 at the new master. It gets the seq that Late has on node-1.',
       forMs: 500,
       holds: (seen) => seen.isAcknowledged('Msg2') && seen.outcomeOf('Late') === null,
     },
     {
       acts: [{ do: 'thaw', node: 'node-1' }],
       caption:
-        'The old master resumes, unaware of the election, and appends Late to its own log. Now two nodes lead. But no majority follows the old epoch any more, so the old master cannot commit, and its client waits.',
-      forMs: 500,
-      holds: (seen) =>
-        seen.outcomeOf('Late') === null &&
-        isEqual(seen.messagesOf('node-1'), ['Msg1', 'Late']) &&
-        isEqual(seen.messagesOf('node-3'), ['Msg1', 'Msg2']),
-    },
-    {
-      acts: [{ do: 'blink', node: 'node-1' }],
-      caption:
-        'The partition heals, and the broker closes the connection of the old master. It reconnects, finds the lock taken and stands by. Its client is told that the outcome of the append is unknown.',
+        'The old master resumes. No majority follows epoch 1 any more, so it cannot commit Late. It learns of epoch 2 and steps down. Its client is told that the outcome of the append is unknown.',
       pace: 0.5,
-      holds: (seen) => seen.outcomeOf('Late')?.status === 'unknown' && seen.node('node-1').state === 'standby',
+      holds: (seen) => seen.outcomeOf('Late')?.status === 'unknown',
     },
     {
       acts: [],

@@ -4,7 +4,7 @@
  * are the paper's S1 and S2, node-3 is its S5.
  */
 import type { Act } from '../cluster/acts';
-import { append, beginning, isEqual, isWell } from './parts';
+import { append, beginning, isEqual, isWell, lose } from './parts';
 import type { Scene, Seen } from './scene';
 
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
@@ -13,9 +13,9 @@ const SLOW_DISK_MS = 20_000;
 
 const cut = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'cut', node }));
 const join = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'join', node }));
-/** Nodes that vote, and get no entries. */
-const lose = (dropRate: number, ...nodes: string[]): Act[] =>
-  nodes.map((node) => ({ do: 'faults', node, change: { dropRate } }));
+/** Nodes that vote, and do not stand for election. */
+const pause = (paused: boolean, ...nodes: string[]): Act[] =>
+  nodes.map((node) => ({ do: 'faults', node, change: { paused } }));
 /** The broker keeps entries for nodes that are away; the figure has no broker. */
 const forget = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'purge queue', node }));
 const slow = (ms: number, ...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'slow disk', node, ms }));
@@ -58,10 +58,16 @@ export const FIGURE_8: Scene = {
         ...cut('node-3'),
         ...slow(SLOW_DISK_MS, 'node-1', 'node-2'),
         ...lose(0, 'node-4', 'node-5'),
+        ...pause(true, 'node-2', 'node-4', 'node-5'),
         ...join('node-1', 'node-2'),
       ],
+      caption: '(c) node-3 is cut off, and node-1 and node-2 are back with slow disks. node-1 stands in epoch 3.',
+      holds: (seen) => seen.node('node-1').role === 'master' && seen.node('node-1').epoch === 3,
+    },
+    {
+      acts: pause(false, 'node-2', 'node-4'),
       caption:
-        '(c) node-3 is cut off, and node-1 and node-2 are back with slow disks. node-1 is elected in epoch 3 and copies Old to node-4: a majority has it. Old is still not committed, because it is of epoch 1 and no lane has a record of epoch 3.',
+        'node-1 is elected and copies Old to node-4: a majority has it. Old is still not committed, because it is of epoch 1 and no lane has a record of epoch 3.',
       holds: (seen) =>
         isEqual(holdersOfOld(seen), ['node-1', 'node-2', 'node-4']) &&
         seen.node('node-1').epoch === 3 &&
@@ -70,15 +76,20 @@ export const FIGURE_8: Scene = {
         !seen.isAcknowledged('Old'),
     },
     {
-      acts: [...cut('node-1', 'node-2'), ...join('node-3')],
+      acts: [...cut('node-1', 'node-2'), ...pause(true, 'node-4'), ...join('node-3')],
       caption:
-        '(d) This is why: both are cut off again, and node-3 is elected in epoch 4. It has no entry, but its record of epoch 2 outranks Old of epoch 1. node-4 and node-5 truncate Old, although a majority had it.',
+        '(d) This is why: both are cut off again, and node-3 is elected in epoch 4. It has no entry, but its record of epoch 2 outranks Old of epoch 1.',
+      holds: (seen) => seen.lastEpochOf('node-3') === 4,
+    },
+    {
+      acts: pause(false, 'node-4', 'node-5'),
+      caption: 'node-4 follows node-3 and truncates Old, although a majority had it.',
       holds: (seen) =>
         seen.view.master === 'node-3' &&
         seen.node('node-3').emptyEpoch === 4 &&
         seen.view.closed === null &&
         isEqual(holdersOfOld(seen), ['node-1', 'node-2']) &&
-        ['node-4', 'node-5'].every((node) => seen.node(node).cut?.from === 1),
+        seen.node('node-4').cut?.from === 1,
     },
     {
       acts: [append('New', 'majority')],

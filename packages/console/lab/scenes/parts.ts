@@ -1,6 +1,6 @@
 /** What several scenes say in the same way. */
 import type { ClusterView } from '#console/model/view';
-import type { ActOf } from '../cluster/acts';
+import type { Act, ActOf } from '../cluster/acts';
 import type { SceneStep, Seen } from './scene';
 
 /** The message is the id, too: a scene appends each text once. */
@@ -29,4 +29,9 @@ export function acksOf({ view }: Seen, id: string): readonly string[] | null {
 
 export function isEqual(a: readonly string[] | null, b: readonly string[]): boolean {
   return a !== null && a.length === b.length && b.every((each, at) => a[at] === each);
+}
+
+/** Nodes that vote, and lose this share of their entries. */
+export function lose(dropRate: number, ...nodes: string[]): Act[] {
+  return nodes.map((node) => ({ do: 'faults', node, change: { dropRate } }));
 }

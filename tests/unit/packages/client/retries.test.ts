@@ -15,15 +15,16 @@ beforeEach(() => {
 afterEach(() => jest.restoreAllMocks());
 
 describe('a call is tried again', () => {
-  it('at each other node at once, then after growing pauses, until the budget is spent', () => {
+  it('at all nodes in rounds for 3 s, then after growing pauses, until the budget is spent', () => {
     const retries = new Retries(BUDGET_MS, 3);
     const pauses: (number | null)[] = [];
     do {
       pauses.push(retries.afterFailure(DOWN));
       now += pauses.at(-1) ?? 0;
     } while (pauses.at(-1) !== null);
-    expect(pauses.slice(0, 2)).toEqual([0, 0]);
-    expect(pauses[2]).toBeGreaterThanOrEqual(100);
+    const round = [0, 0, expect.closeTo(75, -2)];
+    expect(pauses.slice(0, 90)).toEqual(Array(30).fill(round).flat());
+    expect(pauses.at(-2)).toBeGreaterThanOrEqual(1_000);
     expect(Math.max(...pauses.map(Number))).toBeLessThanOrEqual(2_000);
     expect(now).toBeGreaterThan(1_000 + BUDGET_MS - 2_000);
   });
@@ -38,6 +39,14 @@ describe('a call is tried again', () => {
     const refused = new RefusedError({ type: '/problems/no-master', status: 503 }, 1_000);
     const retries = new Retries(0, 3);
     expect([1, 2, 3].map(() => retries.afterFailure(refused))).toEqual([0, 0, null]);
+  });
+
+  it('sooner than the node asks for while a failover may end the refusal', () => {
+    const refused = new RefusedError({ type: '/problems/recovering', status: 503 }, 1_000);
+    const retries = new Retries(BUDGET_MS, 1);
+    expect(retries.afterFailure(refused)).toBeLessThanOrEqual(100);
+    now += 3_000;
+    expect(retries.afterFailure(refused)).toBe(1_000);
   });
 
   it('for ever, when its connections are sound for a while each time', () => {

@@ -1,10 +1,10 @@
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import { type ExclusiveSession, isPlaceOf, takeExclusive } from '#amqp/exclusive';
+import { type ExclusiveSession, takeExclusive } from '#amqp/exclusive';
 
 const OPTIONS = { durable: false, exclusive: true, autoDelete: false, arguments: {} };
 
-type State = 'alive' | 'dead';
+type State = 'alive' | 'dead' | 'silent';
 
 /** A broker by what it says of each queue: all that the module sees of one. */
 class Queues implements ExclusiveSession {
@@ -32,7 +32,10 @@ class Queues implements ExclusiveSession {
       publishConfirmed: (to: { routingKey: string }, _body: Buffer, _options: object, settled: Settled) => {
         const state = this.others[to.routingKey];
         if (state === undefined) returned();
-        settled(state === 'dead' ? new AmqpError('', { code: 'nacked', blastRadius: 'delivery' }) : null);
+        const nack = () => settled(new AmqpError('', { code: 'nacked', blastRadius: 'delivery' }));
+        if (state === 'silent') setTimeout(nack, 7_000);
+        else if (state === 'dead') nack();
+        else settled(null);
         return true;
       },
       close: async () => undefined,
@@ -60,7 +63,7 @@ it.each<[string, Record<string, State>]>([
   ['however late', { 'q.2': 'dead', 'q.3': 'alive' }],
 ])('%s', async (_, others) => {
   const queues = new Queues(others);
-  await expect(takeExclusive(queues, 'q', OPTIONS)).rejects.toMatchObject({ code: 'locked' });
+  await expect(takeExclusive(queues, 'q', OPTIONS)).rejects.toMatchObject({ code: 'locked', isHeld: true });
   expect(queues.ours).toEqual([]);
 });
 
@@ -68,10 +71,16 @@ it('while the broker blocks publishes nothing is probed, and a locked name stays
   const queues = new Queues({ q: 'dead' });
   queues.publish.isBlocked = true;
   queues.openChannel = () => Promise.reject(new Error('a channel on a connection that is blocked'));
-  await expect(takeExclusive(queues, 'q', OPTIONS)).rejects.toMatchObject({ code: 'locked' });
+  await expect(takeExclusive(queues, 'q', OPTIONS)).rejects.toMatchObject({ code: 'locked', isHeld: false });
 });
 
-it('a place is the name itself or the name with a number', () => {
-  expect(['q', 'q.2', 'q.17'].map((queue) => isPlaceOf('q', queue))).toEqual([true, true, true]);
-  expect(['q.x', 'qq', 'q.', 'other', 'q.2.3'].map((queue) => isPlaceOf('q', queue))).toEqual(Array(5).fill(false));
+it('a probe waits for the nack of a silent host, which comes every 7 s', async () => {
+  jest.useFakeTimers();
+  try {
+    const taken = takeExclusive(new Queues({ q: 'silent' }), 'q', OPTIONS);
+    await jest.advanceTimersByTimeAsync(7_000);
+    expect(await taken).toBe('q.2');
+  } finally {
+    jest.useRealTimers();
+  }
 });

@@ -55,7 +55,7 @@ test('an append is answered, read on every node, and has a history', async () =>
   const joined = await wellCluster();
   const { source } = joined;
   const outcome = source.append(REQUEST, new AbortController().signal);
-  await joined.until(({ commit }) => commit === 1);
+  await joined.until(({ commit, waitingCount }) => commit === 1 && waitingCount === 0);
   await expect(outcome).resolves.toMatchObject({ status: 'acknowledged', seq: 1, w: 3 });
   for (const node of ['master', 'secondary-1', 'secondary-2'])
     await expect(source.entries(node, 1, 10)).resolves.toMatchObject([{ seq: 1, id: 'a', message: 'a' }]);

@@ -202,15 +202,14 @@ test('before the broker knows of the log nothing is published, and no queue is b
 });
 
 describe('a limit', () => {
-  test('of bytes in flight refuses the next append, and takes it when the broker has confirmed', () => {
+  test('of bytes in flight refuses the next append, and takes it when the first is durable', () => {
     const lone = new Lone({ inFlightBytesMax: 1 });
     lone.reign();
-    lone.tell({ type: 'down' });
-    const first = lone.append('one', 1);
-    const second = lone.append('two', 1);
-    expect([lone.outcomeOf(first), lone.outcomeOf(second)]).toEqual(['acknowledged', 'overloaded']);
+    const entries = [{ message: 'one', id: null }];
+    lone.tell({ type: 'append', request: 100, entries, ts: '', writeConcern: 1, deferFlush: true });
+    expect(lone.outcomeOf(lone.append('two', 1))).toBe('overloaded');
     expect(lone.machine.view.outline.lastSeq).toBe(1);
-    lone.reign();
+    lone.tell({ type: 'flush' });
     expect(lone.outcomeOf(lone.append('three', 1))).toBe('acknowledged');
     expect(lone.machine.view.outline.lastSeq).toBe(2);
   });

@@ -82,14 +82,14 @@ describe('a master that hears no other node', () => {
   });
 });
 
-test('an heir is a voter that is up and could lead', () => {
+test('a successor is a voter that is up and could lead', () => {
   const master = openMaster();
-  expect(master.view.hasHeir).toBe(false);
+  expect(master.view.hasSuccessor).toBe(false);
   const { table } = master.state.membership;
   table.recordHeard(0, beat('s1', { canLead: true }), []);
-  expect(master.view.hasHeir).toBe(true);
+  expect(master.view.hasSuccessor).toBe(true);
   table.tick(LISTENED, []);
-  expect(master.view.hasHeir).toBe(false);
+  expect(master.view.hasSuccessor).toBe(false);
 });
 
 describe('the bytes in flight', () => {

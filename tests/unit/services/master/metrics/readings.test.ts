@@ -96,5 +96,7 @@ test('an election is lost once it is over and was not won', () => {
   const lost = () => readingsOf(master).rlog_elections_total.at(1);
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
   master.claim();
-  expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 1 });
+  expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
+  master.state.becomeStandby();
+  expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 3 });
 });

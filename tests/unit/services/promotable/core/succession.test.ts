@@ -1,69 +1,145 @@
-import { type Following, type Leading, Succession } from '#promotable/core/succession';
+import { type Following, type Leading, type Move, Succession } from '#promotable/core/succession';
 
 /** A secondary of three that has just heard the master; the first in line. */
-const WELL: Following = { isVoter: true, rank: 0, lag: 0, heardAt: 0, foreignAt: null, successor: null };
-const LEADS: Leading = { isLockedOut: false, hasRival: false, hasReleasedLock: false, isLeading: true };
+const WELL: Following = {
+  isVoter: true,
+  rank: 0,
+  lag: 0,
+  hasRoom: true,
+  quietSince: 0,
+  hasHeard: true,
+  hasWonPreVote: false,
+  grantedAt: null,
+  refusedAt: null,
+  foreignAt: null,
+  successor: null,
+};
+const LEADS: Leading = {
+  isSuperseded: false,
+  isLockedOut: false,
+  hasRival: false,
+  hasReleasedLock: false,
+  isLeading: true,
+  progress: null,
+};
+const CLAIMS: Leading = { ...LEADS, isLeading: false, progress: 0 };
 
-function successionOf(settings: { isFounder?: boolean } = {}): Succession {
-  return new Succession({ node: 'b', heartbeatIntervalMs: 500, isFounder: false, ...settings });
+function successionOf(settings: { isFounder?: boolean; hasPreVotes?: boolean } = {}): Succession {
+  return new Succession({ node: 'b', heartbeatIntervalMs: 500, isFounder: false, hasPreVotes: true, ...settings });
 }
 
-/** The time at which the node first looks at the lock, asked every 10 ms; null: not within a minute. */
-function firstLook(standing: Following, succession = successionOf()): number | null {
-  for (let now = 0; now < 60_000; now += 10) if (succession.follow(now, standing) === 'look') return now;
-  return null;
+/** The times of a move within a minute, asked every 5 ms. */
+function timesOf(move: Move, standing: Partial<Following>, { succession = successionOf(), isFree = false } = {}) {
+  const times = [];
+  for (let now = 0; now < 60_000; now += 5) {
+    const moves = succession.follow(now, { ...WELL, ...standing });
+    if (moves.includes(move)) times.push(now);
+    if (moves.includes('look')) succession.recordLook(now, isFree);
+  }
+  return times;
+}
+
+function nominated(): Succession {
+  const succession = successionOf();
+  succession.follow(0, { ...WELL, hasWonPreVote: true });
+  succession.becomeMaster(0);
+  return succession;
 }
 
 describe('a secondary looks at the lock', () => {
-  test.each<[what: string, standing: Partial<Following>, at: number | null]>([
-    ['as soon as an announcement is overdue', {}, 600],
-    ['later when it has heard no master since it connected', { heardAt: null }, 1_500],
+  test.each<[what: string, standing: Partial<Following>, at: number | undefined]>([
+    ['after half an election timeout', {}, 500],
+    ['later when it has heard no master since it connected', { hasHeard: false }, 1_500],
     ['later when another node was named as the successor', { successor: 'a' }, 2_000],
-    ['later when it lacks much', { lag: 5_000 }, 5_600],
-    ['later when it has met another log', { heardAt: null, foreignAt: 100 }, 5_100],
-    ['not at all without a vote', { isVoter: false }, null],
+    ['later when its disk is full', { hasRoom: false }, 5_500],
+    ['later when it has met another log', { hasHeard: false, foreignAt: 100 }, 5_100],
+    ['not at all without a vote', { isVoter: false }, undefined],
   ])('%s', (_, standing, at) => {
-    expect(firstLook({ ...WELL, ...standing })).toBe(at);
+    expect(timesOf('look', standing)[0]).toBe(at);
   });
 
   test('without a vote too, if it may begin the log, but after the others', () => {
-    expect(firstLook({ ...WELL, isVoter: false }, successionOf({ isFounder: true }))).toBe(5_600);
+    expect(timesOf('look', { isVoter: false }, { succession: successionOf({ isFounder: true }) })[0]).toBe(5_500);
   });
 
   test('again after a while, and never while a master is heard', () => {
     const succession = successionOf();
     const looks = [];
-    for (let now = 0; now < 1_000; now += 10) {
-      const heardAt = now < 800 ? 0 : 800;
-      if (succession.follow(now, { ...WELL, heardAt }) === 'look') looks.push(now);
-    }
-    expect(looks).toEqual([600, 700]);
+    for (let now = 0; now < 1_000; now += 10)
+      if (succession.follow(now, { ...WELL, quietSince: now < 700 ? 0 : 700 }).includes('look')) looks.push(now);
+    expect(looks).toEqual([500, 600]);
   });
 });
 
-describe('a free lock', () => {
-  test('makes the first in line lead at once, and the next one only if it stays free', () => {
-    expect(successionOf().recordLook(600, true, 0)).toBe(true);
-    const second = successionOf();
-    expect([600, 900, 1_000].map((now) => second.recordLook(now, true, 1))).toEqual([false, false, true]);
+describe('a secondary asks for pre-votes', () => {
+  test.each<[what: string, standing: Partial<Following>, at: number]>([
+    ['after an election timeout, whoever has the lock', {}, 1_000],
+    ['later by its rank', { rank: 2 }, 1_300],
+    ['later when it lacks much', { lag: 5_000 }, 1_500],
+    ['half a timeout after it has granted another one’s', { grantedAt: 900 }, 1_400],
+  ])('%s', (_, standing, at) => {
+    expect(timesOf('ask', standing)[0]).toBe(at);
   });
 
-  test('that was taken meanwhile starts the wait anew', () => {
+  test('as soon as it finds the lock free', () => {
+    expect(timesOf('ask', {}, { isFree: true })[0]).toBe(505);
+  });
+
+  test('often at first, then no more often than a master announces itself', () => {
+    const times = timesOf('ask', {});
+    expect([times.slice(0, 2), times.slice(-2)]).toEqual([
+      [1_000, 1_125],
+      [59_000, 59_500],
+    ]);
+  });
+
+  test('never without a vote, or where there are no votes', () => {
+    expect(timesOf('ask', { isVoter: false }, { succession: successionOf({ isFounder: true }) })).toEqual([]);
+    expect(timesOf('ask', {}, { succession: successionOf({ hasPreVotes: false }) })).toEqual([]);
+  });
+});
+
+describe('a free lock makes a node lead', () => {
+  test.each<[what: string, standing: Partial<Following>, at: number]>([
+    ['once its pre-vote has stayed unanswered', {}, 1_005],
+    ['later by its rank', { rank: 2 }, 1_300],
+    ['a timeout after a voter has refused', { refusedAt: 900 }, 1_900],
+    ['later when it lacks much', { lag: 5_000 }, 5_500],
+  ])('%s', (_, standing, at) => {
     const succession = successionOf();
-    succession.recordLook(600, true, 1);
-    succession.recordLook(700, false, 1);
-    expect(succession.recordLook(1_000, true, 1)).toBe(false);
+    expect(timesOf('lead', standing, { succession, isFree: true })[0]).toBe(at);
+    expect(succession.isNominated).toBe(false);
+  });
+
+  test('at once where there are no votes', () => {
+    expect(timesOf('lead', {}, { succession: successionOf({ hasPreVotes: false }), isFree: true })[0]).toBe(505);
+  });
+
+  test('only if it stays free', () => {
+    const succession = successionOf({ hasPreVotes: false });
+    succession.recordLook(600, true);
+    succession.recordLook(700, false);
+    succession.recordLook(800, true);
+    expect([1_000, 1_200].map((now) => succession.follow(now, { ...WELL, rank: 1 })[0])).toEqual(['look', 'lead']);
   });
 });
 
-test('the node that the last master has named leads without a look', () => {
-  expect(successionOf().follow(10, { ...WELL, successor: 'b' })).toBe('lead');
-  expect(successionOf().follow(10, { ...WELL, successor: 'b', isVoter: false })).toBe('stay');
+test.each<[what: string, standing: Partial<Following>]>([
+  ['has won a pre-vote', { hasWonPreVote: true }],
+  ['was named as the successor', { successor: 'b' }],
+])('a voter that %s leads without the lock', (_, standing) => {
+  const succession = successionOf();
+  expect(succession.follow(10, { ...WELL, ...standing, isVoter: false })).toEqual([]);
+  expect([succession.follow(10, { ...WELL, ...standing }), succession.isNominated]).toEqual([['lead'], true]);
+  // A later repair of its store must not depose the master of that time.
+  succession.lead(20, LEADS, false);
+  expect(succession.isNominated).toBe(false);
 });
 
 describe('a master follows again', () => {
   test.each<[what: string, tenure: Partial<Leading>, decision: 'stay' | 'follow']>([
-    ['not while it has the lock', {}, 'stay'],
+    ['not while it leads', {}, 'stay'],
+    ['when another node leads or has a better claim', { isSuperseded: true }, 'follow'],
     ['when another node has the lock and stands for election', { isLockedOut: true, hasRival: true }, 'follow'],
     ['not when only its own dead connection may have the lock', { isLockedOut: true }, 'stay'],
     ['when another process has the lock before it leads', { isLockedOut: true, isLeading: false }, 'follow'],
@@ -71,17 +147,35 @@ describe('a master follows again', () => {
   ])('%s', (_, tenure, decision) => {
     const succession = successionOf();
     succession.becomeMaster(0);
-    expect(succession.lead(10, { ...LEADS, ...tenure })).toBe(decision);
+    expect(succession.lead(10, { ...LEADS, ...tenure }, false)).toBe(decision);
   });
 
-  test('later when it was named as the successor, and the former master still has the lock', () => {
-    const succession = successionOf();
-    succession.follow(0, { ...WELL, successor: 'b' });
-    succession.becomeMaster(0);
-    const tenure = { ...LEADS, isLockedOut: true, isLeading: false };
-    expect(succession.lead(1_900, tenure)).toBe('stay');
-    expect(succession.lead(2_000, tenure)).toBe('follow');
+  test('after a timeout as a nominated candidate without progress', () => {
+    const succession = nominated();
+    expect(succession.lead(900, { ...CLAIMS, progress: 1 }, false)).toBe('stay');
+    const decisions = [1_899, 1_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
+    expect(decisions).toEqual(['stay', 'follow']);
   });
+
+  test('after twice that time when it has failed before, as on a slow disk', () => {
+    const succession = nominated();
+    succession.becomeSecondary(0, 0);
+    succession.follow(0, { ...WELL, hasWonPreVote: true });
+    succession.becomeMaster(0);
+    expect([1_999, 2_000].map((now) => succession.lead(now, CLAIMS, false))).toEqual(['stay', 'follow']);
+  });
+
+  test('later when it is the successor, needs the lock, and the former master still has it', () => {
+    const succession = nominated();
+    const decisions = [1_900, 2_000].map((now) => succession.lead(now, { ...CLAIMS, isLockedOut: true }, false));
+    expect(decisions).toEqual(['stay', 'follow']);
+  });
+});
+
+test('a master with a full disk transfers leadership, and tries again after a minute', () => {
+  const succession = successionOf();
+  const decisions = [0, 59_999, 60_000].map((now) => succession.lead(now, LEADS, true));
+  expect(decisions).toEqual(['transfer', 'stay', 'transfer']);
 });
 
 test('a node that is never elected tries less and less often, until it hears a master', () => {
@@ -90,19 +184,19 @@ test('a node that is never elected tries less and less often, until it hears a m
     succession.becomeMaster(now);
     succession.becomeSecondary(now, 1);
     let at = now;
-    while (succession.follow(at, { ...WELL, heardAt: now - 1_000 }) !== 'look') at += 10;
+    while (!succession.follow(at, { ...WELL, quietSince: now - 1_000 }).includes('look')) at += 10;
     return at - now;
   };
   expect([0, 10_000, 20_000, 30_000].map(fail)).toEqual([250, 500, 1_000, 2_000]);
-  succession.follow(40_000, { ...WELL, heardAt: 40_000 });
+  succession.follow(40_000, { ...WELL, quietSince: 40_000 });
   expect(fail(50_000)).toBe(250);
 });
 
 test('a master that has given up the lock leaves the others time, also when it led before', () => {
   const succession = successionOf();
   succession.becomeMaster(0);
-  succession.lead(10, LEADS);
-  succession.lead(20, { ...LEADS, hasReleasedLock: true });
+  succession.lead(10, LEADS, false);
+  succession.lead(20, { ...LEADS, hasReleasedLock: true }, false);
   succession.becomeSecondary(1_000, 0);
-  expect(firstLook({ ...WELL, heardAt: null }, succession)).toBe(5_000);
+  expect(timesOf('look', { hasHeard: false }, { succession })[0]).toBe(5_000);
 });

@@ -30,7 +30,10 @@ function reporterOf({ isBlank = false, inMemory = false, promotable = false } = 
   const log = new ReplicaLog({ outline, checksum: CHECKSUM, commit: 0 });
   const promised = isBlank ? NO_PROMISE : { ...NO_PROMISE, epoch: 2, reign: 'r2', log: 'r1', identity: 'r1' };
   const ballot = new Ballot({ self: SELF, inMemory, logId: null, log }, promised);
-  const reporter = new Reporter({ self: SELF, inMemory, log, following: ballot, promotable }, INTERVAL_MS);
+  const reporter = new Reporter(
+    { self: SELF, inMemory, log, following: ballot, master: { queue: null }, promotable },
+    INTERVAL_MS,
+  );
   reporter.httpUrl = URL;
   return reporter;
 }

@@ -37,10 +37,10 @@ describe('a claim', () => {
     expect(out).toEqual([{ do: 'broadcast', message: { type: 'claim', ...CLAIM, ...SELF, ...end } }]);
   });
 
-  test('is repeated every heartbeat interval', () => {
+  test('is repeated quickly for an election timeout, then every heartbeat interval', () => {
     const candidate = new Candidate({}).promised();
-    const sent = [499, 500, 501, 999, 1_000].filter((now) => candidate.tick(now).length > 0);
-    expect(sent).toEqual([500, 1_000]);
+    const sent = [124, 125, 249, 250, 1_000, 1_499, 1_500].filter((now) => candidate.tick(now).length > 0);
+    expect(sent).toEqual([125, 250, 1_000, 1_500]);
   });
 
   test('is sent at once to a node that has not received it', () => {

@@ -10,16 +10,24 @@ const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 
 /** The announcer of a reign; left out: of one with two members that begins. */
-function announcing(harness = new ReignHarness(['s1', 's2'])) {
-  const members = { removed: [] as string[], learners: null };
+function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { isStalled: boolean } | null = null) {
+  const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const edge = { httpUrl: '' };
-  const announcer = new Announcer({ self: SELF, log: harness.log, members, edge }, INTERVAL_MS);
+  const announcer = new Announcer({ self: SELF, log: harness.log, members, stalls, edge }, INTERVAL_MS);
+  announcer.inboxes.record('s1', 'q1');
+  announcer.inboxes.record('s2', 'q2');
   const announce = (now = 0): MasterEffect[] => {
     const out: MasterEffect[] = [];
     announcer.announceToAll(now, harness.reign, out);
     return out;
   };
-  return { harness, members, edge, announcer, announce };
+  /** Where the announcements of this tick go. */
+  const tick = (now: number, isPublishing = true) => {
+    const out: MasterEffect[] = [];
+    announcer.tick(now, harness.reign, isPublishing, out);
+    return out.map((effect) => (effect.do === 'send' ? effect.to : 'all'));
+  };
+  return { harness, members, edge, announcer, announce, tick };
 }
 
 test('nothing is sent before the configuration of the reign is durable', () => {
@@ -45,34 +53,66 @@ test('an announcement to all asks in a round of its own while a read waits', () 
 });
 
 test('an announcement that could not be sent stays due', () => {
-  const { harness, announcer, announce } = announcing();
+  const { harness, announce, tick } = announcing();
   harness.do((out) => harness.reign.begin(harness.members, out));
   announce(0);
-  expect(announcer.isDue(0)).toBe(true);
+  harness.store();
+  expect(tick(0)).toEqual(['all']);
 });
 
-test('the next announcement to all is due one interval later; one to a single node changes nothing', () => {
-  const { harness, announcer, announce } = announcing();
-  harness.begin();
-  expect(announcer.isDue(0)).toBe(true);
-  announce(1_000);
+test('the next broadcast is due one interval later; one to a single node changes nothing', () => {
+  const { harness, announcer, tick } = announcing(reignOfThree());
+  expect(tick(1_000)).toEqual(['all']);
   announcer.announceTo('q1', harness.reign, []);
-  expect(announcer.isDue(1_000 + INTERVAL_MS - 1)).toBe(false);
-  expect(announcer.isDue(1_000 + INTERVAL_MS)).toBe(true);
+  expect(tick(1_000 + INTERVAL_MS - 1)).toEqual([]);
+  expect(tick(1_000 + INTERVAL_MS)).toEqual(['all']);
 });
 
-test('a commit is announced at the next tick, unless later records will tell it', () => {
-  const { harness, announcer, announce } = announcing(reignOfThree());
+test('a commit is announced to the members at the next tick, unless later records will tell it', () => {
+  const { harness, announce, tick } = announcing(reignOfThree());
   for (const message of ['a', 'b']) harness.append(message, 1);
   harness.store();
   announce(0);
   const end = harness.log.durableIndex;
   harness.ack('s1', end - 1);
-  expect([harness.log.commitIndex, announcer.isDue(1)]).toEqual([end - 1, false]);
+  expect([harness.log.commitIndex, tick(1)]).toEqual([end - 1, []]);
   harness.ack('s1', end);
-  expect([harness.log.commitIndex, announcer.isDue(1)]).toEqual([end, true]);
-  announce(1);
-  expect(announcer.isDue(1)).toBe(false);
+  expect([harness.log.commitIndex, tick(1)]).toEqual([end, ['q1', 'q2']]);
+  expect(tick(1)).toEqual([]);
+});
+
+test.each([
+  ['at the third tick without a majority', true, [[], [], ['q1', 'q2'], []]],
+  ['at once while nothing can be published', false, [['q1', 'q2'], [], [], []]],
+])('a new head is announced %s, so that the members fetch it', (_, isPublishing, sent) => {
+  const { harness, announce, tick } = announcing(reignOfThree());
+  announce(0);
+  harness.append('a', 2);
+  harness.store();
+  expect([20, 40, 60, 80].map((now) => tick(now, isPublishing))).toEqual(sent);
+});
+
+test('where members stand for election, they hear eight announcements per timeout, and of a stall', () => {
+  const stalls = { isStalled: false };
+  const { announce, tick } = announcing(reignOfThree(), stalls);
+  expect(announce(0)[0]).not.toHaveProperty('message.stalled');
+  expect([124, 125, 249, 250].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
+  stalls.isStalled = true;
+  expect(announce(300)).toMatchObject([{ message: { stalled: true } }]);
+});
+
+test('a silent member is sent 100 announcements, and more once it is heard again', () => {
+  const { harness, announcer } = announcing(reignOfThree());
+  const out: MasterEffect[] = [];
+  const countOf = (queue: string) => out.filter((effect) => effect.do === 'send' && effect.to === queue).length;
+  for (let round = 0; round < 1_000; round += 1) {
+    announcer.inboxes.record('s1', 'q1');
+    announcer.announceToMembers(round, harness.reign, out);
+  }
+  expect([countOf('q1'), countOf('q2')]).toEqual([1_000, 100]);
+  announcer.inboxes.record('s2', 'q2');
+  announcer.announceToMembers(1_000, harness.reign, out);
+  expect(countOf('q2')).toBe(101);
 });
 
 test('it names the reign, its log, the node and its edge, and the nodes that were removed', () => {
@@ -109,7 +149,13 @@ test('the head is the durable one, not the appended one', () => {
 test('the commit is an index of records, control records included; the head is a seq', () => {
   const harness = reignOfThree();
   const announcer = new Announcer(
-    { self: SELF, log: harness.log, members: { removed: [], learners: null }, edge: { httpUrl: '' } },
+    {
+      self: SELF,
+      log: harness.log,
+      members: { members: [], removed: [], learners: null },
+      stalls: null,
+      edge: { httpUrl: '' },
+    },
     500,
   );
   const founded = harness.log.durableIndex;
@@ -138,7 +184,7 @@ test('the checksum at the head is added where it is known, and left out where it
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
   const reign = { isFounded: true, sender: { epoch: 1, reign: REIGN, log: REIGN } } as unknown as Reign;
   const announcer = new Announcer(
-    { self: SELF, log, members: { removed: [], learners: null }, edge: { httpUrl: '' } },
+    { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, edge: { httpUrl: '' } },
     INTERVAL_MS,
   );
   const out: MasterEffect[] = [];

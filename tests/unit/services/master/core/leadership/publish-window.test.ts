@@ -220,3 +220,19 @@ test('every record leaves once, in order, none is skipped, and the bytes retaine
     }),
   );
 });
+
+test('dropped records are not published again, and their batches keep their places', () => {
+  const window = new PublishWindow();
+  const ids = [1, 2, 3, 4].map((index) => {
+    window.add([record(index, 100)]);
+    return window.take()?.id ?? -1;
+  });
+  window.add([record(5, 100), record(6, 100)]);
+  window.dropUpTo(5);
+  expect([window.retainedBytes, window.waitingBytes]).toEqual(Array(2).fill(record(6, 100).bytes.length));
+  expect(window.take()).toBeNull();
+  window.recordConfirm(ids[0] ?? -1);
+  expect(window.take()?.records.map(({ index }) => index)).toEqual([6]);
+  window.restart();
+  expect(window.take()?.records.map(({ index }) => index)).toEqual([6]);
+});

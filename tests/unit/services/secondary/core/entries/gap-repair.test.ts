@@ -133,3 +133,17 @@ test('what could not be stored is not asked for before the store is tried again'
   expect(gap.isDue(2_999)).toBe(false);
   expect(gap.isDue(3_000)).toBe(true);
 });
+
+test('after a fetch has filled a gap the next is fetched at once, until the queue delivers again', () => {
+  const gap = new GapRepair(TIMEOUT_MS);
+  const isNextDueAtOnce = (now: number) => {
+    gap.observe(now, { hole: false, urgent: false });
+    gap.observe(now, HOLE);
+    return gap.isDue(now);
+  };
+  expect(isNextDueAtOnce(1_000)).toBe(false);
+  gap.recordProgress(1_300, true);
+  expect(isNextDueAtOnce(1_400)).toBe(true);
+  gap.recordProgress(1_500, false);
+  expect(isNextDueAtOnce(1_600)).toBe(false);
+});

@@ -1,0 +1,88 @@
+/**
+ * Checks that a healthy cluster keeps taking appends while one of its hosts has a fault (L3). The other
+ * checks heal every fault before they ask for progress; this one leaves the fault in place.
+ *
+ * An append must be acknowledged every three seconds: after the fault, while it lasts, and at the host's
+ * return. Once appends have resumed, no further master may be elected.
+ */
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Clients } from '../model/clients';
+import type { MasterProcess } from '../model/master-process';
+import type { World } from '../model/world';
+import { breakHost, HOST_FAULTS } from '../nemesis/host-faults';
+import type { Course } from '../playback';
+import { Violation } from './violation';
+
+const GAP_MS_MAX = 3_000;
+const APPEND_EVERY_MS = 200;
+/** Some faults last until the next master has the lock and its queues. */
+const FAULT_MS = { min: GAP_MS_MAX + 500, max: 6_000, long: 20_000 };
+/** Share of the runs in which linearizable reads are made too, and their number beside each append. */
+const READS = { share: 0.15, count: 50 };
+
+interface Parts {
+  readonly world: World;
+  readonly clients: Pick<Clients, 'appendOnce'>;
+  readonly random: SeededRandom;
+  /** Ends a node's process. */
+  readonly kill: (node: string) => void;
+  /** Number of the masters that were elected so far. */
+  readonly reigns: () => number;
+}
+
+export class Availability {
+  private acknowledgedAt = 0;
+  /** The number of reigns when appends had resumed; null: they have not. */
+  private reignsAtResume: number | null = null;
+  private readonly isReading: boolean;
+
+  constructor(private readonly parts: Parts) {
+    this.isReading = parts.random.chance(READS.share);
+  }
+
+  /** Does nothing if the host that is drawn carries a majority. Throws a `Violation`. */
+  *check(master: MasterProcess): Course {
+    const { world, random, kill } = this.parts;
+    const { hosts } = world.broker;
+    const host = random.chance(0.6) ? hosts.hostOf(master.node) : random.below(hosts.count);
+    const { voters } = master.machine.view;
+    if (2 * voters.filter((node) => hosts.hostOf(node) === host).length >= voters.length) return;
+    const fault = random.pick(HOST_FAULTS);
+    const heal = breakHost(world, host, fault, kill);
+    this.acknowledgedAt = world.now;
+    yield* this.watch(
+      random.chance(0.2) ? FAULT_MS.long : random.between(FAULT_MS.min, FAULT_MS.max),
+      `${fault} of a host`,
+    );
+    heal();
+    yield* this.watch(GAP_MS_MAX + 500, `the end of a host's ${fault}`);
+  }
+
+  private *watch(forMs: number, cause: string): Course {
+    const { world, reigns } = this.parts;
+    for (const end = world.now + forMs; world.now < end; ) {
+      this.load();
+      yield world.now + APPEND_EVERY_MS;
+      if (world.now - this.acknowledgedAt > GAP_MS_MAX)
+        throw new Violation('L3', `no append is acknowledged for ${GAP_MS_MAX} ms after ${cause}`);
+      if (reigns() > (this.reignsAtResume ?? reigns()))
+        throw new Violation('L3', `appends had resumed, and another master is elected after ${cause}`);
+    }
+  }
+
+  /** As a client that has found the newest master. */
+  private load(): void {
+    const { world, clients, reigns } = this.parts;
+    const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
+    const leading = masters.filter(({ isFrozen, machine }) => !isFrozen && machine.view.phaseName === 'reigning');
+    const [master] = leading.sort((a, b) => b.machine.view.epoch.epoch - a.machine.view.epoch.epoch);
+    if (master === undefined) return;
+    clients.appendOnce(master, 'majority', () => {
+      this.acknowledgedAt = world.now;
+      this.reignsAtResume ??= reigns();
+    });
+    if (!this.isReading) return;
+    for (let read = 0; read < READS.count; read += 1)
+      master.later((read * APPEND_EVERY_MS) / READS.count, () => master.read(() => undefined));
+  }
+}

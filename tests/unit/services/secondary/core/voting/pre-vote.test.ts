@@ -1,0 +1,63 @@
+import { PreVote } from '#secondary/core/voting/pre-vote';
+
+const [A, B, C, D, E] = ['a', 'b', 'c', 'd', 'e'].map((node) => ({ node, store: node.toUpperCase() }));
+const FIVE = [A, B, C, D, E];
+
+function asking() {
+  const preVote = new PreVote(A, 500);
+  const round = preVote.ask(0, 0.5);
+  const answer = (voter, changes = {}, now = 10) =>
+    preVote.recordAnswer(now, {
+      type: 'prevoted',
+      epoch: 1,
+      reign: 'r',
+      log: 'r',
+      ...voter,
+      round,
+      granted: true,
+      ...changes,
+    });
+  return { preVote, round, answer };
+}
+
+test('it is won by a majority of the voters, each counted once', () => {
+  const { preVote, answer } = asking();
+  answer(B);
+  answer(B);
+  expect(preVote.isWon(FIVE)).toBe(false);
+  answer(C);
+  expect(preVote.isWon(FIVE)).toBe(true);
+});
+
+test.each([
+  ['a refusal', { granted: false }, 10],
+  ['an answer to another round', { round: 1 }, 10],
+  ['an answer of another store', { store: 'new' }, 10],
+  ['an answer after a timeout', {}, 1_000],
+])('%s does not count', (_, changes, now) => {
+  const { preVote, answer } = asking();
+  answer(B, changes, now);
+  expect(preVote.isWon([A, B, C])).toBe(false);
+});
+
+test('a sole voter wins none', () => {
+  expect(asking().preVote.isWon([A])).toBe(false);
+});
+
+test('grants expire with their round, and when a master is heard', () => {
+  const { preVote, round, answer } = asking();
+  answer(B);
+  expect([preVote.ask(999, 0.25), preVote.isWon([A, B, C])]).toEqual([round, true]);
+  expect(preVote.ask(1_000, 0.25)).not.toBe(round);
+  expect(preVote.isWon([A, B, C])).toBe(false);
+  const again = asking();
+  again.answer(B);
+  again.preVote.cancel();
+  expect(again.preVote.isWon([A, B, C])).toBe(false);
+});
+
+test('only the first grant of a silence delays this node, so that a hopeless candidate cannot do so for ever', () => {
+  const { preVote } = asking();
+  for (const now of [100, 200]) preVote.recordGrant(now);
+  expect(preVote.grantedAt).toBe(100);
+});
