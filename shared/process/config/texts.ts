@@ -62,7 +62,9 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     does: 'Disconnects a client whose upload or download shows no progress for this long.',
     unit: 'ms',
   },
-  AMQP_URL: { does: 'Address of RabbitMQ, `amqp://` or `amqps://`. Several, comma-separated, are tried in turn.' },
+  AMQP_URL: {
+    does: 'Address of RabbitMQ, `amqp://` or `amqps://`. Several, comma-separated, are tried in turn, from a promotable node’s [home broker](../operations/availability.md#home-brokers) on.',
+  },
   AMQP_URL_FILE: { does: 'File that overrides `AMQP_URL`, read for every connection. `npm start` does not use it.' },
   AMQP_HEARTBEAT_S: { does: 'Heartbeat of the AMQP connections.', unit: 's' },
   AMQP_CONNECTIONS: {
@@ -86,7 +88,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   DATA_DIR: { does: 'Folder of the log.', unset: '`./data/<NODE_ID>`' },
   DISK_FREE_MIN: { does: 'Free space below which entries are rejected. 0 disables the check.', unit: 'bytes' },
   HEARTBEAT_INTERVAL_MS: {
-    does: 'Interval between heartbeats. Must be the same on all nodes.',
+    does: 'Interval between heartbeats. Must be the same on all nodes. The election timeout is twice this, and at least 1 s.',
     unit: 'ms',
   },
   WATCHED_CONSUMERS: {
