@@ -3,8 +3,9 @@
  * AMQP_URL. A host that fails then takes only its own node's connections with it. A node on another
  * host's broker would have to reconnect, and declarations wait for seconds after a broker is lost.
  */
+import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
-import { networkInterfaces } from 'node:os';
+import { isIPv6 } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** A name that does not resolve in this time counts as another host's, until the next search. */
@@ -17,25 +18,23 @@ type Resolve = (host: string) => Promise<readonly string[]>;
 export async function findHomeBroker(urls: readonly string[], resolve: Resolve = resolveHost): Promise<string> {
   const [first = ''] = urls;
   if (urls.length === 1) return first;
-  const own = new Set(ownAddresses());
-  // Debian maps the machine's own name to 127.0.1.1, which no interface lists.
-  const isOwn = (address: string): boolean => own.has(address) || address.startsWith('127.');
-  const overdue = delay(LOOKUP_MS, [], { ref: false });
-  const addressesOf = (url: string): Promise<readonly string[]> =>
-    Promise.race([resolve(new URL(url).hostname.replace(/^\[|\]$/g, '')).catch(() => []), overdue]);
-  const addresses = await Promise.all(urls.map(addressesOf));
-  return urls[addresses.findIndex((some) => some.some(isOwn))] ?? first;
+  const overdue = delay(LOOKUP_MS, false, { ref: false });
+  const isOwn = async (url: string): Promise<boolean> => {
+    const addresses = await resolve(new URL(url).hostname.replace(/^\[|\]$/g, '')).catch(() => []);
+    return (await Promise.all(addresses.map(canBind))).includes(true);
+  };
+  const own = await Promise.all(urls.map((url) => Promise.race([isOwn(url), overdue])));
+  return urls[own.indexOf(true)] ?? first;
 }
 
 async function resolveHost(host: string): Promise<readonly string[]> {
   return (await lookup(host, { all: true })).map(({ address }) => address);
 }
 
-function ownAddresses(): readonly string[] {
-  try {
-    return Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address));
-  } catch {
-    // A sandbox without netlink sockets hides the interfaces; loopback addresses still count.
-    return [];
-  }
+/** Only this host's addresses can be bound. Listing its interfaces needs netlink, which our systemd unit denies. */
+function canBind(address: string): Promise<boolean> {
+  const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
+  return new Promise<boolean>((resolve) => {
+    socket.once('error', () => resolve(false)).bind(0, address, () => resolve(true));
+  }).finally(() => socket.close());
 }
