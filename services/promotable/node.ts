@@ -70,7 +70,7 @@ export class PromotableNode {
   /** Starts in the first role. Rejects if the store or the port fails. */
   async start(): Promise<void> {
     const { first } = this.parts;
-    if (first === 'master') this.succession.becomeMaster(performance.now());
+    if (first === 'master') this.succession.becomeMaster();
     await this.host.start(this.planOf(first));
     this.ticker = setInterval(() => this.tick(), TICK_MS);
   }
@@ -121,7 +121,7 @@ export class PromotableNode {
     const { logger } = this.parts;
     if (host.tenure === null) return;
     const startedAt = performance.now();
-    if (role === 'master') succession.becomeMaster(startedAt);
+    if (role === 'master') succession.becomeMaster();
     else succession.becomeSecondary(startedAt, Math.random());
     logEvent(logger, 'info', 'role.changing', { to: role });
     void host.reopen(this.planOf(role), 'change').then((hasStarted) => {

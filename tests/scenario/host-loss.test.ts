@@ -210,6 +210,13 @@ test('beside a voter that knows no pre-votes, a free lock still leads to an elec
   cluster.runUntil('b is elected', () => cluster.world.masterOf('b')?.machine.view.reign != null, 3_000);
 });
 
+test('votes that take longer than the election timeout still elect a master', () => {
+  const cluster = running();
+  for (const node of ['b', 'c']) cluster.world.diskOf(node).promiseMs = 1_500;
+  fail(cluster, 'a', 'freeze');
+  cluster.runUntil('another node leads', () => masterOf(cluster) !== undefined, 30_000);
+});
+
 test('a master whose disk is full transfers leadership', () => {
   const cluster = running();
   cluster.fullDisks.add('a');

@@ -23,7 +23,7 @@ export class Promotion {
     settings: Omit<SuccessionSettings, 'heartbeatIntervalMs'>,
   ) {
     this.succession = new Succession({ ...settings, heartbeatIntervalMs: 500 });
-    if (settings.isFounder) this.succession.becomeMaster(world.now);
+    if (settings.isFounder) this.succession.becomeMaster();
   }
 
   get isNominated(): boolean {
@@ -38,7 +38,7 @@ export class Promotion {
   /** Ends the node's present role; the other one begins a moment later. */
   change(process: SimProcess, role: 'master' | 'secondary'): void {
     const { succession, world } = this;
-    if (role === 'master') succession.becomeMaster(world.now);
+    if (role === 'master') succession.becomeMaster();
     else succession.becomeSecondary(world.now, world.random.next());
     world.changeRole(process, role, 1 + world.random.below(CHANGE_MS));
   }

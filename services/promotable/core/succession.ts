@@ -33,6 +33,7 @@ export interface Following {
   readonly hasRoom: boolean;
   readonly quietSince: number;
   readonly hasHeard: boolean;
+  readonly hasMaster: boolean;
   readonly hasWonPreVote: boolean;
   readonly grantedAt: number | null;
   readonly refusedAt: number | null;
@@ -78,8 +79,8 @@ const ASK_RANK_MS = 150;
 const LOCK_RANK_MS = 400;
 /** Pause after a tenure that came to nothing: doubled each time, up to the longest; that one after a lock given up. */
 const PAUSE_MS = { first: 250, longest: 8_000 };
-/** A nominated candidate gets up to so many election timeouts for a step, as a slow disk may need. */
-const CANDIDATE_TIMEOUTS_MAX = 16;
+/** Election timeouts that a nominated candidate gets for a step: doubled after each failure, for slow machines. */
+const CANDIDATE_TIMEOUTS = { first: 2, most: 16 };
 /** After a transfer for a full disk that came to nothing. */
 const TRANSFER_AGAIN_MS = 60_000;
 
@@ -101,8 +102,8 @@ export class Succession {
   private hasLed = false;
   /** The core has released the lock: others could do better, and need time to try. */
   private hasGivenUp = false;
-  /** The last progress of a candidate, and its time. */
-  private step: { readonly progress: number | null; readonly at: number } = { progress: 0, at: 0 };
+  /** The last progress of a candidate without the lock, and its time; null: the node is none. */
+  private step: { readonly progress: number; readonly at: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
     this.timeoutMs = electionTimeoutMs(settings.heartbeatIntervalMs);
@@ -120,7 +121,7 @@ export class Succession {
     if (standing === null || now < this.overdueAt(standing)) {
       this.freeSince = null;
       this.askingSince = null;
-      if (standing?.hasHeard) this.failures = 0;
+      if (standing?.hasMaster) this.failures = 0;
       return [];
     }
     if (now < this.pauseUntil) return [];
@@ -137,8 +138,8 @@ export class Succession {
   }
 
   /** The node is the master from now on, or tries to be. */
-  becomeMaster(now: number): void {
-    this.step = { progress: 0, at: now };
+  becomeMaster(): void {
+    this.step = null;
     this.hasLed = false;
     this.hasGivenUp = false;
   }
@@ -165,8 +166,8 @@ export class Succession {
     }
     if (tenure.hasReleasedLock) this.hasGivenUp = true;
     if (tenure.hasReleasedLock || tenure.isSuperseded) return 'follow';
-    if (this.isNominated && tenure.progress !== null) return this.hasTimedOut(now, tenure) ? 'follow' : 'stay';
-    this.step = { progress: null, at: now };
+    if (this.isNominated && tenure.progress !== null) return this.hasTimedOut(now, tenure.progress) ? 'follow' : 'stay';
+    this.step = null;
     // The lock may be held by this node's own connection, which the broker does not know to be dead.
     if (tenure.isLockedOut && (tenure.hasRival || !tenure.isLeading)) return 'follow';
     if (!canLeaveFullDisk || now < this.nextTransferAt) return 'stay';
@@ -175,10 +176,10 @@ export class Succession {
   }
 
   /** A candidate does not vote, so one that is not elected soon must make way for the others. */
-  private hasTimedOut(now: number, { progress, isLockedOut }: Leading): boolean {
-    if (progress !== this.step.progress) this.step = { progress, at: now };
-    const limitMs = this.timeoutMs * Math.min(CANDIDATE_TIMEOUTS_MAX, 2 ** this.failures);
-    return now - this.step.at >= (isLockedOut ? Math.max(limitMs, SUCCESSOR_MS) : limitMs);
+  private hasTimedOut(now: number, progress: number): boolean {
+    if (progress !== this.step?.progress) this.step = { progress, at: now };
+    const { first, most } = CANDIDATE_TIMEOUTS;
+    return now - this.step.at >= this.timeoutMs * Math.min(most, first * 2 ** this.failures);
   }
 
   /** The time from which this node looks at the lock. */

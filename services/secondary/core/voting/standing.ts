@@ -19,6 +19,8 @@ export interface Standing {
   readonly quietSince: number;
   /** It has heard one since it connected. */
   readonly hasHeard: boolean;
+  /** A master has announced itself in the epoch that it follows. */
+  readonly hasMaster: boolean;
   /** A majority of the voters has granted its pre-vote. */
   readonly hasWonPreVote: boolean;
   /** When it granted another node's pre-vote in this silence; null: it has not. */
@@ -47,6 +49,7 @@ export function standingOf(parts: SecondaryParts): Standing | null {
     hasRoom: reporter.hasRoom,
     quietSince: timer.quietSince,
     hasHeard: timer.hasHeard,
+    hasMaster: master.isKnown,
     hasWonPreVote: preVote.isWon(members?.voters ?? []),
     grantedAt: preVote.grantedAt,
     refusedAt: preVote.refusedAt,

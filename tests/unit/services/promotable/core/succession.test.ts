@@ -8,6 +8,7 @@ const WELL: Following = {
   hasRoom: true,
   quietSince: 0,
   hasHeard: true,
+  hasMaster: true,
   hasWonPreVote: false,
   grantedAt: null,
   refusedAt: null,
@@ -42,7 +43,7 @@ function timesOf(move: Move, standing: Partial<Following>, { succession = succes
 function nominated(): Succession {
   const succession = successionOf();
   succession.follow(0, { ...WELL, hasWonPreVote: true });
-  succession.becomeMaster(0);
+  succession.becomeMaster();
   return succession;
 }
 
@@ -146,29 +147,28 @@ describe('a master follows again', () => {
     ['when its core has released the lock', { hasReleasedLock: true }, 'follow'],
   ])('%s', (_, tenure, decision) => {
     const succession = successionOf();
-    succession.becomeMaster(0);
+    succession.becomeMaster();
     expect(succession.lead(10, { ...LEADS, ...tenure }, false)).toBe(decision);
   });
 
-  test('after a timeout as a nominated candidate without progress', () => {
+  test('after two timeouts as a nominated candidate without progress, however long its role change took', () => {
     const succession = nominated();
-    expect(succession.lead(900, { ...CLAIMS, progress: 1 }, false)).toBe('stay');
-    const decisions = [1_899, 1_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
-    expect(decisions).toEqual(['stay', 'follow']);
+    expect(succession.lead(5_000, CLAIMS, false)).toBe('stay');
+    const decisions = [6_900, 8_899, 8_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
+    expect(decisions).toEqual(['stay', 'stay', 'follow']);
   });
 
-  test('after twice that time when it has failed before, as on a slow disk', () => {
+  test('after twice that time when it has failed before, and has heard only candidates since', () => {
     const succession = nominated();
     succession.becomeSecondary(0, 0);
-    succession.follow(0, { ...WELL, hasWonPreVote: true });
-    succession.becomeMaster(0);
-    expect([1_999, 2_000].map((now) => succession.lead(now, CLAIMS, false))).toEqual(['stay', 'follow']);
+    succession.follow(0, { ...WELL, hasMaster: false });
+    succession.follow(0, { ...WELL, hasMaster: false, hasWonPreVote: true });
+    succession.becomeMaster();
+    expect([0, 3_999, 4_000].map((now) => succession.lead(now, CLAIMS, false))).toEqual(['stay', 'stay', 'follow']);
   });
 
-  test('later when it is the successor, needs the lock, and the former master still has it', () => {
-    const succession = nominated();
-    const decisions = [1_900, 2_000].map((now) => succession.lead(now, { ...CLAIMS, isLockedOut: true }, false));
-    expect(decisions).toEqual(['stay', 'follow']);
+  test('not at once when it is the successor, needs the lock, and the former master still has it', () => {
+    expect(nominated().lead(10, { ...CLAIMS, isLockedOut: true }, false)).toBe('stay');
   });
 });
 
@@ -181,7 +181,7 @@ test('a master with a full disk transfers leadership, and tries again after a mi
 test('a node that is never elected tries less and less often, until it hears a master', () => {
   const succession = successionOf();
   const fail = (now: number): number => {
-    succession.becomeMaster(now);
+    succession.becomeMaster();
     succession.becomeSecondary(now, 1);
     let at = now;
     while (!succession.follow(at, { ...WELL, quietSince: now - 1_000 }).includes('look')) at += 10;
@@ -194,7 +194,7 @@ test('a node that is never elected tries less and less often, until it hears a m
 
 test('a master that has given up the lock leaves the others time, also when it led before', () => {
   const succession = successionOf();
-  succession.becomeMaster(0);
+  succession.becomeMaster();
   succession.lead(10, LEADS, false);
   succession.lead(20, { ...LEADS, hasReleasedLock: true }, false);
   succession.becomeSecondary(1_000, 0);
