@@ -151,6 +151,7 @@ export class ElectionView {
     if (contradictedBy !== null) return contradiction(contradictedBy);
     if (this.state.membership.isOutsider) return 'another node to lead: this node is not a member of the log';
     if (claiming !== null) return claiming.waitingFor(this.birth(now));
+    if (reigning === null && this.state.broker.hasLock) return 'its next election';
     if (reigning === null) return this.state.broker.connected ? 'the lock of this log' : 'the broker';
     if (!reigning.open) return `a majority to hold the first record of epoch ${reigning.id.epoch}`;
     return `a majority of the voters (${this.voters.join(', ')}) to hold the newest record`;

@@ -237,7 +237,9 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
     const { topology, controlSilenceMs } = this.options;
     while (session.isOpen) {
       await pause(controlSilenceMs, session.signal);
-      if (!session.isOpen || performance.now() - this.broadcastAtMs < controlSilenceMs) continue;
+      // An alarm silences every node, and the broker answers no request on a blocked connection.
+      if (!session.isOpen || session.publish.isBlocked) continue;
+      if (performance.now() - this.broadcastAtMs < controlSilenceMs) continue;
       try {
         await session.onThrowAwayChannel('control binding', (channel) =>
           channel.bindQueue(this.ownQueue, topology.controlExchange),

@@ -16,11 +16,11 @@ jest.setTimeout(180_000);
 
 const upgraded = new Set<string>();
 
-function onClusterOf(commit: string, play: (cluster: RealCluster, former: string) => Promise<void>) {
+function onClusterOf(commit: string, play: (cluster: RealCluster, former: string) => Promise<void>, env = {}) {
   return () => {
     const former = buildNodesOf(commit);
     upgraded.clear();
-    return onCluster({ distOf: (id) => (upgraded.has(id) ? null : former) }, (cluster) => play(cluster, former))();
+    return onCluster({ env, distOf: (id) => (upgraded.has(id) ? null : former) }, (cluster) => play(cluster, former))();
   };
 }
 
@@ -34,6 +34,34 @@ async function exchange(cluster: RealCluster, id: string, to: 'new' | 'old' = 'n
   const node = id === 'master' ? await cluster.startMaster(env) : await cluster.startSecondary(id, env);
   await cluster.ready(cluster.master);
   return node;
+}
+
+/** Resolves with the id of the master, once the other two are up to date and follow it. */
+function untilAllFollow(cluster: RealCluster): Promise<string> {
+  return eventually(
+    'one node leads, and the others follow',
+    async () => {
+      const all = await Promise.all(cluster.nodes.map((node) => node.health<Record<string, string>>()));
+      expect(all.map(({ role, status }) => `${role} ${status}`).sort()).toEqual([
+        'master ok',
+        'secondary ok',
+        'secondary ok',
+      ]);
+      return all.find(({ role }) => role === 'master')?.node ?? '';
+    },
+    { withinMs: 45_000 },
+  );
+}
+
+/** SIGTERM upgrades a promotable node. After SIGKILL it returns as it was, once the others have a master. */
+async function restart(cluster: RealCluster, id: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+  const { url, process } = cluster.node(id);
+  await process.end(signal);
+  const urls = cluster.nodes.filter((node) => node.id !== id).map((node) => node.url);
+  for await (const _ of new RlogClient({ urls, retryMs: 45_000 }).read({ limit: 1, linearizable: true }));
+  if (signal === 'SIGTERM') upgraded.add(id);
+  const env = { HTTP_PORT: new URL(url).port };
+  await (id === 'master' ? cluster.startMaster(env) : cluster.startSecondary(id, env));
 }
 
 function trim(master: RealNode, before: number) {
@@ -126,6 +154,26 @@ it(
     });
     await expectStreamsAndOldClient(cluster, buildClientBeside(former));
   }),
+);
+
+it.each([RELEASE_0_2, RELEASE_0_3])(
+  'promotable nodes of %s are upgraded under load, and fail over in every mix',
+  (commit) =>
+    onClusterOf(
+      commit,
+      async (cluster) => {
+        await cluster.start();
+        await underLoad(cluster, async () => {
+          for (const id of ['secondary-1', 'master', 'secondary-2']) {
+            await restart(cluster, id, 'SIGTERM');
+            // Twice, so that each release is the one to crash or to take over.
+            for (const _ of [1, 2]) await restart(cluster, await untilAllFollow(cluster), 'SIGKILL');
+          }
+          await untilAllFollow(cluster);
+        });
+      },
+      { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' },
+    )(),
 );
 
 it(

@@ -84,8 +84,8 @@ test(
 );
 
 test(
-  'a master that hangs is succeeded, and follows when it goes on',
-  onCluster(EQUAL, async (cluster) => {
+  'a master that hangs is succeeded while it keeps the lock, and follows when it goes on',
+  onCluster({ env: { ...EQUAL.env, AMQP_HEARTBEAT_S: '60' } }, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'before');
     const watch = FaultWatch.begin('equal nodes: the master hangs (SIGSTOP), then resumes');
@@ -99,7 +99,7 @@ test(
     expect(entries.map(({ message }) => message)).toEqual(['before', 'while it hangs']);
     watch.converged({
       clientSees: 'no answer, 503 no-master; other nodes redirect to the next master',
-      broughtBackBy: "the broker's heartbeat of 2 s, which frees the lock; another node, with the vote of the third",
+      broughtBackBy: 'another node, with the pre-vote and the vote of the third',
     });
   }),
   90_000,
@@ -128,6 +128,23 @@ test(
       clientSees: '307 to the next master, 503 no-master in between',
       broughtBackBy: 'the node that was named: it catches up first',
     });
+  }),
+  60_000,
+);
+
+test(
+  'a master that is stopped names a successor, which needs no pre-vote',
+  onCluster(EQUAL, async (cluster) => {
+    const master = await cluster.start();
+    await appendAnywhere(cluster.nodes, 'before');
+    expect(await master.stop()).toEqual({ code: 0, signal: null });
+    const rest = others(cluster, master);
+    await appendAnywhere(rest, 'after');
+    const successor = await leaderAmong(rest);
+    expect(master.process.lines).toContainEqual(
+      expect.objectContaining({ event: 'leader.handing-over', to: successor.id }),
+    );
+    expect(successor.process.lines.map(({ event }) => event)).not.toContain('election.pre-vote');
   }),
   60_000,
 );
