@@ -30,6 +30,7 @@ import { catchUp, events, wholeLog } from './rows/reading';
 import { retention } from './rows/retention';
 import { soak } from './rows/soak';
 import { conditionalAppends, manyStreams } from './rows/streams';
+import { longestTurn } from './rows/turns';
 import { againstBuild, onOtherNode } from './rows/variants';
 
 const ROWS: readonly Row[] = [
@@ -62,6 +63,7 @@ const NAMED_ROWS: readonly Row[] = [
   consoleMessages,
   amqpAppends,
   streamCost,
+  longestTurn,
 ];
 
 /** What was measured of one build. */

@@ -10,6 +10,7 @@ import { ModuleKind, ScriptTarget, transpileModule } from 'typescript';
 const MODULES = {
   steps: ['steps', 'step-recorder'],
   pauses: ['pauses'],
+  turns: ['turns'],
 } as const;
 
 const compilerOptions = { module: ModuleKind.CommonJS, target: ScriptTarget.ES2022 };
