@@ -124,6 +124,9 @@ export interface LogStore extends StreamLookups {
    * `StorageError`. After a `fatal` one every later write rejects too, because the state of the
    * disk after a failed fsync is not known. After `full` every pending append rejects as well, and
    * the next one is expected to follow `durableIndex`.
+   *
+   * Lookups of ids and streams see the records at once. After a call with more than
+   * `BATCH_RECORDS_MAX` records they may miss those and later ones until they are durable.
    */
   append(records: readonly LogRecord[]): Promise<void>;
 

@@ -2,7 +2,8 @@
  * Implements the log store on disk. It keeps two views in step: what was appended (outline, tail
  * cache, indexes) and what is durable (the segment files). The parts do not know each other.
  *
- * The appended view changes within the call; the disk follows through the queue of the group
+ * The appended view changes within the call, except for the indexes of a large unit
+ * (index-backlog.ts). The disk follows through the queue of the group
  * writer. When the disk refuses a group, the appended view goes back to what is durable, and the
  * next append is expected to follow that. Reads take the newest records from the cache, which holds
  * every record that is not on disk yet, and the others from the files.
@@ -38,6 +39,7 @@ import { writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { messageHashOf } from './ids/text-hash';
+import { IndexBacklog } from './index-backlog';
 import type { StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import type { Room } from './room';
@@ -76,6 +78,7 @@ export class DiskLogStore implements LogStore {
 
   private readonly outline: LogOutline;
   private readonly cache: TailCache;
+  private readonly backlog: IndexBacklog;
   private readonly writer: GroupWriter;
   private readonly reads: StoreReads;
   private readonly snapshots: Snapshots;
@@ -91,6 +94,7 @@ export class DiskLogStore implements LogStore {
     this.mayBegin = parts.mayBegin;
     this.outline = parts.outline;
     this.cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
+    this.backlog = new IndexBacklog(parts.indexes);
     this.reads = new StoreReads({
       ...parts,
       cache: this.cache,
@@ -150,8 +154,13 @@ export class DiskLogStore implements LogStore {
     this.checkWritable();
     const kinds = takeRecords(this.outline, records);
     this.cache.add(records);
-    this.parts.indexes.add(records, kinds);
-    return this.writer.append(records, kinds, this.prepareFor(records));
+    const indexed = this.backlog.add(records, kinds);
+    const formatted = this.prepareFor(records);
+    return this.writer.append(
+      records,
+      kinds,
+      [indexed, formatted].filter((work) => work !== null),
+    );
   }
 
   async savePromise(promised: Promised): Promise<void> {
@@ -370,6 +379,7 @@ export class DiskLogStore implements LogStore {
     this.reads.invalidate();
     this.outline.truncateAfter(index);
     this.cache.truncateAfter(index);
+    this.backlog.cutAfter(index);
     this.parts.indexes.cutAfter(index);
   }
 

@@ -36,8 +36,8 @@ interface Waiter {
 
 interface Append extends KindedRecords, Waiter {
   readonly bytes: number;
-  /** What has to be durable before the records are; null: nothing. */
-  readonly prepared: Promise<void> | null;
+  /** What has to be done before the records are written. */
+  readonly prepared: readonly Promise<void>[];
 }
 
 interface Truncation extends Waiter {
@@ -85,13 +85,13 @@ export class GroupWriter {
   }
 
   /**
-   * Resolves when the records are durable, which they are not before `prepared` resolves. Rejects with
-   * a `StorageError`.
+   * Resolves when the records are durable, which they are not before all of `prepared` resolve.
+   * Rejects with a `StorageError`.
    */
   append(
     records: readonly LogRecord[],
     kinds: readonly number[],
-    prepared: Promise<void> | null = null,
+    prepared: readonly Promise<void>[] = [],
   ): Promise<void> {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
     return this.enqueue((waiter) => ({ records, kinds, bytes, prepared, ...waiter }));
@@ -149,7 +149,7 @@ export class GroupWriter {
 
   private async commit(group: Append[]): Promise<void> {
     try {
-      for (const { prepared } of group) if (prepared !== null) await prepared;
+      for (const { prepared } of group) for (const work of prepared) await work;
       const encoded = encodeGroup(group, this.target.running);
       if (encoded !== null && group.some(hasEntry)) this.target.takeRoom(encoded.bytes.length);
       if (encoded !== null) await this.target.appendGroup(encoded);
