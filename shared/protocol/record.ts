@@ -12,7 +12,7 @@
 
 import { JsonLimitError, parseBoundedJson } from './bounded-json';
 import type { Entry, Part } from './entry';
-import { type EntryHead, scanEntry } from './line/scanner';
+import { type EntryHead, headersSpan, scanEntry } from './line/scanner';
 import { encodeLines } from './line/writer';
 
 /**
@@ -177,6 +177,16 @@ function isPart(value: unknown): value is Part {
 /** The entry in a record's line. The line must come from a record that has been decoded. */
 export function entryOf(bytes: Uint8Array): Entry {
   return JSON.parse(decoder.decode(bytes)) as Entry;
+}
+
+/**
+ * As `entryOf`, for code that reads many entries and not their headers. V8 creates a hidden class for
+ * each header name that it has not seen, which makes such a line 50 times as slow to parse.
+ */
+export function entryWithoutHeadersOf(bytes: Uint8Array): Omit<Entry, 'headers'> {
+  const span = headersSpan(bytes);
+  if (span === null) return entryOf(bytes);
+  return JSON.parse(decoder.decode(bytes.subarray(0, span.start)) + decoder.decode(bytes.subarray(span.end))) as Entry;
 }
 
 /** A line is not a valid record; the message names the index. */

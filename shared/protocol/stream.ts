@@ -31,14 +31,19 @@ export function headersFault(headers: unknown): string | null {
   if (typeof headers !== 'object' || headers === null || Array.isArray(headers)) return 'must be an object of strings';
   const members = Object.entries(headers);
   if (members.length > HEADERS_MAX) return `must have at most ${HEADERS_MAX} members`;
+  let length = 0;
   for (const [name, value] of members) {
     if (!HEADER_NAME.test(name)) {
       const rule = 'a name has 1 to 64 characters from a-z 0-9 . _ - and begins with a letter';
       return `has the invalid name ${JSON.stringify(name.slice(0, 80))}: ${rule}`;
     }
     if (typeof value !== 'string') return `must have a string as the value of "${name}"`;
+    length += value.length;
   }
-  return isWithinBytes(JSON.stringify(headers)) ? null : `must have at most ${HEADERS_BYTES_MAX} bytes as JSON`;
+  // A value may be as large as the body, and is then not worth encoding.
+  return length <= HEADERS_BYTES_MAX && isWithinBytes(JSON.stringify(headers))
+    ? null
+    : `must have at most ${HEADERS_BYTES_MAX} bytes as JSON`;
 }
 
 /** A UTF-16 unit takes one to three bytes, so most texts need not be encoded. */

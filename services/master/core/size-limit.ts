@@ -6,6 +6,7 @@
 import { contentLength, type NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { entryRecord } from '#protocol/record';
+import { HEADERS_BYTES_MAX } from '#protocol/stream';
 import { messageBytesOf } from '#protocol/wire/batch-size';
 
 /** Bytes that JSON takes for one UTF-16 unit, at most: \u and four digits. */
@@ -36,6 +37,11 @@ export class SizeLimit {
  * @param count of the entries in its append
  */
 export function entryMessageBytes(entry: NewEntry, enough: number, count = 1): number {
+  const { stream = '', type = '', headers, message } = entry;
+  // Measuring headers means encoding them, so their limit stands in where that is enough.
+  const otherBytes = FIELDS_BYTES_MAX + (headers === undefined ? 0 : HEADERS_BYTES_MAX);
+  const loose = messageBytesOf(UNIT_BYTES_MAX * (stream.length + type.length + message.length) + otherBytes);
+  if (loose <= enough) return loose;
   const bound = messageBytesOf(UNIT_BYTES_MAX * contentLength(entry) + FIELDS_BYTES_MAX);
   if (bound <= enough) return bound;
   const version = entry.stream === undefined ? undefined : LONGEST;

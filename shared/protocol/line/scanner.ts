@@ -55,6 +55,23 @@ export function scanEntry(bytes: Uint8Array): EntryHead | null {
   return line.at === bytes.length ? { seq, epoch, id, part, stream, version, position } : null;
 }
 
+/** The offsets of the member `headers` with the comma before it. Null: the line has none where writer.ts puts it. */
+export function headersSpan(bytes: Uint8Array): { readonly start: number; readonly end: number } | null {
+  const line = new Cursor(bytes);
+  line.after(KEYS.seq).count();
+  line.after(KEYS.epoch).count();
+  line.after(KEYS.id).skipString();
+  line.after(KEYS.ts).skipString();
+  if (line.skip(KEYS.part)) line.part();
+  if (line.skip(KEYS.stream)) line.skipString();
+  if (line.skip(KEYS.version)) line.count();
+  if (line.skip(KEYS.type)) line.skipString();
+  const start = line.at;
+  if (!line.skip(KEYS.headers)) return null;
+  line.skipHeaders();
+  return line.at === FAILED ? null : { start, end: line.at };
+}
+
 class Cursor {
   at = 0;
 

@@ -1,5 +1,13 @@
 import fc from 'fast-check';
-import { type Control, controlRecord, decodeRecord, entryOf, entryRecord, RecordError } from '#protocol/record';
+import {
+  type Control,
+  controlRecord,
+  decodeRecord,
+  entryOf,
+  entryRecord,
+  entryWithoutHeadersOf,
+  RecordError,
+} from '#protocol/record';
 import { anyString, ODD_STRINGS } from './odd-strings';
 
 const encode = (text: string) => new TextEncoder().encode(text);
@@ -14,6 +22,16 @@ test.each(ODD_STRINGS.map((text) => [JSON.stringify(text).slice(0, 20), text]))(
     expect(entryOf(record.bytes)).toEqual({ ...ENTRY, message });
   },
 );
+
+test('an entry can be read without its headers, whatever its texts contain', () => {
+  const text = fc.oneof(anyString, fc.constant('","headers":{"a":"b"},"message":"'));
+  fc.assert(
+    fc.property(text, text, fc.option(fc.dictionary(text, text), { nil: undefined }), (id, message, headers) => {
+      const entry = { ...ENTRY, id, part: [1, 2] as const, stream: 's', version: 1, type: id, position: 0, message };
+      expect(entryWithoutHeadersOf(entryRecord(9, { ...entry, headers }).bytes)).toEqual(entry);
+    }),
+  );
+});
 
 test('any entry comes back equal, on one line', () => {
   fc.assert(
