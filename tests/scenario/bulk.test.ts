@@ -124,8 +124,9 @@ describe.each([
 
 test('a force discards an incomplete unit, and its plan does not count it', () => {
   const cluster = ready();
-  split(cluster, [ONE]);
+  // Before the append, so that the unit is never committed.
   cluster.kill(TWO);
+  split(cluster, [ONE]);
   loseMaster(cluster);
   cluster.wipe('master');
   cluster.start('master');
