@@ -8,7 +8,7 @@
  *
  * It belongs to one reign. Of entries that another master received nothing is known here.
  */
-import type { MasterEffect, MasterEvent } from '../core/events';
+import type { Append, MasterEffect, MasterEvent } from '../core/events';
 import type { MasterView } from '../core/view';
 import { Milestones } from './milestones';
 
@@ -75,6 +75,8 @@ class Positions {
 export class EntryHistory {
   private reign: MasterView['reign'] = null;
   private positions: Positions;
+  /** The newest append that the core continues in later steps. The driver lets one run at a time. */
+  private paused: Pick<Append, 'request' | 'requestId'> | null = null;
 
   constructor(private readonly capacity: number) {
     this.positions = new Positions(0, capacity);
@@ -115,12 +117,19 @@ export class EntryHistory {
     };
   }
 
-  private recordReceived({ now, event }: Observed, lastSeq: number): void {
+  private requestIdOf(event: MasterEvent): string | null {
+    if (event.type === 'append') return event.requestId ?? null;
+    return event.type === 'loaded' && event.request === this.paused?.request ? (this.paused.requestId ?? null) : null;
+  }
+
+  private recordReceived({ now, event, out }: Observed, lastSeq: number): void {
+    if (event.type === 'append' && out.some((effect) => effect.do === 'load' && effect.indexes.length === 0))
+      this.paused = { request: event.request, requestId: event.requestId };
     const { received, requestIds, before } = this.positions;
     if (lastSeq < received.last) received.forgetAfter(lastSeq);
     if (lastSeq === before) return;
     const slot = received.reach(lastSeq, now);
-    if (slot >= 0) requestIds[slot] = event.type === 'append' ? (event.requestId ?? null) : null;
+    if (slot >= 0) requestIds[slot] = this.requestIdOf(event);
   }
 
   private recordEvent({ now, event }: Observed, view: Shown): void {

@@ -17,6 +17,9 @@
  * truncation are read again, because others may have their indexes now. A timeout during a reading
  * takes effect afterwards, so that the answer can name the entry.
  *
+ * An append of more than one slice takes several steps (draft.ts). Between two it waits like a request
+ * whose records are being read, for a `load` of no records.
+ *
  * Entries that are appends of their own may share an event (`separate`), which costs a fraction of
  * an event for each. They share it only while all of them are new, and so have the same fate: the
  * gates and the write concern do not depend on the entry, and what they await is durable at once.
@@ -31,8 +34,10 @@ import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect } from '../eve
 import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
 import { type Admitted, Conditions, type HeadOf, hasTooManyStreams, type LogEnd } from './conditions';
-import { type Clash, judge, type KnownIds } from './idempotency';
+import { Draft } from './draft';
+import { type Clash, judge, type KnownIds, type Verdict } from './idempotency';
 import { Producers } from './producers';
+import { sliceEnd } from './slices';
 
 /** The facts about the master that a decision needs. */
 export interface Admitting extends LogEnd {
@@ -54,8 +59,10 @@ export interface Admitting extends LogEnd {
 
 /** The part of a reign that requests need. */
 interface TakesRequests {
-  /** Gives the entries their seqs and appends them. */
-  append(event: Append, out: MasterEffect[], versions: Admitted['versions']): void;
+  /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+  encode(event: Append, versions: Admitted['versions'], slice: { start: number; end: number }): readonly LogRecord[];
+  /** Gives the entries their seqs and appends them. `encoded`: the results of `encode`, in order. */
+  append(event: Append, out: MasterEffect[], versions: Admitted['versions'], encoded?: readonly LogRecord[]): void;
   /** @returns false when the log has no such entry */
   await(wait: EntryWait, out: MasterEffect[]): boolean;
   timeOut(request: number, out: MasterEffect[]): void;
@@ -90,6 +97,8 @@ interface Reading {
   cuts: number;
   /** An entry of the request was in the log when it was first decided. */
   wasKnown: boolean;
+  /** Null: the request is decided in one step. */
+  draft: Draft | null;
 }
 
 /** The requests of clients. Those whose records are being read are kept here. */
@@ -119,7 +128,8 @@ export class Admission {
   }
 
   ask(event: Append | Await, moment: Moment): void {
-    this.decide({ event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false }, moment);
+    const draft = event.type === 'append' && takesSteps(event) ? new Draft(this.master) : null;
+    this.decide({ event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false, draft }, moment);
   }
 
   loaded({ request, records }: Loaded, moment: Moment): void {
@@ -130,6 +140,7 @@ export class Admission {
     // Other records may be in their places now.
     if (reading.cuts !== this.master.cuts) reading.read.clear();
     else for (const record of records) reading.read.set(record.index, record);
+    if (reading.draft?.isCurrent === false) reading.draft = new Draft(this.master);
     this.decide(reading, moment);
   }
 
@@ -165,12 +176,14 @@ export class Admission {
     const { request, entries, order } = event;
     // The store may be closed already.
     if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
+    const drafted = reading.draft === null ? null : this.advance(event, reading.draft, reading.read, moment);
+    if (drafted === 'paused') return this.pause(reading, [], moment);
     // After a reading, later entries of the producer may be in the log.
     const isInOrder = order === undefined || (!reading.wasKnown && this.producers.admit(order, this.history));
     // A shared event that its conditions split is spared the lookup of its ids: its pieces get theirs.
     const shared = event.separate === true ? this.verdictIfNew(event, isInOrder, moment.now) : null;
     if (shared?.outcome === 'split') return answer(request, shared, moment);
-    const verdict = judge(entries, this.knownIds, reading.read);
+    const verdict = drafted ?? judge(entries, this.knownIds, reading.read);
     if (event.separate === true && verdict.is !== 'new') return answer(request, { outcome: 'split' }, moment);
     if (verdict.is !== 'new') this.recordNotAppended(event, verdict.is === 'unreadable');
     switch (verdict.is) {
@@ -186,6 +199,8 @@ export class Admission {
         const entries = { first: first.seq, seq: last.seq, id: last.id };
         return answer(request, { outcome: 'trimmed', ...entries, compared }, moment);
       }
+      case 'unfinished':
+        return this.load(reading, [], moment);
       case 'unread':
         return this.load(reading, verdict.indexes, moment);
       case 'unreadable':
@@ -195,6 +210,30 @@ export class Admission {
       case 'ids-known':
         return answer(request, this.answerToClash(verdict, moment.now), moment);
     }
+  }
+
+  /**
+   * Works on the next slice of a large append. While it may still be new, the result is `paused`: it
+   * takes its place among its producer's requests only in the step that appends it.
+   */
+  private advance(event: Append, draft: Draft, read: Reading['read'], moment: Moment): Verdict | 'paused' {
+    const { entries } = event;
+    const { findings, records } = draft;
+    if (findings.count < entries.length) {
+      const verdict = judge(entries, this.knownIds, read, findings);
+      if (verdict.is !== 'unread') read.clear();
+      return verdict.is === 'new' || (verdict.is === 'unfinished' && findings.areNew) ? 'paused' : verdict;
+    }
+    if (draft.versions === null) {
+      const verdict = this.verdictIfNew(event, true, moment.now);
+      if (verdict.outcome !== 'admitted') return { is: 'new' };
+      draft.versions = verdict.versions;
+      return 'paused';
+    }
+    if (moment.reign === null || records.length === entries.length) return { is: 'new' };
+    const slice = { start: records.length, end: sliceEnd(entries, records.length) };
+    records.push(...moment.reign.encode(event, draft.versions, slice));
+    return 'paused';
   }
 
   /** A client acts on these answers for good, so they come only from a log that will not be replaced. */
@@ -229,7 +268,8 @@ export class Admission {
     this.wait(reading, { first: seq, seq, id: record.id ?? '' }, moment);
   }
 
-  private append(event: Append, { wasKnown, isExpired }: Reading, verdict: Admitted | Answer, moment: Moment): void {
+  private append(event: Append, reading: Reading, verdict: Admitted | Answer, moment: Moment): void {
+    const { wasKnown, isExpired, draft } = reading;
     const { reign, out } = moment;
     const { request } = event;
     if (verdict.outcome !== 'admitted') {
@@ -241,7 +281,8 @@ export class Admission {
       return answer(request, isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict, moment);
     }
     // The driver promises no `flush` for the step in which a reading ends.
-    reign?.append(wasKnown ? { ...event, deferFlush: false } : event, out, verdict.versions);
+    const isResumed = wasKnown || draft !== null;
+    reign?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict.versions, draft?.records);
     if (isExpired) reign?.timeOut(request, out);
   }
 
@@ -291,9 +332,13 @@ export class Admission {
     answer(request, { ...refusal, stored: 'unknown' }, moment);
   }
 
-  private load(reading: Reading, indexes: readonly number[], { out }: Moment): void {
-    const { request } = reading.event;
+  private load(reading: Reading, indexes: readonly number[], moment: Moment): void {
     reading.wasKnown = true;
+    this.pause(reading, indexes, moment);
+  }
+
+  private pause(reading: Reading, indexes: readonly number[], { out }: Moment): void {
+    const { request } = reading.event;
     reading.cuts = this.master.cuts;
     this.readings.set(request, reading);
     out.push({ do: 'load', request, indexes });
@@ -303,6 +348,11 @@ export class Admission {
   get knownIds(): KnownIds {
     return this.ids;
   }
+}
+
+/** A shared event is answered in its first step: if it is too large for that, it is split. */
+function takesSteps({ entries, separate }: Append): boolean {
+  return separate !== true && sliceEnd(entries, 0) < entries.length;
 }
 
 function hasIds({ entries }: Append): boolean {

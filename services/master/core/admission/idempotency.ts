@@ -18,14 +18,17 @@
  * appended, because an append is done as a whole or not at all. If an id belongs to another text
  * or is reserved, the answer is a conflict; the other ids do not matter.
  *
- * Records are read asynchronously, and the log may change meanwhile. So a verdict is valid only in
- * its own step: once the records are read, all ids are looked up again.
+ * Records are read asynchronously, and the log may change meanwhile. So once the records are read,
+ * their ids are looked up again. A large append is judged one slice per step; draft.ts says how long
+ * the findings of earlier slices hold.
  *
  * An id in the generated form of a former reign may be new: its entry may have been truncated with
  * that reign, and the client sends it again.
  */
 import { type Entry, type EntryContent, isSameEntry, type NewEntry, parseGeneratedId } from '#protocol/entry';
-import { entryOf, type LogRecord } from '#protocol/record';
+import { entryWithoutHeadersOf, type LogRecord } from '#protocol/record';
+import { HEADERS_BYTES_MAX } from '#protocol/stream';
+import { sliceEnd } from './slices';
 
 /**
  * Seq of the entry with this id among all entries that the store was given; null: none.
@@ -52,8 +55,10 @@ export interface KnownIds {
 }
 
 /** What the ids of an append say about it. */
-type Verdict =
+export type Verdict =
   | { readonly is: 'new' }
+  /** More slices have to be judged. */
+  | { readonly is: 'unfinished' }
   /** All entries are in the log; `first` and `last` by seq. */
   | { readonly is: 'repeat'; readonly first: KnownEntry; readonly last: KnownEntry }
   /** As `repeat`, and all entries were trimmed, so they are committed; `compared` as in `Answer`. */
@@ -80,33 +85,43 @@ export type Clash =
 
 type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 
-/** An entry that was trimmed. `isSame` null: nothing was kept to compare the text with. */
-interface TrimmedEntry extends KnownEntry {
+/** An entry that was trimmed, or cannot match. `isSame` null: nothing was kept to compare the text with. */
+interface UnparsedEntry extends KnownEntry {
   readonly isSame: boolean | null;
 }
 
 type Place =
-  | { readonly at: 'trimmed'; readonly entry: TrimmedEntry }
+  | { readonly at: 'trimmed'; readonly entry: UnparsedEntry }
   | { readonly at: 'new' | 'reserved' | 'unreadable' }
   | { readonly at: 'pending'; readonly record: LogRecord }
   | { readonly at: 'stored'; readonly index: number };
 
 const NEW: Place = { at: 'new' };
 
+/** Bytes that JSON takes for one UTF-16 unit, at most. */
+const UNIT_BYTES_MAX = 6;
+/** Bytes of a record besides its message, at most. All members but the headers take less than 4 KiB. */
+const OTHER_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
+
 /**
- * Decides an append. Changes nothing.
+ * Judges the next slice of an append, and decides the append if that was its last. Changes only
+ * `findings`, and not even those when the verdict is `unread` or `unreadable`.
  * @param read records of this log that were read for this append, by index
  */
-export function judge(entries: readonly NewEntry[], ids: KnownIds, read: ReadonlyMap<number, LogRecord>): Verdict {
-  const places = entries.map((entry) => (entry.id === null ? NEW : placeOf(entry.id, entry, ids)));
-  if (places.every(({ at }) => at === 'new')) return { is: 'new' };
+export function judge(
+  entries: readonly NewEntry[],
+  ids: KnownIds,
+  read: ReadonlyMap<number, LogRecord>,
+  findings: Findings = new Findings(),
+): Verdict {
+  const slice = entries.slice(findings.count, sliceEnd(entries, findings.count));
+  const places = slice.map((entry) => (entry.id === null ? NEW : placeOf(entry.id, entry, ids)));
   if (places.some(({ at }) => at === 'unreadable')) return { is: 'unreadable' };
-  const indexes = places.flatMap((place) => (place.at === 'stored' && !read.has(place.index) ? [place.index] : []));
+  const indexes: number[] = [];
+  for (const place of places) if (place.at === 'stored' && !read.has(place.index)) indexes.push(place.index);
   if (indexes.length > 0) return { is: 'unread', indexes };
-  return compare(
-    entries,
-    places.map((place) => knownAt(place, read)),
-  );
+  for (const [at, asked] of slice.entries()) findings.add(asked, knownAt(places[at] as Place, asked, read));
+  return findings.count < entries.length ? { is: 'unfinished' } : findings.verdict(ids.firstSeq);
 }
 
 function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
@@ -123,49 +138,69 @@ function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
   return parseGeneratedId(id)?.reign === ids.reign ? { at: 'reserved' } : NEW;
 }
 
-type Known = Entry | TrimmedEntry | 'new' | 'reserved';
+type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
-function knownAt(place: Place, read: ReadonlyMap<number, LogRecord>): Known {
+function knownAt(place: Place, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
   if (place.at === 'trimmed') return place.entry;
-  if (place.at === 'pending') return entryOf(place.record.bytes);
+  if (place.at === 'pending') return comparable(place.record, asked);
   const record = place.at === 'stored' ? read.get(place.index) : undefined;
-  if (record !== undefined) return entryOf(record.bytes);
+  if (record !== undefined) return comparable(record, asked);
   return place.at === 'new' ? 'new' : 'reserved';
 }
 
-/** Compares the texts, where some of the ids are known or reserved. */
-function compare(entries: readonly NewEntry[], known: readonly Known[]): Verdict {
-  const same: KnownEntry[] = [];
-  const sameLines: number[] = [];
-  const clashLines: number[] = [];
-  let seq: number | null = null;
-  for (const [at, asked] of entries.entries()) {
-    const entry = known[at];
-    if (entry === undefined || entry === 'new') continue;
-    if (entry !== 'reserved' && isSameAppend(entry, asked)) {
-      same.push(entry);
-      sameLines.push(at + 1);
-    } else {
-      clashLines.push(at + 1);
-      if (entry !== 'reserved' && entry.id === asked.id) seq ??= entry.seq;
-    }
-  }
-  if (seq !== null) return { is: 'id-conflict', lines: clashLines, seq };
-  if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
-  const [first] = same;
-  if (first === undefined || same.length < entries.length)
-    return { is: 'ids-known', lines: sameLines, seq: same.reduce((newest, entry) => Math.max(newest, entry.seq), 0) };
-  const ends = {
-    first: same.reduce((least, entry) => (entry.seq < least.seq ? entry : least), first),
-    last: same.reduce((newest, entry) => (entry.seq > newest.seq ? entry : newest), first),
-  };
-  const trimmed = known.filter((entry): entry is TrimmedEntry => typeof entry === 'object' && 'isSame' in entry);
-  // Those that are kept may not be committed yet.
-  if (trimmed.length < entries.length) return { is: 'repeat', ...ends };
-  return { is: 'trimmed', ...ends, compared: trimmed.every(({ isSame }) => isSame === true) };
+/** A record that is too long to match is not parsed: a short request can name gigabytes of them. */
+function comparable({ seq, id, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
+  const bytesMax = UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
+  return bytes.length > bytesMax ? { seq, id: id ?? '', isSame: false } : entryWithoutHeadersOf(bytes);
 }
 
-function isSameAppend(entry: Entry | TrimmedEntry, asked: NewEntry): boolean {
+/** The results of comparing the first `count` entries of an append with the log. */
+export class Findings {
+  count = 0;
+  private readonly sameLines: number[] = [];
+  private readonly clashLines: number[] = [];
+  /** Seq of the first entry that has an id of the append and another text; null: none. */
+  private conflictSeq: number | null = null;
+  /** The oldest and the newest of the entries that are repeated; null: none is. */
+  private ends: { first: KnownEntry; last: KnownEntry } | null = null;
+  /** No trimmed entry lacked a hash of its text. */
+  private isCompared = true;
+
+  /** Are all entries so far new? */
+  get areNew(): boolean {
+    return this.ends === null && this.clashLines.length === 0;
+  }
+
+  add(asked: NewEntry, known: Known): void {
+    this.count += 1;
+    if (known === 'new') return;
+    if (known !== 'reserved' && isSameAppend(known, asked)) return this.addRepeat(known);
+    this.clashLines.push(this.count);
+    if (known !== 'reserved' && known.id === asked.id) this.conflictSeq ??= known.seq;
+  }
+
+  /** @param firstSeq of the first entry that is kept */
+  verdict(firstSeq: number): Verdict {
+    const { ends, clashLines, sameLines, conflictSeq } = this;
+    if (conflictSeq !== null) return { is: 'id-conflict', lines: clashLines, seq: conflictSeq };
+    if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
+    if (ends === null) return { is: 'new' };
+    if (sameLines.length < this.count) return { is: 'ids-known', lines: sameLines, seq: ends.last.seq };
+    // Those that are kept may not be committed yet.
+    if (ends.last.seq >= firstSeq) return { is: 'repeat', ...ends };
+    return { is: 'trimmed', ...ends, compared: this.isCompared };
+  }
+
+  private addRepeat(entry: Entry | UnparsedEntry): void {
+    this.sameLines.push(this.count);
+    if ('isSame' in entry && entry.isSame === null) this.isCompared = false;
+    this.ends ??= { first: entry, last: entry };
+    if (entry.seq < this.ends.first.seq) this.ends.first = entry;
+    if (entry.seq > this.ends.last.seq) this.ends.last = entry;
+  }
+}
+
+function isSameAppend(entry: Entry | UnparsedEntry, asked: NewEntry): boolean {
   if ('isSame' in entry) return entry.isSame !== false;
   return isSameEntry(entry, asked);
 }

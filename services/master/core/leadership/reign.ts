@@ -60,6 +60,9 @@ interface ReignParts {
   readonly membership?: { readonly unlistedCount: number };
 }
 
+/** Of the entries that have a stream, by their place in the append. */
+type Versions = readonly (number | undefined)[];
+
 /** A client that waits for its write concern, as people are shown it. */
 export interface WaitingClient {
   /** Number of its request, unique in this process. */
@@ -170,11 +173,11 @@ export class Reign {
   /**
    * Gives the entries their seqs and appends them; their client waits for the last one. The caller
    * has passed the gates. Throws when there is no entry.
-   * @param versions of the entries that have a stream, by their place in the append
+   * @param encoded the records of the first entries, from `encode`; no entry was appended since
    */
-  append(event: Append, out: MasterEffect[], versions: readonly (number | undefined)[] = []): void {
+  append(event: Append, out: MasterEffect[], versions: Versions = [], encoded: readonly LogRecord[] = []): void {
     const { request, writeConcern, deferFlush: holds = false } = event;
-    const records = this.records(event, versions);
+    const records = this.records(event, versions, encoded);
     const last = records.at(-1);
     if (last === undefined) throw new Error(`request ${request} appends nothing`);
     this.parts.log.appendUnit(records);
@@ -184,6 +187,22 @@ export class Reign {
     this.waiters.add({ request, index, seq, id: last.id ?? '', first, repeated: false, writeConcern, needed });
     if (needed > 1) this.awaitOthers(index);
     if (!holds) this.parts.log.flush(out);
+  }
+
+  /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+  encode({ entries, ts, separate }: Append, versions: Versions, slice: { start: number; end: number }): LogRecord[] {
+    const { outline } = this.parts.log;
+    const { epoch, reign } = this.id;
+    const first = outline.lastSeq + 1;
+    const isUnit = entries.length > 1 && separate !== true && outline.formatAt(outline.lastIndex) === 3;
+    const numbered = entries.slice(slice.start, slice.end).map((entry, inSlice) => {
+      const at = slice.start + inSlice;
+      const seq = first + at;
+      const id = entry.id ?? generatedId(reign, seq);
+      const part = isUnit ? ([at + 1, entries.length] as const) : undefined;
+      return stampedEntry({ seq, epoch, id, ts, part, version: versions[at] }, entry);
+    });
+    return entryRecords(outline.lastIndex + 1 + slice.start, numbered);
   }
 
   /**
@@ -369,18 +388,13 @@ export class Reign {
     this.reads.end(problem, out);
   }
 
-  private records({ entries, ts, separate }: Append, versions: readonly (number | undefined)[]): LogRecord[] {
-    const { outline } = this.parts.log;
-    const { epoch, reign } = this.id;
-    const first = outline.lastSeq + 1;
-    const isUnit = entries.length > 1 && separate !== true && outline.formatAt(outline.lastIndex) === 3;
-    const numbered = entries.map((entry, at) => {
-      const seq = first + at;
-      const id = entry.id ?? generatedId(reign, seq);
-      const part = isUnit ? ([at + 1, entries.length] as const) : undefined;
-      return stampedEntry({ seq, epoch, id, ts, part, version: versions[at] }, entry);
-    });
-    const records = entryRecords(outline.lastIndex + 1, numbered);
+  private records(event: Append, versions: Versions, encoded: readonly LogRecord[]): readonly LogRecord[] {
+    const { entries } = event;
+    const { lastIndex } = this.parts.log.outline;
+    const rest = this.encode(event, versions, { start: encoded.length, end: entries.length });
+    // A control record that was appended meanwhile takes an index, which is not in a record's bytes.
+    const placed = encoded.map((record, at) => movedTo(lastIndex + 1 + at, record));
+    const records = placed.length === 0 ? rest : placed.concat(rest);
     for (const [at, record] of records.entries()) {
       const id = entries[at]?.id ?? null;
       if (id !== null) this.parts.pending.add(id, record);
@@ -462,4 +476,8 @@ export class Reign {
     const { members } = this.parts.log.outline.newestConfiguration();
     return members === null ? [] : othersOf(members, this.self.node);
   }
+}
+
+function movedTo(index: number, record: LogRecord): LogRecord {
+  return record.index === index ? record : { ...record, index };
 }

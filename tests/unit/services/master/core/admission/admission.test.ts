@@ -459,3 +459,105 @@ describe('while the known entry is read', () => {
     expect(desk.giveUp(99, 'timeout')).toBe(false);
   });
 });
+
+describe('an append of several slices', () => {
+  const LARGE = Array.from({ length: 2_100 }, (_, at) => ({ id: `id-${at}`, message: `text ${at}` }));
+  const steps = (count: number) => {
+    for (let step = 0; step < count; step += 1) desk.loaded();
+  };
+  const finish = () => {
+    while (desk.loads.length > 0) desk.loaded();
+    desk.harness.store();
+  };
+  /** Up to the step that encodes the last slice: three for the ids, one for the conditions, three more. */
+  const drafted = (entries: readonly NewEntry[] = LARGE) => {
+    const request = desk.append(entries);
+    steps(6);
+    expect(desk.lastSeq).toBe(0);
+    return request;
+  };
+  const places = () =>
+    desk.harness.stored.filter(({ id }) => id?.startsWith('id-')).map(({ bytes }) => entryOf(bytes).seq);
+  const from = (first: number) => LARGE.map((_, at) => first + at);
+
+  test('enters the log whole, in its last step', () => {
+    const request = drafted();
+    steps(1);
+    expect(desk.lastSeq).toBe(2_100);
+    finish();
+    expect(desk.answerTo(request)).toMatchObject({ outcome: 'acknowledged', first: 1, seq: 2_100 });
+    expect(places()).toEqual(from(1));
+  });
+
+  test('is encoded again when another append takes its seqs', () => {
+    drafted();
+    desk.append([A]);
+    finish();
+    expect(places()).toEqual(from(2));
+  });
+
+  test('finds an id that was appended after it was looked up', () => {
+    const request = drafted();
+    desk.append([{ id: 'id-0', message: 'other' }]);
+    finish();
+    expect(desk.answerTo(request)).toEqual({ outcome: 'id-conflict', lines: [1], seq: 1 });
+  });
+
+  test('follows a control record that was appended meanwhile', () => {
+    drafted();
+    desk.do((out) => desk.reign?.trim(99, { first: 1, idsFrom: 1 }, out));
+    steps(1);
+    desk.harness.store();
+    expect(places()).toEqual(from(1));
+  });
+
+  test('is refused by a gate that closes before its last step', () => {
+    const request = drafted();
+    desk.isRefused = true;
+    finish();
+    expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused' });
+    expect(desk.lastSeq).toBe(0);
+  });
+
+  describe('that is retried', () => {
+    beforeEach(() => {
+      desk.append(LARGE);
+      finish();
+    });
+
+    test('reads one slice at a time, whatever is appended meanwhile', () => {
+      const request = desk.append(LARGE);
+      const sizes: unknown[] = [];
+      for (let step = 0; step < 5; step += 1) {
+        sizes.push(desk.loads[0]?.indexes.length);
+        desk.stored(`other-${step}`, '');
+        desk.loaded();
+      }
+      expect(sizes).toEqual([1_024, 0, 1_024, 0, 52]);
+      expect(desk.answerTo(request)).toMatchObject({ outcome: 'acknowledged', repeated: true, first: 1, seq: 2_100 });
+    });
+
+    test('names the conflicts of all slices', () => {
+      const request = desk.append(LARGE.map((entry, at) => (at % 2_000 === 5 ? { ...entry, message: '' } : entry)));
+      finish();
+      expect(desk.answerTo(request)).toEqual({ outcome: 'id-conflict', lines: [6, 2_006], seq: 6 });
+    });
+
+    test('forgets what it has found when the log is truncated', () => {
+      const request = desk.append(LARGE);
+      steps(1);
+      desk.isCut = true;
+      desk.cuts += 1;
+      finish();
+      expect(desk.answerTo(request)).toMatchObject({ outcome: 'acknowledged', repeated: false });
+    });
+  });
+});
+
+test('a record that is too long to match is a conflict without being parsed', () => {
+  desk.stored('a', 'x'.repeat(20_000));
+  const request = desk.append([A]);
+  const record = desk.harness.stored.at(-1) as LogRecord;
+  desk.loaded([{ ...record, bytes: new Uint8Array(record.bytes.length) }]);
+  expect(desk.answerTo(request)).toEqual({ outcome: 'id-conflict', lines: [1], seq: 1 });
+});
