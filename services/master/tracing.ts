@@ -35,6 +35,8 @@ interface OpenAppend {
   readonly span: Span | null;
   /** Of `span`, or else the caller's. */
   readonly context: SpanContext | null;
+  /** From its event. A large append enters the log in a later step. */
+  requestId?: string | undefined;
 }
 
 /** Outcomes that a client gets as a status of 500 or above. */
@@ -78,13 +80,17 @@ export class MasterTracing implements StepObserver<MasterEvent, MasterEffect> {
 
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
     const { lastSeq } = this.options.view;
+    const open = event.type === 'append' || event.type === 'loaded' ? this.appends.get(event.request) : undefined;
+    if (event.type === 'append' && open !== undefined) open.requestId = event.requestId;
     if (event.type === 'append' && lastSeq > this.lastSeq) this.noteAppended(event, lastSeq);
+    if (event.type === 'loaded' && lastSeq > this.lastSeq)
+      this.noteAppended({ request: event.request, requestId: open?.requestId }, lastSeq);
     this.lastSeq = lastSeq;
     this.noteEnd(event);
     for (const effect of effects) this.noteBeginning(effect);
   }
 
-  private noteAppended({ request, requestId: named }: Append, last: number): void {
+  private noteAppended({ request, requestId: named }: Pick<Append, 'request' | 'requestId'>, last: number): void {
     const requestId = named ?? null;
     const { epoch } = this.options.view.epoch;
     const append = this.appends.get(request);

@@ -114,6 +114,13 @@ describe('with an SDK', () => {
     expect(requestsIn(tracing?.headersOf([FIRST]))).toEqual([{ epoch: 1, first: 1, last: 1, requestId: 'mine', span }]);
   });
 
+  test('the batch names a request that took several steps', async () => {
+    const entries = Array.from({ length: 2_000 }, () => ({ id: null, message: '' }));
+    await node.appendAll({ ...APPEND, entries }, CALLER);
+    const last = { ...FIRST, seq: 2_000 };
+    expect(requestsIn(tracing?.headersOf([FIRST, last]))).toMatchObject([{ first: 1, last: 2_000, requestId: 'mine' }]);
+  });
+
   test('appends that come together share a store, which is linked to each of them', async () => {
     await Promise.all([node.append(APPEND, CALLER), node.append(APPEND, CALLER)]);
     const linked = tracer.named('append').map((span) => span.spanContext().spanId);
