@@ -2,7 +2,7 @@
  * Hands the clients' requests to the core: each gets a number, goes in as an event, and waits for
  * the core's answer, its own timeout, or its client's leaving. Bulk and single appends are the same
  * event; only the outcome is told in another form. Lines that are appends of their own share an event
- * until the core splits it.
+ * until the core splits it. Large requests take several turns of the event loop (turn-queue.ts).
  *
  * The core decides what comes of a request (core/admission/). What it has to know of the store
  * for that is read here: seqs of ids at once, records as an effect.
@@ -11,6 +11,7 @@
 import type { LogReader } from '#http/reading/log-reader';
 import { WAIT_MS_MAX, type WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
+import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
 import type { HeadOf } from './core/admission/conditions';
@@ -30,8 +31,9 @@ import type { Answer, Append, Await, MasterEffect, MasterEvent } from './core/ev
 import { entryMessageBytes } from './core/size-limit';
 import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
 import { RecordBatcher } from './record-batcher';
-import { piecesOf, sectionsInTurn } from './sections';
+import { piecesOf, SectionFeed, withFirstRefusal } from './sections';
 import type { MasterTracing } from './tracing';
+import { costOf, TURN_COST_MAX, TurnQueue } from './turn-queue';
 
 /** What a request resolves to when its client has gone; nobody reads it. */
 const GONE: Told = {
@@ -58,6 +60,15 @@ interface WaitingRequest {
 interface LinesWait {
   /** Set in the step that takes the event. */
   split: Extract<Answer, { outcome: 'split' }> | null;
+}
+
+/** A request whose lines are appends of their own. */
+interface LinesRequest {
+  readonly feed: SectionFeed;
+  readonly client: WaitingClient;
+  readonly lines: LineListener;
+  /** The numbers of its events so far. */
+  readonly requests: number[];
 }
 
 interface AppendRequestsOptions {
@@ -89,6 +100,7 @@ export class AppendRequests {
   /** The last timestamp, and the reading of this node's clock when it was made. */
   private stamp = { ms: 0, text: '' };
   private readonly records: RecordBatcher;
+  private readonly queue = new TurnQueue();
 
   constructor(private readonly options: AppendRequestsOptions) {
     this.records = new RecordBatcher(options.store);
@@ -114,10 +126,22 @@ export class AppendRequests {
    * keeps their messages: see `submit`.
    */
   appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void {
-    const submit = () => this.submitSections(sections, client, lines);
-    const largest = sections.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries)), 0);
+    const feed = new SectionFeed(sections, this.next());
+    const request = { feed, client, lines: feed.isOrdered ? lines : withFirstRefusal(lines), requests: [] };
+    const submit = () => this.queue.run(() => this.submitSections(request));
+    const largest = sections.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, feed.cost)), 0);
     if (largest === 0) submit();
     else this.options.limit.learn(largest).then(submit, (error: unknown) => lines.failed(error));
+  }
+
+  /** Resolves when every append that was given so far has had a turn with the core. */
+  submitted(): Promise<void> {
+    return new Promise((resolve) =>
+      this.queue.run(() => {
+        resolve();
+        return 0;
+      }),
+    );
   }
 
   /** Null: there is no such entry. */
@@ -167,6 +191,7 @@ export class AppendRequests {
 
   /** Reads what the core asks for, and tells it. */
   load({ request, indexes }: Extract<MasterEffect, { do: 'load' }>): void {
+    if (indexes.length === 0) return this.resume(request);
     const { dispatch, onDamage } = this.options;
     Promise.all(indexes.map((index) => this.records.read(index))).then(
       (read) => dispatch({ type: 'loaded', request, records: read.flat() }),
@@ -180,6 +205,14 @@ export class AppendRequests {
     );
   }
 
+  /** The core continues a large append in the next turn. Another append before it would undo its work. */
+  private resume(request: number): void {
+    this.queue.pushFirst(() => {
+      this.options.dispatch({ type: 'loaded', request, records: [] });
+      return TURN_COST_MAX;
+    });
+  }
+
   private measure(appends: MeasuredAppends | null, answer: Answer): void {
     if (appends === null) return;
     if (answer === GONE) this.options.meter.left(appends);
@@ -189,16 +222,34 @@ export class AppendRequests {
   /** Returns before the wait begins: see `submit`. */
   private submitAppend(entries: readonly NewEntry[], request: AppendTerms, client: WaitingClient): Promise<Told> {
     const submit = () => this.submit(this.appendOf(entries, request), request.timeoutMs, client);
-    const largest = this.unknownSize(entries);
-    return largest === 0 ? submit() : this.options.limit.learn(largest).then(submit);
+    const cost = costOf(entries);
+    const largest = this.unknownSize(entries, cost);
+    if (largest === 0) return this.inTurn(submit, cost);
+    return this.options.limit.learn(largest).then(() => this.inTurn(submit, cost));
   }
 
-  /** Bytes of the largest message of which it is not known whether the broker takes it; 0: none. */
-  private unknownSize(entries: readonly NewEntry[]): number {
+  private inTurn(submit: () => Promise<Told>, cost: number): Promise<Told> {
+    if (this.queue.hasRoom) {
+      this.queue.spend(cost);
+      return submit();
+    }
+    return new Promise((resolve) =>
+      this.queue.push(() => {
+        resolve(submit());
+        return cost;
+      }),
+    );
+  }
+
+  /**
+   * Bytes of the largest message of which it is not known whether the broker takes it; 0: none.
+   * @param cost of the whole request: one that is too large to encode in a turn gets an upper bound
+   */
+  private unknownSize(entries: readonly NewEntry[], cost: number): number {
     const { limit } = this.options;
-    const knownBytes = limit.knownBytes();
+    const enough = cost > TURN_COST_MAX ? MESSAGE_BYTES_MAX : limit.knownBytes();
     return entries.reduce((most, entry) => {
-      const bytes = entryMessageBytes(entry, knownBytes, entries.length);
+      const bytes = entryMessageBytes(entry, enough, entries.length);
       return bytes <= most || limit.isKnown(bytes) ? most : bytes;
     }, 0);
   }
@@ -229,25 +280,20 @@ export class AppendRequests {
     return this.stamp.text;
   }
 
-  /** @param earlier the requests of the sections that earlier turns have submitted */
-  private submitSections(
-    sections: readonly Section[],
-    client: WaitingClient,
-    lines: LineListener,
-    earlier: readonly number[] = [],
-  ): void {
-    const count = sectionsInTurn(sections);
-    const requests = earlier.concat(
-      sections.slice(0, count).flatMap((section) => this.submitSection(section, client, lines)),
-    );
+  /** Submits the sections of one turn, and queues the rest. */
+  private submitSections(request: LinesRequest): number {
+    const { feed, client, requests } = request;
+    const spent = feed.takeTurn((section) => this.submitSection(section, request));
     this.flushSoon();
     this.leaveWith(client, requests);
-    if (count < sections.length)
-      setImmediate(() => this.submitSections(sections.slice(count), client, lines, requests));
+    if (feed.isDone) return spent;
+    if (feed.isOrdered) this.queue.pushFirst(() => this.submitSections(request));
+    else this.queue.push(() => this.submitSections(request));
+    return spent;
   }
 
-  /** @returns the numbers of its requests: one, or one for each piece when the core has split it */
-  private submitSection(section: Section, client: WaitingClient, lines: LineListener): readonly number[] {
+  /** @returns its pieces when the core has split it; otherwise none */
+  private submitSection(section: Section, { client, lines, requests }: LinesRequest): readonly Section[] {
     const { at, entries, timeoutMs, writeConcern } = section;
     const isShared = entries.length > 1;
     const event = this.appendOf(entries, section, isShared);
@@ -255,8 +301,9 @@ export class AppendRequests {
     const wait = this.waitForLines(event.request, { at, count, timeoutMs, writeConcern }, lines);
     this.options.tracing?.begin(event.request, client);
     this.options.dispatch(event);
-    if (wait.split === null) return [event.request];
-    return piecesOf(section, wait.split.lines).flatMap((piece) => this.submitSection(piece, client, lines));
+    if (wait.split !== null) return piecesOf(section, wait.split.lines);
+    requests.push(event.request);
+    return [];
   }
 
   private waitForLines(
@@ -276,9 +323,12 @@ export class AppendRequests {
     return wait;
   }
 
-  private leaveWith(client: WaitingClient, requests: readonly number[]): void {
-    const gone = () => {
-      for (const request of requests) if (this.waiting.has(request)) this.leave(request);
+  private leaveWith(client: WaitingClient, requests: number[]): void {
+    const gone = (): number => {
+      const some = requests.splice(-TURN_COST_MAX);
+      for (const request of some) if (this.waiting.has(request)) this.leave(request);
+      if (requests.length > 0) this.queue.push(gone);
+      return some.length;
     };
     client.onLeave(gone);
     if (client.hasLeft) gone();

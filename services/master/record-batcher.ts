@@ -1,11 +1,15 @@
 /**
  * Reads single records for the comparison of repeated appends. Consecutive ones that are requested in
  * one turn share a read: a retried request has up to 100,000 of them, and a read costs about 0.3 ms.
+ * The reads of scattered records begin over many turns, so that they do not all end in one.
  */
 import type { LogRecord } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
+import { TURN_COST_MAX, TurnQueue } from './turn-queue';
 
 const READ_BYTES_MAX = 2 ** 20;
+/** Of a read besides its records, each of which costs 1. */
+const READ_COST = 16;
 
 interface Run {
   readonly range: { readonly from: number; to: number };
@@ -15,18 +19,28 @@ interface Run {
 export class RecordBatcher {
   /** The run that has not been started, and can still grow. */
   private open: Run | null = null;
+  private readonly queue = new TurnQueue();
 
   constructor(private readonly store: Pick<LogStore, 'read'>) {}
 
   /** Resolves with the record, or with none beyond the end of the log. Rejects as `LogStore.read` does. */
   async read(index: number): Promise<readonly LogRecord[]> {
-    if (this.open?.range.to !== index - 1) {
+    if (this.open?.range.to !== index - 1 || index - this.open.range.from >= TURN_COST_MAX) {
       const range = { from: index, to: index };
-      this.open = { range, records: Promise.resolve().then(() => this.readRun(range)) };
+      this.open = { range, records: Promise.resolve().then(() => this.readInTurn(range)) };
     }
     const { range, records } = this.open;
     range.to = index;
     return (await records).slice(index - range.from, index - range.from + 1);
+  }
+
+  private readInTurn(range: Run['range']): Promise<readonly LogRecord[]> {
+    return new Promise((resolve) =>
+      this.queue.run(() => {
+        resolve(this.readRun(range));
+        return READ_COST + range.to - range.from + 1;
+      }),
+    );
   }
 
   private async readRun(range: Run['range']): Promise<readonly LogRecord[]> {

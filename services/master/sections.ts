@@ -1,8 +1,7 @@
 /** Divides the sections of a request with `atomic=false` among events and turns of the event loop. */
-import type { Section } from './core/append';
 
-/** Stream lookups after which other work gets a turn: some tens of milliseconds on a large index. */
-const TURN_LOOKUPS_MAX = 2_048;
+import type { LineListener, RequestOrder, Section, SectionOutcome } from './core/append';
+import { costOf, TURN_COST_MAX } from './turn-queue';
 
 /**
  * The pieces of a section that the core has split, in order: each of `lines` alone, and the runs
@@ -21,16 +20,70 @@ export function piecesOf(section: Section, lines?: readonly number[]): readonly 
   return pieces;
 }
 
-/**
- * How many of the sections to submit in this turn. A request with `Rlog-Order` is never divided:
- * its successor could arrive between two turns and overtake its rest.
- */
-export function sectionsInTurn(sections: readonly Section[]): number {
-  let lookups = 0;
-  for (const [at, { entries, order }] of sections.entries()) {
-    if (order !== undefined) break;
-    if (lookups >= TURN_LOOKUPS_MAX) return at;
-    for (const { stream } of entries) if (stream !== undefined) lookups += 1;
+/** Splits at most triple the cost of a request. Up to this cost it is never divided. */
+const UNDIVIDED_COST_MAX = TURN_COST_MAX / 2;
+
+/** The sections of one request that the core has not been given. It keeps no other. */
+export class SectionFeed {
+  /** The request has `Rlog-Order`: its successor must not overtake its rest. */
+  readonly isOrdered: boolean;
+  /** The next one is last. */
+  private readonly left: Section[];
+  /** Of all sections. */
+  readonly cost: number;
+  /** Null: the request takes one turn. */
+  private order: RequestOrder | null;
+
+  /**
+   * A request that is divided has an order, its own or one that no other request shares. So the core
+   * appends no line after one that it has refused, or lost with a failed write, in an earlier turn.
+   * @param request unique in this process
+   */
+  constructor(sections: readonly Section[], request: number) {
+    const order = sections[0]?.order;
+    this.isOrdered = order !== undefined;
+    this.left = [...sections].reverse();
+    this.cost = sections.reduce((sum, { entries }) => sum + costOf(entries), 0);
+    this.order = this.cost > UNDIVIDED_COST_MAX ? (order ?? privateOrder(request)) : null;
   }
-  return sections.length;
+
+  get isDone(): boolean {
+    return this.left.length === 0;
+  }
+
+  /**
+   * Submits the sections of one turn, and returns their cost.
+   * @param submit returns the pieces of a section that the core has split, which come next
+   */
+  takeTurn(submit: (section: Section) => readonly Section[]): number {
+    const { order } = this;
+    let spent = 0;
+    while (!this.isDone && (order === null || spent < TURN_COST_MAX)) {
+      const section = this.left.pop() as Section;
+      spent += costOf(section.entries);
+      const pieces = submit(order === null ? section : { ...section, order });
+      this.left.push(...[...pieces].reverse());
+    }
+    if (order !== null) this.order = { ...order, isContinued: true };
+    return spent;
+  }
+}
+
+/** For a request without `Rlog-Order`: a line that its private order refuses gets the refusal that caused it. */
+export function withFirstRefusal(lines: LineListener): LineListener {
+  let first: Extract<SectionOutcome, { outcome: 'refused' }> | null = null;
+  return {
+    failed: (error) => lines.failed(error),
+    told(at, count, outcome) {
+      if (outcome.outcome !== 'refused') return lines.told(at, count, outcome);
+      first ??= outcome;
+      const { problem, detail, retryAfterS } = outcome.problem === 'out-of-order' ? first : outcome;
+      lines.told(at, count, { ...outcome, problem, detail, retryAfterS });
+    },
+  };
+}
+
+/** No client's producer has a name with "#". */
+function privateOrder(request: number): RequestOrder {
+  return { producer: `#${request}`, request: 1, after: 0, isFailStop: false, follows: null };
 }

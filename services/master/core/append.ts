@@ -31,6 +31,8 @@ export interface RequestOrder {
   readonly after: number;
   /** No line is appended behind one that this request did not append. */
   readonly isFailStop: boolean;
+  /** Earlier lines of this request were decided in an earlier turn. Left out: none were. */
+  readonly isContinued?: true;
   /** An entry that has to be in the log still; null: none. */
   readonly follows: { readonly seq: number; readonly epoch: number } | null;
 }

@@ -29,12 +29,13 @@ export class Producers {
    * @param history differs whenever accepted entries may have left the log
    * @returns whether its new entries may be appended now
    */
-  admit({ producer, request, after }: RequestOrder, history: string): boolean {
+  admit({ producer, request, after, isContinued }: RequestOrder, history: string): boolean {
     if (history !== this.history) this.byName.clear();
     this.history = history;
     const { latest, accepted } = this.byName.get(producer) ?? { latest: 0, accepted: 0 };
     if (request <= latest) return request === latest && request === accepted;
-    if (after > accepted) return false;
+    // The earlier lines of a continued request were refused, or may have left the log.
+    if (after > accepted || isContinued === true) return false;
     this.byName.delete(producer);
     this.byName.set(producer, { latest: request, accepted: request });
     if (this.byName.size > PRODUCERS_MAX) this.byName.delete(this.byName.keys().next().value as string);

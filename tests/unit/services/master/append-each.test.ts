@@ -9,6 +9,7 @@ import pino from 'pino';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
+import type { LineListener } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { entryOf } from '#protocol/record';
 import type { EntriesMessage } from '#protocol/wire/messages';
@@ -17,6 +18,7 @@ import { MemoryLogStore } from '#storage/memory';
 import { eventually } from '#tests/support/eventually';
 import type { Answer, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
+import { countingTurns, mostInOneTurn } from '#tests/support/slices';
 
 /** The events of the last broker that a node made, and what was published to it. */
 let events: MasterBrokerEvents | null = null;
@@ -173,11 +175,11 @@ describe('a line of a request with atomic=false', () => {
   });
 
   it('shares one group of the log with the others, in their order', async () => {
-    const lines = Array.from({ length: 3_000 }, (_, at) => ({ message: `m${at}`, ...(at % 7 === 0 ? { w: 1 } : {}) }));
+    const lines = Array.from({ length: 2_000 }, (_, at) => ({ message: `m${at}`, ...(at % 7 === 0 ? { w: 1 } : {}) }));
     const answers = linesOf(await post(lines));
     expect(answers.map(({ message }) => message)).toEqual(lines.map(({ message }) => message));
     expect(await messages()).toEqual(lines.map(({ message }) => message));
-    expect(store.groups).toEqual([3_000]);
+    expect(store.groups).toEqual([2_000]);
   });
 
   it('costs only itself when it is bad', async () => {
@@ -597,5 +599,96 @@ describe('appends to streams', () => {
       expect(errors.map(({ path }) => path.replace('line 1: ', '')).sort()).toEqual(Object.keys(bad).sort());
     }
     expect(await entries()).toEqual([]);
+  });
+});
+
+describe('a large request', () => {
+  const CLIENT = { hasLeft: false, onLeave: () => undefined };
+  const TERMS = { writeConcern: 1, timeoutMs: null } as const;
+  const ORDER = { producer: 'p', request: 1, after: 0, isFailStop: false, follows: null };
+  const entriesOf = (length: number, first = 0) =>
+    Array.from({ length }, (_, at) => ({ id: `id-${first + at}`, message: '' }));
+
+  /** Five sections of 1,024 lines. Resolves with the outcome of each. */
+  function appendSections(more = {}): Promise<string[]> {
+    const sections = [0, 1, 2, 3, 4].map((at) => ({ at, entries: entriesOf(1_024, at * 1_024), ...TERMS, ...more }));
+    return new Promise((resolve, failed) => {
+      const outcomes = new Map<number, string>();
+      const told: LineListener['told'] = (at, _, outcome) => {
+        outcomes.set(at, 'problem' in outcome ? outcome.problem : outcome.outcome);
+        if (outcomes.size === 5) resolve(sections.map((each) => outcomes.get(each.at) ?? ''));
+      };
+      node.appendEach(sections, CLIENT, { told, failed });
+    });
+  }
+
+  it.each([
+    ['atomic', ''],
+    ['atomic=false', '?atomic=false'],
+  ])('%s: looks up a bounded number of ids per turn, and so does its retry', async (_, query) => {
+    await start();
+    const body = entriesOf(12_000).map((entry) => `${JSON.stringify(entry)}\n`);
+    const turns: number[] = [];
+    await countingTurns(async (turn) => {
+      const seqOfId = store.seqOfId.bind(store);
+      store.seqOfId = (id) => {
+        turns.push(turn());
+        return seqOfId(id);
+      };
+      for (const _attempt of [1, 2])
+        await service.ask({ method: 'POST', path: `/messages${query}`, headers: NDJSON, body: body.join('') });
+    });
+    expect(node.reader.position().head).toBe(12_000);
+    expect(mostInOneTurn(turns)).toBeLessThanOrEqual(6_144);
+  });
+
+  it('that is atomic keeps its place, its request id and its single write', async () => {
+    await start();
+    const all = node.appendAll({ entries: entriesOf(5_000), ...TERMS, requestId: 'large' }, CLIENT);
+    const next = node.append({ id: null, message: '', ...TERMS }, CLIENT);
+    expect([await all, await next]).toMatchObject([{ first: 1, last: 5_000 }, { seq: 5_001 }]);
+    expect(store.groups).toEqual([5_000, 1]);
+    expect(node.history(5_000)?.requestId).toBe('large');
+  });
+
+  it('with atomic=false lets other appends pass', async () => {
+    await start();
+    const lines = appendSections();
+    expect(await node.append({ id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 4_097 });
+    await lines;
+  });
+
+  it('with Rlog-Order is not overtaken by its successor', async () => {
+    await start();
+    const lines = appendSections({ order: ORDER });
+    const order = { ...ORDER, request: 2, after: 1 };
+    expect(await node.append({ id: null, message: '', ...TERMS, order }, CLIENT)).toMatchObject({ seq: 5_121 });
+    await lines;
+  });
+
+  it.each([
+    ['out-of-order', { order: ORDER }],
+    ['storage', {}],
+  ])('appends nothing after lines that a failed write has removed: %s', async (problem, more) => {
+    await start();
+    store.failNext = true;
+    const outcomes = await appendSections(more);
+    expect(outcomes).not.toContain('acknowledged');
+    expect(outcomes.at(-1)).toBe(problem);
+  });
+
+  it('is not needed to fill a turn: a burst of long messages takes several, in order', async () => {
+    await start();
+    const turns: number[] = [];
+    const outcomes = await countingTurns((turn) => {
+      store.seqOfId = () => {
+        turns.push(turn());
+        return null;
+      };
+      const message = 'x'.repeat(2 ** 20);
+      return Promise.all(entriesOf(6).map(({ id }) => node.append({ id, message, ...TERMS }, CLIENT)));
+    });
+    expect(outcomes).toMatchObject([1, 2, 3, 4, 5, 6].map((seq) => ({ seq })));
+    expect(mostInOneTurn(turns)).toBe(2);
   });
 });

@@ -1,4 +1,4 @@
-import { piecesOf, sectionsInTurn } from '#master/sections';
+import { piecesOf, SectionFeed } from '#master/sections';
 
 const section = (messages, more = {}) => ({
   at: 10,
@@ -15,8 +15,15 @@ test.each([
   expect(pieces.map(({ at, entries }) => at + entries.map(({ message }) => message).join('')).join(' ')).toBe(expected);
 });
 
-test('an ordered request takes one turn, so that its successor cannot overtake it', () => {
-  const five = (more) => Array(5).fill(section('x'.repeat(1_024), more));
-  expect(sectionsInTurn(five({}))).toBe(2);
-  expect(sectionsInTurn(five({ order: { producer: 'p', request: 1 } }))).toBe(5);
+test('the pieces of a split section come next, and count towards the turn', () => {
+  const feed = new SectionFeed([section('x'.repeat(1_024)), section('y', { at: 5_000 })], 1);
+  const submitted: number[] = [];
+  const submit = (each) => {
+    submitted.push(each.at);
+    return each.entries.length > 1 ? piecesOf(each) : [];
+  };
+  feed.takeTurn(submit);
+  expect(submitted).toEqual([10, ...Array.from({ length: 1_024 }, (_, at) => 10 + at)]);
+  feed.takeTurn(submit);
+  expect([submitted.at(-1), feed.isDone]).toEqual([5_000, true]);
 });
