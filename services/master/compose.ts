@@ -44,6 +44,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     append: (request, client) => requests.append(request, client),
     appendAll: (request, client) => requests.appendAll(request, client),
     appendEach: (sections, client, lines) => requests.appendEach(sections, client, lines),
+    submitted: () => requests.submitted(),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
     confirmRead: () => reads.ask((request) => ({ type: 'readIndex', request })),
     replication: (seq) => view.replication(seq),

@@ -148,6 +148,8 @@ export interface MasterPort {
   appendAll(request: BulkRequest, client: WaitingClient): Promise<BulkOutcome>;
   /** As `append`, for each entry of the sections: in order, and each on its own. Never throws. */
   appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void;
+  /** Resolves when every append that was given so far has had a turn with the core. Never rejects. */
+  submitted(): Promise<void>;
   /**
    * As `append`, for an entry that is in the log: waits until the write concern is met.
    * @returns null for a seq that readers do not see

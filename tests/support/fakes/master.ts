@@ -75,6 +75,10 @@ export class FakeMaster implements MasterPort {
     return { outcome: 'acknowledged', repeated: false, first, last, count: entries.length, w: 1, acks: ['master'] };
   }
 
+  submitted(): Promise<void> {
+    return Promise.resolve();
+  }
+
   /** Each entry ends as the same append alone. */
   appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void {
     for (const { at, entries, writeConcern, timeoutMs } of sections)
