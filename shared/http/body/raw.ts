@@ -10,6 +10,7 @@ import type { Readable } from 'node:stream';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '../problem';
+import { SlicedBodies } from './sliced';
 import { ParseTurns } from './turns';
 
 /** The bytes of the body, or the problem to answer with. */
@@ -22,6 +23,8 @@ type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
 export class BodyBudget {
   /** A complete body stays in the budget until its turn. */
   readonly turns = new ParseTurns();
+  /** So does a body that is parsed in slices, until its last one. */
+  readonly sliced: SlicedBodies = new SlicedBodies(this);
   private used = 0;
 
   constructor(private readonly bytesMax: number) {}

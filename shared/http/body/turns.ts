@@ -12,6 +12,7 @@ const TURN_BYTES = 64 * 1024;
 export class ParseTurns {
   private spent = 0;
   private isTurnOpen = false;
+  private holds = 0;
   private readonly waiting: { readonly bytes: number; readonly admit: () => void }[] = [];
 
   /** Calls `admit` at once if this turn has room, and otherwise in a later one. */
@@ -20,8 +21,19 @@ export class ParseTurns {
     this.admitSome();
   }
 
+  /** Admits no body until `done` settles. */
+  async holdUntil(done: Promise<void>): Promise<void> {
+    this.holds += 1;
+    try {
+      await done;
+    } finally {
+      this.holds -= 1;
+      this.admitSome();
+    }
+  }
+
   private admitSome(): void {
-    while (this.spent < TURN_BYTES) {
+    while (this.spent < TURN_BYTES && this.holds === 0) {
       const next = this.waiting.shift();
       if (next === undefined) break;
       this.spent += next.bytes;

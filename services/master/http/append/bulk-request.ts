@@ -6,12 +6,13 @@
  * is spent here. A good line costs its `JSON.parse` and two checks; only a bad line costs more.
  */
 import { isUtf8 } from 'node:buffer';
+import type { Sliced } from '#http/body/sliced';
 import type { RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import { FIELD_RULES, fieldFaults, NEW_ENTRY_FIELDS, type NewEntry, newEntryOf } from '#protocol/entry';
 import { everyLine, FAULTS_EXPLAINED_MAX, type ParsedLine } from './lines';
 
-/** Largest number of entries in one request. Other requests wait while it is parsed and stored. */
+/** Largest number of entries in one request. One step of the core adds all of them to the log. */
 export const BULK_LINES_MAX = 100_000;
 
 /** A fault in one line. */
@@ -39,15 +40,13 @@ export type BulkBody =
   | { readonly tooMany: number };
 
 /** Parses a body. `messageBytesMax`: largest message, in UTF-8 bytes. */
-export function parseBulkBody(body: Buffer, messageBytesMax: number): BulkBody {
+export function* parseBulkBody(body: Buffer, messageBytesMax: number): Sliced<BulkBody> {
   if (!isUtf8(body)) return { faults: [{ path: '', message: 'the body is not UTF-8' }] };
-  const reader = new LineReader();
-  if (!everyLine(body, (parsed, line) => reader.read(line, parsed))) return { tooMany: BULK_LINES_MAX };
-  const { entries, lines, faults } = reader;
-  for (const fault of repeatedIds(reader)) faults.push(fault);
-  if (faults.length > 0) return { faults: faults.sort((a, b) => a.line - b.line) };
+  const reader = new LineReader(messageBytesMax);
+  if (!(yield* everyLine(body, (parsed, line) => reader.read(line, parsed)))) return { tooMany: BULK_LINES_MAX };
+  const { entries, lines, faults, largeLines } = reader;
+  if (faults.length > 0) return { faults };
   if (entries.length === 0) return { faults: [NO_LINE] };
-  const largeLines = lines.filter((_, at) => isLarger(entries[at]?.message ?? '', messageBytesMax));
   return largeLines.length > 0 ? { largeLines } : { entries, lines };
 }
 
@@ -55,8 +54,12 @@ class LineReader implements BulkLines {
   readonly entries: NewEntry[] = [];
   readonly lines: number[] = [];
   readonly faults: LineFault[] = [];
-  hasIds = false;
+  readonly largeLines: number[] = [];
+  /** The first line with each id. */
+  private readonly idLines = new Map<string, number>();
   private count = 0;
+
+  constructor(private readonly messageBytesMax: number) {}
 
   /** @returns false when the body has too many lines */
   read(line: number, parsed: ParsedLine): boolean {
@@ -82,26 +85,16 @@ class LineReader implements BulkLines {
   private take(line: number, entry: NewEntry): void {
     this.entries.push(entry);
     this.lines.push(line);
-    this.hasIds ||= entry.id !== null;
+    if (isLarger(entry.message, this.messageBytesMax)) this.largeLines.push(line);
+    if (entry.id === null) return;
+    const first = this.idLines.get(entry.id);
+    if (first === undefined) this.idLines.set(entry.id, line);
+    else this.fault(line, 'id', `is the id of line ${first} too`);
   }
 
   private fault(line: number, path: string, message: string): void {
     this.faults.push({ path: path === '' ? `line ${line}` : `line ${line}: ${path}`, message, line });
   }
-}
-
-function repeatedIds({ entries, lines, hasIds }: BulkLines & { readonly hasIds: boolean }): LineFault[] {
-  if (!hasIds) return [];
-  const faults: LineFault[] = [];
-  const firstLines = new Map<string, number>();
-  for (const [at, { id }] of entries.entries()) {
-    if (id === null) continue;
-    const line = lines[at] ?? 0;
-    const first = firstLines.get(id);
-    if (first === undefined) firstLines.set(id, line);
-    else faults.push({ path: `line ${line}: id`, message: `is the id of line ${first} too`, line });
-  }
-  return faults;
 }
 
 /**

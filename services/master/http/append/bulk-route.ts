@@ -6,6 +6,7 @@
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { readRawBody } from '#http/body/raw';
+import type { Sliced } from '#http/body/sliced';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
@@ -61,9 +62,33 @@ async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
   const faults = [...headerFaults(ctx), ...orderFaults, ...('faults' in wait ? wait.faults : [])];
   const message = formatFault(body.bytes);
   if (message !== null) return { problem: invalidRequest([...faults, { path: '', message }]) };
-  if (!('faults' in wait) && faults.length === 0 && !wait.atomic)
-    return beginEach(ctx, body.bytes, wait, order, options);
-  const parsed = parseBulkBody(body.bytes, options.messageBytesMax);
+  const work =
+    !('faults' in wait) && faults.length === 0 && !wait.atomic
+      ? beginEach(ctx, body.bytes, wait, order, options)
+      : beginAll(ctx, body.bytes, { wait, order, faults }, options);
+  const { budget, master } = options;
+  return budget.sliced.run({
+    work,
+    bytes: body.bytes.length,
+    key: order?.producer,
+    handedOver: () => master.submitted(),
+  });
+}
+
+/** What a request says outside its body. */
+interface BulkHead {
+  readonly wait: ReturnType<typeof parseBulkQuery>;
+  readonly order: AppendRequest['order'];
+  readonly faults: readonly RequestFault[];
+}
+
+function* beginAll(
+  ctx: Context,
+  body: Buffer,
+  { wait, order, faults }: BulkHead,
+  options: AppendOptions,
+): Sliced<Begun> {
+  const parsed = yield* parseBulkBody(body, options.messageBytesMax);
   if ('faults' in parsed) return { problem: badLines([...faults, ...parsed.faults]) };
   if ('faults' in wait || faults.length > 0) return { problem: invalidRequest(faults) };
   if (!('entries' in parsed)) return { problem: problemOf(parsed, options) };
@@ -82,18 +107,18 @@ function bulkQueryOf(ctx: Context): ReturnType<typeof parseBulkQuery> {
   return lastQuery.parsed;
 }
 
-function beginEach(
+function* beginEach(
   ctx: Context,
   body: Buffer,
   { query, writeConcern, timeoutMs }: BulkQuery,
   order: AppendRequest['order'],
   options: AppendOptions,
-): Begun {
+): Sliced<Begun> {
   if (order?.isFailStop === true && order.after > 0) return { problem: invalidRequest([OVERLAPPING_FAIL_STOP]) };
   const { defaultWriteConcern, messageBytesMax } = options;
   const requestId = requestIdOf(ctx);
   const defaults = { query, writeConcern, timeoutMs, order, defaultWriteConcern, messageBytesMax, requestId };
-  const lines = parseSeparateBody(body, defaults);
+  const lines = yield* parseSeparateBody(body, defaults);
   if (lines === null) return { problem: tooManyLines(BULK_LINES_MAX) };
   if (lines.count === 0) return { problem: invalidRequest([NO_LINE]) };
   const { count, ids, problems } = lines;

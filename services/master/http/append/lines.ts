@@ -1,6 +1,7 @@
 /** Splits an NDJSON body into lines and parses each, for both modes of a bulk append. */
 import { isUtf8 } from 'node:buffer';
 import { isUtf16, textOf, UTF16_FAULT } from '#http/body/json';
+import type { Sliced } from '#http/body/sliced';
 import { unquoteNumbers } from '#master/appends/request';
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 
@@ -14,6 +15,10 @@ const ARRAY_HINT = "send one element per line, as jq -c '.[]' prints them";
 const SNIFFED_BYTES = 4_096;
 const LINE_FEED = 0x0a;
 const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
+
+/** A slice ends with the line that reaches one of these. The worst lines take some 50 ms for either. */
+export const SLICE_BYTES = 256 * 1024;
+export const SLICE_LINES_MAX = 1_024;
 
 /**
  * Recognizes a body that is not NDJSON at all; null for any other. It must fail as a whole, because
@@ -33,27 +38,68 @@ export function formatFault(body: Buffer): string | null {
  * Visits each line that is not blank, with its number from 1. Returns false as soon as `visit` does.
  * No array of lines is built: a body can have millions of empty ones.
  */
-export function everyLine(body: Buffer, visit: (parsed: ParsedLine, line: number) => boolean): boolean {
-  const isValid = isUtf8(body);
-  // Latin-1 keeps every byte, so that each line can be decoded on its own.
-  const text = isValid ? textOf(body) : body.toString('latin1');
-  const parse = isValid ? parseLine : parseLineBytes;
-  let line = 1;
-  let start = 0;
-  for (let at = 0; at < text.length; at += 1) {
-    const code = text.charCodeAt(at);
-    if (code === LINE_FEED) {
-      line += 1;
-      start = at + 1;
-    } else if (code > 0x20 || !BLANKS.includes(code)) {
-      const feed = text.indexOf('\n', at);
-      const end = feed < 0 ? text.length : feed;
-      const parsed = parse(text.slice(start, end));
-      if (parsed !== null && !visit(parsed, line)) return false;
-      at = end - 1;
-    }
+export function* everyLine(body: Buffer, visit: (parsed: ParsedLine, line: number) => boolean): Sliced<boolean> {
+  const lines = new LineCursor(body);
+  for (;;) {
+    if (!lines.visitSlice(visit)) return false;
+    if (lines.isDone) return true;
+    yield;
   }
-  return true;
+}
+
+/** Decodes a body piece by piece, each of whole lines. */
+class LineCursor {
+  private readonly isValid: boolean;
+  /** Bytes of the body up to the end of `text`. */
+  private decoded = 0;
+  private text = '';
+  /** Offset in `text`, and number, of the next line. */
+  private start = 0;
+  private line = 1;
+
+  constructor(private readonly body: Buffer) {
+    this.isValid = isUtf8(body);
+  }
+
+  get isDone(): boolean {
+    return this.decoded === this.body.length && this.start >= this.text.length;
+  }
+
+  /** Returns false as soon as `visit` does. */
+  visitSlice(visit: (parsed: ParsedLine, line: number) => boolean): boolean {
+    if (this.start >= this.text.length) this.decodePiece();
+    const { text } = this;
+    const parse = this.isValid ? parseLine : parseLineBytes;
+    let count = 0;
+    for (let at = this.start; at < text.length; at += 1) {
+      const code = text.charCodeAt(at);
+      if (code === LINE_FEED) {
+        this.line += 1;
+        this.start = at + 1;
+      } else if (code > 0x20 || !BLANKS.includes(code)) {
+        if (count === SLICE_LINES_MAX) return true;
+        const feed = text.indexOf('\n', at);
+        const end = feed < 0 ? text.length : feed;
+        const parsed = parse(text.slice(this.start, end));
+        if (parsed !== null && !visit(parsed, this.line)) return false;
+        if (parsed !== null) count += 1;
+        at = end - 1;
+      }
+    }
+    this.start = text.length;
+    return true;
+  }
+
+  private decodePiece(): void {
+    const { body, decoded } = this;
+    const feed = body.indexOf(LINE_FEED, decoded + SLICE_BYTES);
+    this.decoded = feed < 0 ? body.length : feed + 1;
+    this.start = 0;
+    const piece = body.subarray(decoded, this.decoded);
+    // Latin-1 keeps every byte, so that each line can be decoded on its own.
+    if (!this.isValid) this.text = piece.toString('latin1');
+    else this.text = decoded === 0 ? textOf(piece) : piece.toString();
+  }
 }
 
 function parseLineBytes(latin1: string): ParsedLine | null {

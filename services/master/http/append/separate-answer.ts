@@ -7,6 +7,7 @@
  * and a line is formed when the connection has taken those before it.
  */
 import { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import { type Problem, problemBody } from '#http/problem';
 import { CHUNK_BYTES } from '#http/reading/reads';
@@ -46,8 +47,7 @@ export class LineAnswers implements LineListener {
     problems: SeparateLines['problems'],
     private readonly master: MasterPort,
   ) {
-    for (const [at, problem] of problems)
-      this.ended.set(at, { count: 1, outcome: { ...problem, members: { stored: false, ...problem.members } } });
+    for (const [at, outcome] of problems) this.ended.set(at, { count: 1, outcome });
   }
 
   told(at: number, count: number, outcome: SectionOutcome): void {
@@ -100,7 +100,8 @@ export class LineAnswers implements LineListener {
   }
 
   private async textOf(at: number, count: number, outcome: SectionOutcome | Problem): Promise<Buffer> {
-    if (!('outcome' in outcome)) return Buffer.from(lineOf(outcome));
+    if (!('outcome' in outcome))
+      return Buffer.from(lineOf({ ...outcome, members: { stored: false, ...outcome.members } }));
     if (outcome.outcome === 'acknowledged') return this.acknowledged(count, outcome);
     if (outcome.outcome === 'trimmed') {
       const { seq, id, compared } = outcome;
@@ -172,5 +173,9 @@ const PIECES = { objectMode: false, highWaterMark: CHUNK_BYTES };
 
 async function* piecesAfter(first: Buffer, answers: LineAnswers): AsyncGenerator<Buffer> {
   yield first;
-  while (!answers.isDone) yield await answers.next();
+  while (!answers.isDone) {
+    // A socket that takes every piece at once would not end the turn.
+    await nextTurn();
+    yield await answers.next();
+  }
 }

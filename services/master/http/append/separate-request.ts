@@ -7,6 +7,7 @@
  * each. A line that says no more than a bulk append's costs no more to read. For all other lines
  * the rules of a single append are asked, so that both have the same faults.
  */
+import type { Sliced } from '#http/body/sliced';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { Query } from '#http/query';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
@@ -50,9 +51,9 @@ export interface SeparateLines {
 }
 
 /** @returns null when the body has more than `BULK_LINES_MAX` lines */
-export function parseSeparateBody(body: Buffer, defaults: LineDefaults): SeparateLines | null {
+export function* parseSeparateBody(body: Buffer, defaults: LineDefaults): Sliced<SeparateLines | null> {
   const reader = new SeparateReader(defaults);
-  const isWithinLimit = everyLine(body, (parsed) => {
+  const isWithinLimit = yield* everyLine(body, (parsed) => {
     reader.read(parsed);
     return reader.count <= BULK_LINES_MAX;
   });

@@ -4,6 +4,7 @@ import { parseSeparateBody } from '#master/http/append/separate-request';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
+import { runSlices } from '#tests/support/slices';
 
 const DEFAULTS = {
   query: {},
@@ -13,7 +14,8 @@ const DEFAULTS = {
   messageBytesMax: 1_000,
   requestId: 'r',
 };
-const separately = (body: string) => parseSeparateBody(Buffer.from(body), DEFAULTS);
+const separately = (body: string) => runSlices(parseSeparateBody(Buffer.from(body), DEFAULTS)).result;
+const inBulk = (body: string) => runSlices(parseBulkBody(Buffer.from(body), 1_000));
 const entriesIn = (body: string) => separately(body)?.sections.flatMap(({ entries }) => entries);
 
 test('both modes find every message and every bad line, however the file was saved', () => {
@@ -31,7 +33,7 @@ test('both modes find every message and every bad line, however the file was sav
       const entries = lines.filter(({ kind }) => kind === 'good').map(({ message }) => ({ message, id: null }));
       expect(entriesIn(body)).toEqual(entries);
       expect(separately(body)?.problems.size).toBe(numbers('bad').length);
-      const bulk = parseBulkBody(Buffer.from(body), 1_000);
+      const bulk = inBulk(body).result;
       const reported = 'faults' in bulk ? bulk.faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])) : [];
       expect([...new Set(reported)]).toEqual(numbers('bad'));
       if (reported.length === 0 && entries.length > 0) expect(bulk).toEqual({ entries, lines: numbers('good') });
@@ -50,7 +52,33 @@ test('numbers in a line may be quoted, and strings stay strings', () => {
   const entry = { message: '1', id: '2', stream: '3', expectedVersion: 0, position: 4 };
   const body = JSON.stringify({ ...entry, expectedVersion: '0', position: '4' });
   expect(entriesIn(body)).toEqual([entry]);
-  expect(parseBulkBody(Buffer.from(body), 1_000)).toMatchObject({ entries: [entry] });
+  expect(inBulk(body).result).toMatchObject({ entries: [entry] });
+});
+
+describe('a large body', () => {
+  test.each([
+    ['1,024 short lines', '""\n'.repeat(1_024), 1],
+    ['1,025 short lines', '""\n'.repeat(1_025), 2],
+    ['invalid lines', 'x\n'.repeat(3_000), 3],
+    ['long lines', `"${'é'.repeat(150_000)}"\n`.repeat(3), 3],
+    ['blank lines', '\u00a0\n'.repeat(200_000), 3],
+  ])('of %s is parsed in slices', (_, body, slices) => {
+    expect(inBulk(body).slices).toBe(slices);
+    expect(runSlices(parseSeparateBody(Buffer.from(body), DEFAULTS)).slices).toBe(slices);
+  });
+
+  test('keeps its messages and line numbers across slices', () => {
+    const messages = Array.from({ length: 5_000 }, (_, at) => `${at}${'é😀'.repeat(at % 40)}`);
+    expect(inBulk(messages.map((message) => JSON.stringify(message)).join('\r\n\n')).result).toEqual({
+      entries: messages.map((message) => ({ message, id: null })),
+      lines: messages.map((_, at) => 2 * at + 1),
+    });
+  });
+
+  test('may have a byte order mark only at its start', () => {
+    const { result } = inBulk(`\ufeff""${' '.repeat(300_000)}\n\ufeff""`);
+    expect(result).toMatchObject({ faults: [{ line: 2 }] });
+  });
 });
 
 describe('over HTTP', () => {
