@@ -47,10 +47,10 @@ const SINGLE = { headers: { 'Content-Type': 'application/json' }, status: 400 };
 export const WORST_BODIES: readonly WorstBody[] = [
   { id: 'minimal', title: '100,000 empty messages', build: minimal, status: 201 },
   { id: 'events', title: '100,000 events with ids', build: events, status: 201 },
-  { id: 'events-retry', title: 'the same again', build: null, status: 200 },
-  { id: 'events-retry-each', title: 'the same again, atomic=false', build: null, ...SEPARATE },
+  { id: 'events-retry', title: 'a retry of those events', build: null, status: 200 },
+  { id: 'events-retry-each', title: 'a retry of those events, atomic=false', build: null, ...SEPARATE },
   { id: 'headers', title: '32 new header names per line', build: headerNames, status: 201 },
-  { id: 'headers-retry', title: 'the same again', build: null, status: 200 },
+  { id: 'headers-retry', title: 'a retry of those header lines', build: null, status: 200 },
   {
     id: 'streams',
     title: '100,000 positions in 1,000 streams, gzip',
@@ -85,9 +85,9 @@ export const WORST_BODIES: readonly WorstBody[] = [
     ...SEPARATE,
   },
   { id: 'invalid', title: '100,000 invalid lines', build: notJson, status: 400 },
-  { id: 'invalid-each', title: 'the same, atomic=false', build: null, ...SEPARATE },
+  { id: 'invalid-each', title: '100,000 invalid lines, atomic=false', build: null, ...SEPARATE },
   { id: 'unknown', title: '16,000 unknown names per line', build: unknownNames, status: 400 },
-  { id: 'unknown-each', title: 'the same, atomic=false', build: null, ...SEPARATE },
+  { id: 'unknown-each', title: '16,000 unknown names per line, atomic=false', build: null, ...SEPARATE },
   { id: 'blank', title: '16 MiB of blank lines', build: () => Buffer.alloc(BYTES_MAX, '\u00a0\n '), status: 400 },
   {
     id: 'single-escapes',
