@@ -4,6 +4,7 @@
  */
 
 import type { NewEntry } from '#protocol/entry';
+import type { LogRecord } from '#protocol/record';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { MemberStatus } from './members/failure-detector';
 
@@ -167,6 +168,13 @@ export type ConcernOutcome =
 export interface BulkRequest extends AppendTerms {
   /** At least one; no id twice. */
   readonly entries: readonly NewEntry[];
+}
+
+/** The first entries of an append, encoded in earlier steps (admission/draft.ts). */
+export interface Encoded {
+  readonly records: readonly LogRecord[];
+  /** Those whose id the client chose. */
+  readonly byId: Map<string, LogRecord>;
 }
 
 /** How a bulk append ends. */

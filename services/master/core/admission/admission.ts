@@ -29,7 +29,7 @@
 import type { LogRecord } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
-import { isUnmetCondition } from '../append';
+import { type Encoded, isUnmetCondition } from '../append';
 import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
@@ -62,7 +62,7 @@ interface TakesRequests {
   /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
   encode(event: Append, versions: Admitted['versions'], slice: { start: number; end: number }): readonly LogRecord[];
   /** Gives the entries their seqs and appends them. `encoded`: the results of `encode`, in order. */
-  append(event: Append, out: MasterEffect[], versions: Admitted['versions'], encoded?: readonly LogRecord[]): void;
+  append(event: Append, out: MasterEffect[], versions: Admitted['versions'], encoded?: Encoded): void;
   /** @returns false when the log has no such entry */
   await(wait: EntryWait, out: MasterEffect[]): boolean;
   timeOut(request: number, out: MasterEffect[]): void;
@@ -232,7 +232,7 @@ export class Admission {
     }
     if (moment.reign === null || records.length === entries.length) return { is: 'new' };
     const slice = { start: records.length, end: sliceEnd(entries, records.length) };
-    records.push(...moment.reign.encode(event, draft.versions, slice));
+    draft.add(moment.reign.encode(event, draft.versions, slice), entries);
     return 'paused';
   }
 
@@ -282,7 +282,7 @@ export class Admission {
     }
     // The driver promises no `flush` for the step in which a reading ends.
     const isResumed = wasKnown || draft !== null;
-    reign?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict.versions, draft?.records);
+    reign?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict.versions, draft ?? undefined);
     if (isExpired) reign?.timeOut(request, out);
   }
 

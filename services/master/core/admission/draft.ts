@@ -6,7 +6,9 @@
  * A draft is discarded, and the work begins again, when the log changes under it. The driver holds
  * other appends back meanwhile (turn-queue.ts), which only makes that rare.
  */
+import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
+import type { Encoded } from '../append';
 import type { Admitted, LogEnd } from './conditions';
 import { Findings } from './idempotency';
 
@@ -15,18 +17,28 @@ interface DraftedLog extends Pick<LogEnd, 'outline' | 'lastSeq' | 'cuts'> {
   readonly epoch: { readonly reign: string };
 }
 
-export class Draft {
+export class Draft implements Encoded {
   readonly findings = new Findings();
   /** Null: the conditions have not been checked. */
   versions: Admitted['versions'] | null = null;
   /** The first entries, encoded for the seqs after `lastSeq`. */
   readonly records: LogRecord[] = [];
+  readonly byId = new Map<string, LogRecord>();
   private readonly history: string;
   private readonly lastSeq: number;
 
   constructor(private readonly log: DraftedLog) {
     this.history = historyOf(log);
     this.lastSeq = log.lastSeq;
+  }
+
+  /** Takes the records of the next entries of the append. */
+  add(records: readonly LogRecord[], entries: readonly NewEntry[]): void {
+    for (const record of records) {
+      const id = entries[this.records.length]?.id ?? null;
+      if (id !== null) this.byId.set(id, record);
+      this.records.push(record);
+    }
   }
 
   /** A known id stays known while the log grows. A new id may have been taken, and so may the seqs. */

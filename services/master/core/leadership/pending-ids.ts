@@ -12,7 +12,7 @@ import type { StreamPlace } from '#protocol/stream';
 
 /** Ids that clients chose, each with its record, and the newest entry of each stream. */
 export class PendingIds {
-  private readonly byId = new Map<string, LogRecord>();
+  private byId = new Map<string, LogRecord>();
   private readonly heads = new Map<string, StreamPlace>();
 
   get(id: string): LogRecord | null {
@@ -21,6 +21,13 @@ export class PendingIds {
 
   add(id: string, record: LogRecord): void {
     this.byId.set(id, record);
+  }
+
+  /** Takes the map over. Only the smaller of the two is copied: a unit can have 100,000 ids. */
+  addAll(byId: Map<string, LogRecord>): void {
+    const [small, large] = byId.size < this.byId.size ? [byId, this.byId] : [this.byId, byId];
+    for (const [id, record] of small) large.set(id, record);
+    this.byId = large;
   }
 
   headOf(stream: string): StreamPlace | null {

@@ -27,6 +27,7 @@ import { trace } from '#protocol/trace';
 import { majorityIndex, sameVoter } from '#protocol/voters';
 import type { EpochId, Sender } from '#protocol/wire/messages';
 import { majority, nodeCount, requiredAcks } from '#protocol/write-concern';
+import type { Encoded } from '../append';
 import type { Answer, Append, ChangeMember, MasterEffect } from '../events';
 import { AwaitedRecords } from './awaited-records';
 import { PendingChanges } from './pending-changes';
@@ -173,9 +174,9 @@ export class Reign {
   /**
    * Gives the entries their seqs and appends them; their client waits for the last one. The caller
    * has passed the gates. Throws when there is no entry.
-   * @param encoded the records of the first entries, from `encode`; no entry was appended since
+   * @param encoded from `encode`; no entry was appended since
    */
-  append(event: Append, out: MasterEffect[], versions: Versions = [], encoded: readonly LogRecord[] = []): void {
+  append(event: Append, out: MasterEffect[], versions: Versions = [], encoded?: Encoded): void {
     const { request, writeConcern, deferFlush: holds = false } = event;
     const records = this.records(event, versions, encoded);
     const last = records.at(-1);
@@ -388,18 +389,20 @@ export class Reign {
     this.reads.end(problem, out);
   }
 
-  private records(event: Append, versions: Versions, encoded: readonly LogRecord[]): readonly LogRecord[] {
+  private records(event: Append, versions: Versions, encoded: Encoded | undefined): readonly LogRecord[] {
     const { entries } = event;
-    const { lastIndex } = this.parts.log.outline;
-    const rest = this.encode(event, versions, { start: encoded.length, end: entries.length });
-    // A control record that was appended meanwhile takes an index, which is not in a record's bytes.
-    const placed = encoded.map((record, at) => movedTo(lastIndex + 1 + at, record));
-    const records = placed.length === 0 ? rest : placed.concat(rest);
-    for (const [at, record] of records.entries()) {
-      const id = entries[at]?.id ?? null;
-      if (id !== null) this.parts.pending.add(id, record);
-      this.parts.pending.addHead(record);
+    const { log, pending } = this.parts;
+    const start = encoded?.records.length ?? 0;
+    const rest = this.encode(event, versions, { start, end: entries.length });
+    for (const [at, record] of rest.entries()) {
+      const id = entries[start + at]?.id ?? null;
+      if (id !== null) pending.add(id, record);
     }
+    if (encoded !== undefined) pending.addAll(encoded.byId);
+    // A control record that was appended meanwhile takes an index, which is not in a record's bytes.
+    const first = log.outline.lastIndex + 1;
+    const records = encoded?.records.map((record, at) => movedTo(first + at, record)).concat(rest) ?? rest;
+    for (const record of records) pending.addHead(record);
     return records;
   }
 

@@ -489,6 +489,14 @@ describe('an append of several slices', () => {
     expect(places()).toEqual(from(1));
   });
 
+  test('has its ids known before it is durable, and so have earlier appends', () => {
+    desk.append([A]);
+    desk.append(LARGE);
+    steps(7);
+    const clashes = ['a', 'id-2099'].map((id) => desk.answerTo(desk.append([{ id, message: 'other' }])));
+    expect(clashes).toMatchObject([1, 2_101].map((seq) => ({ outcome: 'id-conflict', seq })));
+  });
+
   test('is encoded again when another append takes its seqs', () => {
     drafted();
     desk.append([A]);
