@@ -122,11 +122,11 @@ describe.each([
   });
 });
 
-test('a force discards an incomplete unit, and its plan does not count it', () => {
-  const cluster = ready();
-  // Before the append, so that the unit is never committed.
-  cluster.kill(TWO);
+// With some seeds, the survivor hears that the unit is committed before its own write fails.
+test.each([1, 2, 3, 4, 8])('a force discards an incomplete unit, and its plan does not count it (%i)', (seed) => {
+  const cluster = ready({ seed });
   split(cluster, [ONE]);
+  cluster.kill(TWO);
   loseMaster(cluster);
   cluster.wipe('master');
   cluster.start('master');

@@ -11,9 +11,8 @@
  * Invariants:
  *
  * - `durableIndex` ≤ `outline.lastIndex`, and they are equal exactly when `isIdle`.
- * - `commitIndex` never falls, and is learned up to `outline.lastIndex`. It may be above
- *   `durableIndex`, and after a failed write even above `outline.lastIndex`: other nodes hold
- *   the committed records.
+ * - `commitIndex` is learned up to `outline.lastIndex`, so it may be above `durableIndex`. It falls
+ *   only with a failed write, and never below `durableCommitIndex`.
  * - No record at or below `durableCommitIndex` is ever removed.
  * - The visible head and `commitIndex` lie between units (units.ts), or at the base: a trim may
  *   split a unit.
@@ -289,9 +288,13 @@ export class ReplicaLog {
     return this.groups.isCurrent(generation);
   }
 
-  /** A write failed: removes the records that are not durable. */
+  /**
+   * A write failed: removes the records that are not durable, and forgets that they are committed. A
+   * force may put other records in their places.
+   */
   dropUnstored(): void {
     this.truncateAfter(this.durableIndex);
+    this.committed = this.durableCommitIndex;
   }
 
   /**

@@ -112,12 +112,12 @@ describe('a failed write', () => {
     expect(log.recordStored(later, 2)).toHaveLength(1);
   });
 
-  test('leaves the commit index as it was learned, and what may be saved of it at the durable end', () => {
+  test('forgets that the records which it removes are committed', () => {
     const log = logOf([1]);
     log.append(next(recordsOf([1]), 1));
     log.recordCommit(2);
     log.dropUnstored();
-    expect([log.commitIndex, log.durableCommitIndex, log.commitSeq]).toEqual([2, 1, 0]);
+    expect([log.commitIndex, log.durableCommitIndex, log.commitSeq]).toEqual([1, 1, 0]);
   });
 });
 
@@ -333,6 +333,7 @@ class Pair {
   private dropUnstored(): void {
     this.log.dropUnstored();
     this.forgetAfter(this.oracle.durable);
+    this.oracle.commit = Math.min(this.oracle.commit, this.oracle.durable);
   }
 
   /** Until the log is idle, which a cut asks for. */

@@ -77,7 +77,9 @@ test('a committed unit stays hidden until all of it is durable, also across a fa
   log.dropUnstored();
   expect(log).toMatchObject({ durableSeq: 3, durableCommitIndex: 5, wholeSeq: 3 });
   store(log, 8);
-  expect(log).toMatchObject({ durableSeq: 6, durableCommitIndex: 8 });
+  expect(log).toMatchObject({ durableSeq: 6, durableCommitIndex: 5 });
+  log.recordCommit(8);
+  expect(log.durableCommitIndex).toBe(8);
 });
 
 test('a truncation lowers the head, and the next incomplete unit is hidden', () => {
