@@ -27,6 +27,7 @@ export class StallWatch {
   private isDiskStalled = false;
   /** The members need not be looked at before this time. */
   private heardUntil = 0;
+  private tickedAt = 0;
   private write = { durableIndex: -1, since: 0, isReported: false };
   private readonly timeoutMs: number;
 
@@ -55,6 +56,9 @@ export class StallWatch {
     const { isIdle, durableIndex } = this.parts.log;
     if (isIdle || durableIndex !== this.write.durableIndex)
       this.write = { durableIndex, since: now, isReported: false };
+    // While this process did not run, it could not learn that the write has ended.
+    else if (now - this.tickedAt > WRITE_SHARE * this.timeoutMs) this.write.since += now - this.tickedAt;
+    this.tickedAt = now;
     const storingMs = Math.round(now - this.write.since);
     this.isDiskStalled = storingMs >= WRITE_SHARE * this.timeoutMs;
     if (storingMs < this.timeoutMs || this.write.isReported) return;
