@@ -110,6 +110,11 @@ export class AmqpChannel {
     return this.endReason;
   }
 
+  /** Largest frame that the broker accepts. A message's properties must fit into one. */
+  get frameBytesMax(): number {
+    return (this.connection.model.connection as unknown as { readonly frameMax: number }).frameMax;
+  }
+
   declareQueue(queue: string, options: QueueOptions): Promise<void> {
     return this.request(`declare queue ${queue}`, (reply) => this.raw().assertQueue(queue, options, reply));
   }
@@ -163,6 +168,19 @@ export class AmqpChannel {
       }
     };
     return this.request(`consume ${queue}`, (reply) => this.raw().consume(queue, take, options, reply));
+  }
+
+  /** Takes one message (basic.get); null: the queue has none ready. */
+  async get(queue: string, options: { readonly noAck: boolean }): Promise<ConsumeMessage | null> {
+    let message = null as ConsumeMessage | null;
+    await this.request(`get from ${queue}`, (reply) =>
+      this.raw().get(queue, options, (error, got) => {
+        if (got) message = got as unknown as ConsumeMessage;
+        reply(error);
+      }),
+    );
+    if (message !== null && !options.noAck) this.settlements.recordDelivered(message.fields.deliveryTag);
+    return message;
   }
 
   /** Ends a consumer; what it was given stays with this channel, to be settled. */

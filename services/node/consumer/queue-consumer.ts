@@ -35,7 +35,7 @@ export class DeliveryHandle implements WaitingClient {
 
   /** `closed`: called once. The content is not kept: it has been read. */
   constructor(
-    private readonly channel: AmqpChannel,
+    private readonly channel: Pick<AmqpChannel, 'ack' | 'requeue'>,
     private readonly delivery: Pick<ConsumeMessage, 'fields'>,
     private readonly closed: () => void,
   ) {}

@@ -75,6 +75,7 @@ export class QueueBroker {
         return !over.signal.aborted;
       },
       signal: over.signal,
+      consume: { reason: null },
       openChannel: open,
       onThrowAwayChannel: async <T>(_: string, step: (channel: AmqpChannel) => Promise<T>) => step(await open()),
     };
@@ -105,6 +106,7 @@ export class QueueBroker {
 }
 
 class FakeChannel {
+  readonly frameBytesMax = 131_072;
   reason: AmqpError | null = null;
   readonly ended: Promise<AmqpError>;
   private readonly unsettled = new Map<number, { queue: FakeQueue; message: QueuedMessage }>();
