@@ -1,7 +1,8 @@
 /**
- * Limits the nesting of a delivery's headers. amqplib decodes tables recursively, and one frame has
- * room for enough levels to overflow the stack. That would close the connection at every redelivery.
- * Such headers are replaced by a marker, so that the consumer can reject the message.
+ * Replaces headers that cannot be used by a marker, so that the consumer can reject their message.
+ * amqplib closes the connection if it cannot decode a header, and would do so at every redelivery.
+ * It does decode any nesting, but one frame has room for enough levels to overflow the stack of
+ * code that walks the headers.
  *
  * amqplib has no hook for this, so its private `recvFrame` is wrapped.
  */
@@ -10,37 +11,53 @@ import { JSON_DEPTH_MAX } from '#protocol/bounded-json';
 
 /** The only header of a delivery whose own were nested too deeply. */
 export const TOO_DEEP_HEADER = 'rlog-headers-too-deep';
+/** The only header of a delivery whose own could not be decoded. */
+export const UNDECODABLE_HEADER = 'rlog-headers-undecodable';
 
-type Frame = false | { readonly fields?: { headers?: unknown } };
+interface Frame {
+  readonly fields?: { headers?: unknown };
+}
+
+interface RawFrame {
+  readonly type: number;
+  readonly payload: Buffer;
+}
 
 interface Receiver {
   /** Received bytes, from the start of the next frame. */
-  rest: Buffer;
-  recvFrame?(): Frame;
+  readonly unparsed: { readonly bytes: Buffer };
+  recvFrame?(): Frame | false;
 }
 
-/** The layout of a content header frame (AMQP 0-9-1, 4.2.6.1). */
-const CONTENT_HEADER = { type: 2, flagsAt: 19, propertiesAt: 21 };
-const FLAGS = { contentType: 0x8000, contentEncoding: 0x4000 };
+interface Framing {
+  parseFrame(bytes: Buffer): RawFrame | false;
+  decodeFrame(frame: RawFrame): Frame;
+}
+
+/** The layout of a content header's payload (AMQP 0-9-1, 4.2.6.1). */
+const CONTENT_HEADER = { type: 2, flagsAt: 12, propertiesAt: 14 };
+const FLAGS = { contentType: 0x8000, contentEncoding: 0x4000, headers: 0x2000 };
 
 /** Needed once in a process. */
 export function limitHeaderDepth(): void {
-  const path = join(dirname(require.resolve('amqplib')), 'lib/connection.js');
-  const { Connection } = require(path) as { readonly Connection?: { readonly prototype: Receiver } };
+  const lib = join(dirname(require.resolve('amqplib')), 'lib');
+  const { Connection } = require(join(lib, 'connection.js')) as { Connection?: { readonly prototype: Receiver } };
+  const { parseFrame, decodeFrame } = require(join(lib, 'frame.js')) as Framing;
   const receive = Connection?.prototype.recvFrame;
   if (Connection === undefined || receive === undefined) return;
-  Connection.prototype.recvFrame = function (this: Receiver): Frame {
-    const bytes = this.rest;
+  Connection.prototype.recvFrame = function (this: Receiver): Frame | false {
+    const { bytes } = this.unparsed;
     try {
       const frame = receive.call(this);
       if (frame !== false && frame.fields && isDeeper(frame.fields.headers, JSON_DEPTH_MAX))
         frame.fields.headers = { [TOO_DEEP_HEADER]: '' };
       return frame;
     } catch (error) {
-      if (bytes[0] !== CONTENT_HEADER.type || !String(error).includes('call stack')) throw error;
-      maskHeaders(bytes);
-      this.rest = bytes;
-      return receive.call(this);
+      // amqplib has already moved past a whole frame.
+      const raw = parseFrame(bytes);
+      if (raw === false || raw.type !== CONTENT_HEADER.type || this.unparsed.bytes === bytes) throw error;
+      const frame = decodeFrame({ ...raw, payload: withoutHeaders(raw.payload) });
+      return { ...frame, fields: { ...frame.fields, headers: { [UNDECODABLE_HEADER]: '' } } };
     }
   };
 }
@@ -50,13 +67,11 @@ function isDeeper(value: unknown, levels: number): boolean {
   return levels === 0 || Object.values(value).some((member) => isDeeper(member, levels - 1));
 }
 
-/** Overwrites the table with one string field of the same size, so that the other properties stay in place. */
-function maskHeaders(frame: Buffer): void {
-  const flags = frame.readUInt16BE(CONTENT_HEADER.flagsAt);
+function withoutHeaders(payload: Buffer): Buffer {
+  const flags = payload.readUInt16BE(CONTENT_HEADER.flagsAt);
   let at = CONTENT_HEADER.propertiesAt;
-  for (const flag of [FLAGS.contentType, FLAGS.contentEncoding]) if (flags & flag) at += 1 + frame.readUInt8(at);
-  const table = frame.subarray(at + 4, at + 4 + frame.readUInt32BE(at)).fill(' ');
-  table.writeUInt8(TOO_DEEP_HEADER.length);
-  const lengthAt = 1 + table.write(`${TOO_DEEP_HEADER}S`, 1);
-  table.writeUInt32BE(table.length - lengthAt - 4, lengthAt);
+  for (const flag of [FLAGS.contentType, FLAGS.contentEncoding]) if (flags & flag) at += 1 + payload.readUInt8(at);
+  const shorter = Buffer.concat([payload.subarray(0, at), payload.subarray(at + 4 + payload.readUInt32BE(at))]);
+  shorter.writeUInt16BE(flags & ~FLAGS.headers, CONTENT_HEADER.flagsAt);
+  return shorter;
 }

@@ -4,7 +4,7 @@
  * Values are only converted here; `fieldFaults` checks them.
  */
 
-import { TOO_DEEP_HEADER } from '#amqp/header-depth';
+import { TOO_DEEP_HEADER, UNDECODABLE_HEADER } from '#amqp/header-depth';
 import type { RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import { JSON_DEPTH_MAX, parseBoundedJson } from '#protocol/bounded-json';
@@ -41,6 +41,7 @@ export function fieldsIn(headers: Headers): HeaderFields {
 
 /** Unknown `rlog-` headers, and values in which decoding has replaced invalid bytes. */
 export function headerFaults(headers: Headers): readonly RequestFault[] {
+  if (UNDECODABLE_HEADER in headers) return [{ path: '', message: 'the headers cannot be decoded' }];
   if (TOO_DEEP_HEADER in headers)
     return [{ path: '', message: `the headers are nested deeper than ${JSON_DEPTH_MAX} levels` }];
   const unknown = Object.keys(headers).filter((name) => hasPrefix(name) && !NAMES.includes(name));

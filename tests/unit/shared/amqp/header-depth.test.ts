@@ -32,3 +32,25 @@ test('deep headers are a fault of their message, and the next frame is decoded',
     expect(faults).toEqual(depth < 64 ? [] : ['the headers are nested deeper than 64 levels']);
   }
 });
+
+function receiving(bytes: Buffer) {
+  limitHeaderDepth();
+  const socket = new PassThrough();
+  socket.write(bytes);
+  return new (lib('connection.js').Connection)(socket);
+}
+
+test('headers that amqplib cannot decode are a fault of their message, and the next frame is decoded', () => {
+  const unknownType = frameWithArrays(1);
+  unknownType.write('?', unknownType.indexOf('deep') + 4);
+  const connection = receiving(Buffer.concat([unknownType, frameWithArrays(1)]));
+  const { fields } = connection.recvFrame();
+  expect(fields).toMatchObject({ contentType: 'text/plain', messageId: 'a' });
+  expect(headerFaults(fields.headers)).toEqual([{ path: '', message: 'the headers cannot be decoded' }]);
+  expect(connection.recvFrame().fields.headers).toEqual({ deep: [] });
+});
+
+test("a broken frame fails with amqplib's own error", () => {
+  const frame = frameWithArrays(1);
+  expect(() => receiving(frame.fill(0, frame.length - 1)).recvFrame()).toThrow('Invalid frame');
+});
