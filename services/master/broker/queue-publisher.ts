@@ -32,6 +32,11 @@ export class QueuePublisher {
     return this.channel.isOpen;
   }
 
+  /** A message's properties must fit into this, or the broker closes the connection. */
+  get frameBytesMax(): number {
+    return this.channel.frameBytesMax;
+  }
+
   /** Why it ended; null while it is open. */
   get reason(): AmqpError | null {
     return this.endReason ?? this.channel.reason;

@@ -9,8 +9,3 @@ const BYTES_MAX = 255;
 export function isShortString(value: unknown): value is string {
   return typeof value === 'string' && Buffer.byteLength(value) <= BYTES_MAX;
 }
-
-/** Those of the properties that can be published. */
-export function shortStringsOf(properties: Readonly<Record<string, unknown>>): object {
-  return Object.fromEntries(Object.entries(properties).filter(([, value]) => isShortString(value)));
-}

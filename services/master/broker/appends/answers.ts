@@ -10,13 +10,19 @@ import { AmqpError } from '#amqp/error';
 import { replyToOf } from '#amqp/wire';
 import { PROBLEM_MEDIA_TYPE, type Problem, problemBody } from '#http/problem';
 import { HEADERS_BYTES_MAX } from '#protocol/stream';
+import { isFalseUuid, isIdProperty } from '../id-properties';
 import type { QueuePublisher } from '../queue-publisher';
-import { isShortString, shortStringsOf } from '../short-string';
+import { isShortString } from '../short-string';
 import { ENTRY_HEADERS } from './entry-headers';
 import { type AppendMessage, askedOf, isQueueOf } from './message';
 
-/** The headers of a rejected message must fit amqplib's 64 KiB, whatever its publisher sent. */
 const COPIED = { headersMax: 16, lengthMax: 1_000 };
+/** amqplib encodes a message's properties in a buffer of this size. */
+const ENCODED_BYTES_MAX = 64 * 1024;
+/** Of a rejected message's frame: its envelope, three short strings and the reason without `detail`. */
+const RESERVED_BYTES = 1024;
+/** A header's name length, type tag and value length. */
+const HEADER_OVERHEAD_BYTES = 6;
 
 /** An answer as HTTP gives it. */
 export interface Answer {
@@ -35,13 +41,23 @@ export async function answerTo(
 ): Promise<void> {
   const replyTo = replyToOf({ properties });
   if (!isShortString(replyTo) || isQueueOf(logName, replyTo)) return;
-  const copied = shortStringsOf({ correlationId: properties.correlationId });
+  const ids = idsOf({ correlationId: properties.correlationId });
   const contentType = status < 300 ? 'application/json' : PROBLEM_MEDIA_TYPE;
   try {
-    await publisher.publish(replyTo, Buffer.from(text), { ...copied, contentType, headers: { status } });
+    await publisher.publish(replyTo, Buffer.from(text), { ...ids, contentType, headers: { ...ids.headers, status } });
   } catch (error) {
     if (!(error instanceof AmqpError) || error.code !== 'nacked') throw error;
   }
+}
+
+/** The ids as properties. One that the broker could not parse becomes a header of the same name. */
+function idsOf({ messageId, correlationId }: { readonly messageId?: unknown; readonly correlationId: unknown }) {
+  const headers = Object.entries({ message_id: messageId, correlation_id: correlationId });
+  return {
+    ...(isIdProperty(messageId) ? { messageId } : {}),
+    ...(isIdProperty(correlationId) ? { correlationId } : {}),
+    headers: Object.fromEntries(headers.filter(([, id]) => isFalseUuid(id))),
+  };
 }
 
 /** The answer with this problem. */
@@ -55,6 +71,21 @@ function copyOf(name: string, text: string): string {
   return isKept ? text : text.slice(0, COPIED.lengthMax);
 }
 
+/** Copies the headers of the append that fit into `bytesMax` bytes. */
+function copiedHeaders(headers: unknown, bytesMax: number): Readonly<Record<string, string>> {
+  const asked = Object.entries(askedOf(headers)).filter(([name]) => isShortString(name));
+  const copied: Record<string, string> = {};
+  let left = bytesMax;
+  for (const [name, value] of asked.slice(0, COPIED.headersMax)) {
+    const text = copyOf(name, String(value));
+    const bytes = HEADER_OVERHEAD_BYTES + Buffer.byteLength(name + text);
+    if (bytes > left) continue;
+    copied[name] = text;
+    left -= bytes;
+  }
+  return copied;
+}
+
 /** Moves a message to the queue of rejected ones. Rejects with an `AmqpError` when it cannot. */
 export function moveTo(
   rejectedQueue: string,
@@ -62,18 +93,17 @@ export function moveTo(
   { problem, publisher }: { readonly problem: Problem; readonly publisher: QueuePublisher },
 ): Promise<void> {
   const { messageId, correlationId, contentType } = properties;
-  const asked = Object.entries(askedOf(properties.headers))
-    .slice(0, COPIED.headersMax)
-    .map(([name, value]) => [name, copyOf(name, String(value))] as const);
   const reason = {
     status: problem.kind.status,
     problem: problem.kind.name,
     detail: problem.detail.slice(0, COPIED.lengthMax),
   };
-  const headers = { ...Object.fromEntries(asked), ...reason };
+  const room = Math.min(publisher.frameBytesMax, ENCODED_BYTES_MAX) - RESERVED_BYTES - Buffer.byteLength(reason.detail);
+  const ids = idsOf({ messageId, correlationId });
   const kept = {
-    ...shortStringsOf({ messageId, correlationId, contentType }),
-    headers,
+    ...ids,
+    ...(isShortString(contentType) ? { contentType } : {}),
+    headers: { ...copiedHeaders(properties.headers, room), ...ids.headers, ...reason },
     persistent: true,
     mandatory: true,
   };

@@ -9,7 +9,7 @@ import type { Options } from 'amqplib/callback_api';
 import type { LogReader } from '#http/reading/log-reader';
 import { entryOf } from '#protocol/record';
 import { type ReignRun, reignRunAt, tokenRest } from '#protocol/resume-token';
-import { isShortString } from '../short-string';
+import { isIdProperty } from '../id-properties';
 
 /** One message, ready to be published. */
 export interface StreamMessage {
@@ -44,10 +44,10 @@ export function streamMessages(
   return messages;
 }
 
-/** An id may be longer than a property; it is in the body too. */
+/** Not every id can be a property; it is in the body too. */
 function messageOf(bytes: Uint8Array, headers: Options.Publish['headers']): StreamMessage {
   const { id } = entryOf(bytes);
-  const messageId = isShortString(id) ? { messageId: id } : {};
+  const messageId = isIdProperty(id) ? { messageId: id } : {};
   return {
     body: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength),
     options: { ...messageId, headers, contentType: 'application/json', mandatory: true },

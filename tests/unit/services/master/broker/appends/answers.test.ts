@@ -15,7 +15,7 @@ test('properties that no longer fit are left out of a reply', async () => {
 });
 
 test('a rejected message keeps its body, and what fits of its properties', async () => {
-  const publisher = { publish: jest.fn() };
+  const publisher = { publish: jest.fn(), frameBytesMax: 131_072 };
   const content = Buffer.from(LONG);
   const properties = { messageId: BINARY, correlationId: 'c', contentType: BINARY, headers: { w: LONG } };
   await moveTo(
