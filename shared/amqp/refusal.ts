@@ -37,3 +37,8 @@ export function remedyOf(said: string): string {
 function quoted(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
+
+/** Whether the broker closed a connection because a channel crashed. Its other 541s state a cause. */
+export function isBrokerCrash(said: string): boolean {
+  return said.includes('541 (INTERNAL-ERROR) with message "INTERNAL_ERROR"');
+}

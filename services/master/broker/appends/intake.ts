@@ -26,8 +26,10 @@ import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Topology } from '#protocol/topology';
 import type { QueuePublisher } from '../queue-publisher';
 import { type Answer, answerTo, moveTo, problemAnswer } from './answers';
+import type { DirectReplies } from './direct-replies';
 import { type Fate, fateOf } from './fate';
 import { type AppendMessage, entryIn, readAppend } from './message';
+import { RemovedDelivery } from './screening';
 
 /** After a refusal. An overload usually ends with the next disk write or publisher confirm. */
 const RETRY: RetryPolicy = { delayMsMin: 2, delayMsMax: 100 };
@@ -46,6 +48,13 @@ const AT_DELIVERY_LIMIT: Problem = {
     'publish it again with the same message_id',
 };
 
+const REMOVED: Problem = {
+  kind: PROBLEM_KINDS.recovering,
+  detail:
+    'a copy of an append that left its queue in place of an undeliverable message and may or may not reach the log; ' +
+    'publish it again with the same message_id',
+};
+
 export interface IntakeOptions {
   readonly master: Pick<MasterPort, 'append' | 'awaitConcern' | 'replication' | 'reader' | 'readiness'>;
   readonly seqOfId: SeqOfId;
@@ -59,6 +68,7 @@ interface IntakeChannel {
   readonly publisher: QueuePublisher;
   /** The queue may have the broker's default delivery limit. */
   readonly hasDeliveryLimit: boolean;
+  readonly directReplies: DirectReplies;
   /** Closes the consumer's channel. */
   readonly close: () => void;
 }
@@ -106,7 +116,8 @@ export class Intake {
       delivery.passTurn = resolve;
     });
     this.held += 1;
-    if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
+    if (handle instanceof RemovedDelivery) void this.copyToRejected(delivery, REMOVED);
+    else if (this.isNearDeliveryLimit(message)) void this.copyToRejected(delivery, AT_DELIVERY_LIMIT);
     await turn;
     if (await this.persist(delivery, () => this.finish(delivery))) handle.settle();
     else this.end();
@@ -204,7 +215,8 @@ export class Intake {
   }
 
   private answer({ message }: Delivery, answer: Answer): Promise<void> {
-    return answerTo(message, answer, { publisher: this.channel.publisher, logName: this.options.logName });
+    const { publisher, directReplies } = this.channel;
+    return directReplies.guard(message, () => answerTo(message, answer, { publisher, logName: this.options.logName }));
   }
 
   private clientOf(delivery: Delivery): WaitingClient {

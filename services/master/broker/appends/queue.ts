@@ -12,13 +12,14 @@
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
-import { QueueConsumer } from '#node/consumer/queue-consumer';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { appendsQueueArguments, type QueueType, rejectedAppendsQueueArguments } from '#protocol/topology';
 import { declareClientQueue } from '../client-queue';
 import { QueuePublisher } from '../queue-publisher';
 import type { SessionWork } from '../session-work';
+import { DirectReplies } from './direct-replies';
 import { Intake, type IntakeOptions } from './intake';
+import { Screening } from './screening';
 
 /** How often it is looked whether the master takes appends. */
 const LOOK_MS = 100;
@@ -55,6 +56,8 @@ export class AppendQueue implements SessionWork {
   /** Resolves when the channel of the last intake that ended is closed. */
   private closing: Promise<void> = Promise.resolve();
   private trouble: string | null = null;
+  private readonly screening = new Screening();
+  private readonly directReplies = new DirectReplies();
 
   constructor(private readonly options: AppendQueueOptions) {}
 
@@ -134,8 +137,8 @@ export class AppendQueue implements SessionWork {
     const close = () => {
       this.closing = consumer.stop();
     };
-    const intake = new Intake(this.options, { publisher, hasDeliveryLimit, close });
-    const consumer = new QueueConsumer(
+    const intake = new Intake(this.options, { publisher, hasDeliveryLimit, directReplies: this.directReplies, close });
+    const consumer = this.screening.consumer(
       { queue, prefetch, isPrefetchFixed: !isClassic, restarted: 'appends.consumer-restarted' },
       {
         delivery: (message, handle) => void intake.take(message, handle).catch(fail),
