@@ -93,7 +93,7 @@ export function appendsQueueArguments(type: QueueType): QueueArguments {
 }
 
 /** Bytes of rejected appends that are kept; the oldest go first. */
-const REJECTED_BYTES_MAX = 64 * 1024 * 1024;
+export const REJECTED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Arguments of the queue of rejected appends. */
 export function rejectedAppendsQueueArguments(type: QueueType): QueueArguments {

@@ -1,21 +1,21 @@
 /**
- * Policies of the broker's operator that take away what this log needs of its queues: what they drop
- * has to be fetched, said again, or waited for. RabbitMQ shows policies in its management API only;
- * over AMQP their effects are seen (holes, queues that are gone), but not the policy.
+ * Reports the policies that can harm the log. RabbitMQ shows policies only in its management API.
+ * Hosted brokers put generous limits on every queue, so a limit is judged by the queue's purpose:
  *
- * The queue of appends holds the only copy of its messages. For it, the arguments that a client
- * declared it with and the broker's default delivery limit are reported too.
+ *     member     never a warning: the member fetches what its queue drops or refuses
+ *     control    a limit that a short backlog of acks, heartbeats and votes can reach
+ *     appends    anything that drops a message, including the queue's arguments and the broker's
+ *                default delivery limit: it holds the only copy
+ *     rejected   anything that drops a message early, or refuses one now, which holds up the appends
  */
 
 import type { Logger } from 'pino';
 import { z } from 'zod';
 import { logEvent } from '#process/logger';
+import { REJECTED_BYTES_MAX } from '#protocol/topology';
 
-/**
- * What a policy must not say of these queues; RabbitMQ takes the lower of a policy's limit and the
- * queue's own.
- */
-const HARMFUL: ReadonlySet<string> = new Set([
+/** The keys of a policy that limit a queue. */
+const LIMITS: ReadonlySet<string> = new Set([
   'delivery-limit',
   'max-length',
   'max-length-bytes',
@@ -24,7 +24,24 @@ const HARMFUL: ReadonlySet<string> = new Set([
   'overflow',
 ]);
 
-export const policySchema = z.object({
+/**
+ * Lower limits are within reach of a node that stalls for a few seconds. The times, in milliseconds,
+ * exceed every timeout of the protocol.
+ */
+const GENEROUS: Readonly<Record<string, number>> = {
+  'max-length': 10_000,
+  'max-length-bytes': 64 * 1024 * 1024,
+  'message-ttl': 10_000,
+  expires: 10_000,
+};
+
+/** A queue that is filled to this share of a limit will soon refuse messages. */
+const NEARLY_FULL = 0.75;
+
+/** A queue in the management API. It has no depth until its broker has reported one. */
+export const queueSchema = z.object({
+  messages: z.number().optional(),
+  message_bytes: z.number().optional(),
   policy: z.string().nullish(),
   operator_policy: z.string().nullish(),
   effective_policy_definition: z.unknown().optional(),
@@ -33,7 +50,8 @@ export const policySchema = z.object({
   delivery_limit: z.unknown().optional(),
 });
 
-type QueueAnswer = z.infer<typeof policySchema>;
+export type QueueAnswer = z.infer<typeof queueSchema>;
+export type QueuePurpose = 'member' | 'control' | 'appends' | 'rejected';
 type Setting = readonly [name: string, value: unknown];
 
 /** A delivery limit that no message reaches. */
@@ -42,17 +60,21 @@ const UNREACHABLE_DELIVERIES = 1_000_000;
 const APPENDS_ADVICE =
   'it can drop confirmed appends; use no TTL, delivery-limit=2000000000, and overflow=reject-publish with a length limit';
 
+const REPORTED: Readonly<Record<QueuePurpose, (answer: QueueAnswer) => readonly Setting[]>> = {
+  member: (answer) => limitsIn(answer.effective_policy_definition),
+  control: (answer) => limitsIn(answer.effective_policy_definition).filter(isTight),
+  appends: settingsThatDrop,
+  rejected: harmfulToRejected,
+};
+
 export class PolicyWatch {
   /** A sentence for each queue that a policy limits. */
-  private readonly limited = new Map<string, string>();
+  private readonly limited = new Map<string, { readonly sentence: string; readonly isWarning: boolean }>();
 
-  constructor(
-    private readonly logger: Logger,
-    private readonly appendsQueue: string | null,
-  ) {}
+  constructor(private readonly logger: Logger) {}
 
   get warnings(): readonly string[] {
-    return [...this.limited.values()];
+    return [...this.limited.values()].filter(({ isWarning }) => isWarning).map(({ sentence }) => sentence);
   }
 
   /** Forgets queues that are not asked for any more. */
@@ -61,9 +83,8 @@ export class PolicyWatch {
   }
 
   /** A queue as the API has it; null: there is none. Each change is logged once. */
-  look(queue: string, answer: QueueAnswer | null): void {
-    const isAppends = queue === this.appendsQueue;
-    const harmful = isAppends ? settingsThatDrop(answer ?? {}) : harmfulIn(answer?.effective_policy_definition);
+  look(queue: string, purpose: QueuePurpose, answer: QueueAnswer | null): void {
+    const harmful = REPORTED[purpose](answer ?? {});
     if (harmful.length === 0) {
       this.limited.delete(queue);
       return;
@@ -71,28 +92,45 @@ export class PolicyWatch {
     const policy = [answer?.policy, answer?.operator_policy].filter((name) => name).join(' and ');
     const said = harmful.map(([key, value]) => `${key}=${String(value)}`).join(', ');
     const cause = policy === '' ? 'an argument or a default of the broker' : `the policy ${policy}`;
-    const advice = isAppends ? APPENDS_ADVICE : "exempt the log's queues from it";
+    const advice = purpose === 'appends' ? APPENDS_ADVICE : "exempt the log's queues from it";
     const sentence = `${cause} limits the queue ${queue} (${said}): ${advice}`;
-    if (this.limited.get(queue) === sentence) return;
-    this.limited.set(queue, sentence);
-    logEvent(this.logger, 'warn', 'queue.policy', { queue, policy, settings: Object.fromEntries(harmful) });
+    if (this.limited.get(queue)?.sentence === sentence) return;
+    const isWarning = purpose !== 'member';
+    this.limited.set(queue, { sentence, isWarning });
+    const facts = { queue, policy, settings: Object.fromEntries(harmful) };
+    logEvent(this.logger, isWarning ? 'warn' : 'info', 'queue.policy', facts);
   }
 }
 
 /** The limits among a policy's keys or a queue's arguments, by their names in a policy. */
-function harmfulIn(table: unknown): readonly Setting[] {
+function limitsIn(table: unknown): readonly Setting[] {
   const settings = typeof table === 'object' && table !== null ? Object.entries(table) : [];
   return settings
     .map(([name, value]): Setting => [name.replace(/^x-/, ''), value])
     .filter(
-      ([name, value]) => HARMFUL.has(name) && !(name === 'delivery-limit' && Number(value) >= UNREACHABLE_DELIVERIES),
+      ([name, value]) => LIMITS.has(name) && !(name === 'delivery-limit' && Number(value) >= UNREACHABLE_DELIVERIES),
     );
+}
+
+function isTight([name, value]: Setting): boolean {
+  return Number(value) < (GENEROUS[name] ?? Number.NEGATIVE_INFINITY);
+}
+
+function harmfulToRejected(answer: QueueAnswer): readonly Setting[] {
+  const { messages = 0, message_bytes: bytes = 0 } = answer;
+  const limits = limitsIn(answer.effective_policy_definition);
+  const lengthMax = Number(new Map(limits).get('max-length') ?? Number.POSITIVE_INFINITY);
+  const isNearlyFull = Math.max(messages / lengthMax, bytes / REJECTED_BYTES_MAX) >= NEARLY_FULL;
+  return limits.filter(([name, value]) => {
+    if (name === 'overflow') return value !== 'drop-head' && isNearlyFull;
+    return !name.startsWith('max-length') || isTight([name, value]);
+  });
 }
 
 /** The limits that drop a confirmed message. A length limit that rejects publishes does not. */
 function settingsThatDrop(answer: QueueAnswer): readonly Setting[] {
   const effective = typeof answer.delivery_limit === 'number' ? { 'delivery-limit': answer.delivery_limit } : {};
-  const settings = [answer.effective_policy_definition, answer.arguments, effective].flatMap(harmfulIn);
+  const settings = [answer.effective_policy_definition, answer.arguments, effective].flatMap(limitsIn);
   const overflows = settings.filter(([name]) => name === 'overflow');
   const rejects = overflows.length > 0 && overflows.every(([, value]) => value === 'reject-publish');
   return [...new Map(settings)].filter(([name]) => {

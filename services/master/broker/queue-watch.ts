@@ -9,10 +9,9 @@
  */
 
 import type { Logger } from 'pino';
-import { z } from 'zod';
 import { logEvent } from '#process/logger';
 import type { Topology } from '#protocol/topology';
-import { PolicyWatch, policySchema } from './policy-watch';
+import { PolicyWatch, type QueueAnswer, type QueuePurpose, queueSchema } from './policy-watch';
 
 /** The state of a member's queue. */
 interface QueueState {
@@ -45,13 +44,6 @@ const ASK_EVERY_MS = 2_000;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
 
-const answerSchema = policySchema.extend({
-  messages: z.number().optional(),
-  message_bytes: z.number().optional(),
-});
-
-type Answer = z.infer<typeof answerSchema>;
-
 interface Seen extends QueueState {
   readonly at: number;
 }
@@ -66,7 +58,7 @@ export class QueueWatch {
   private isReachable: boolean | null = null;
 
   constructor(private readonly options: QueueWatchOptions) {
-    this.policies = new PolicyWatch(options.logger, options.appendQueues?.appendsQueue ?? null);
+    this.policies = new PolicyWatch(options.logger);
   }
 
   /** Policies that take away what the log needs, as sentences. */
@@ -105,12 +97,13 @@ export class QueueWatch {
     const members = this.options.members();
     for (const node of [...this.seen.keys()]) if (!members.includes(node)) this.seen.delete(node);
     const { queueOf, otherQueues, appendQueues } = this.options;
-    const others = [...otherQueues()];
-    if (appendQueues !== null) others.push(appendQueues.appendsQueue, appendQueues.rejectedAppendsQueue);
-    this.policies.keep(new Set([...members.map(queueOf), ...others]));
+    const others = new Map<string, QueuePurpose>(otherQueues().map((queue) => [queue, 'control']));
+    if (appendQueues !== null)
+      others.set(appendQueues.appendsQueue, 'appends').set(appendQueues.rejectedAppendsQueue, 'rejected');
+    this.policies.keep(new Set([...members.map(queueOf), ...others.keys()]));
     const answers = await Promise.all([
-      ...members.map((node) => this.ask(queueOf(node), (answer) => this.take(node, answer))),
-      ...others.map((queue) => this.ask(queue, null)),
+      ...members.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))),
+      ...[...others].map(([queue, purpose]) => this.ask(queue, purpose, null)),
     ]);
     const failure = answers.find((answer) => answer !== null) ?? null;
     this.failure = failure;
@@ -121,14 +114,18 @@ export class QueueWatch {
   }
 
   /** Null, or why there is no answer. `take` null: a queue that need not be there. */
-  private async ask(queue: string, take: ((answer: Answer) => void) | null): Promise<string | null> {
+  private async ask(
+    queue: string,
+    purpose: QueuePurpose,
+    take: ((answer: QueueAnswer) => void) | null,
+  ): Promise<string | null> {
     const { url, authorization } = this.requestFor(queue);
     try {
       const response = await fetch(url, { headers: { authorization }, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
       const isMissing = take === null && response.status === 404;
       if (!response.ok && !isMissing) return `${response.status} ${response.statusText}`;
-      const answer = isMissing ? null : answerSchema.parse(await response.json());
-      this.policies.look(queue, answer);
+      const answer = isMissing ? null : queueSchema.parse(await response.json());
+      this.policies.look(queue, purpose, answer);
       if (answer !== null) take?.(answer);
       return null;
     } catch (error) {
@@ -136,7 +133,7 @@ export class QueueWatch {
     }
   }
 
-  private take(node: string, answer: Answer): void {
+  private take(node: string, answer: QueueAnswer): void {
     const { messages = 0, message_bytes: bytes = 0 } = answer;
     const isFull = messages > 0 && bytes + (2 * bytes) / messages >= this.options.queueBytesMax;
     const before = this.seen.get(node);

@@ -86,10 +86,7 @@ it(
 );
 
 it.each([
-  // Classic queues have no delivery limit.
-  ['a delivery limit', { 'delivery-limit': 1 }, '^LOG\\.entries\\.', 'entries.secondary-1', 'quorum'],
-  ['a message TTL', { 'message-ttl': 60_000 }, '^LOG\\.entries\\.', 'entries.secondary-1', 'classic'],
-  ['an expiry', { expires: 600_000 }, '^LOG\\.entries\\.', 'entries.secondary-1', 'quorum'],
+  ['a short message TTL', { 'message-ttl': 2_000 }, '^LOG\\.control\\.', 'control.secondary-1', 'quorum'],
   ['a length', { 'max-length': 3 }, '^LOG\\.', 'replies', 'classic'],
 ] as const)(
   'a policy that sets %s is named in /health with the queue, until it is gone',
@@ -118,6 +115,26 @@ it.each([
         await append(cluster, 'one', 'all');
       },
     )(),
+  TEST_MS,
+);
+
+it(
+  "Amazon MQ's default policy is logged, and /health stays ok",
+  play(
+    () => ({ MANAGEMENT_URL: broker.management, QUEUE_TYPE: 'quorum', APPEND_QUEUE: 'true' }),
+    async (cluster) => {
+      const name = `hosted-${cluster.log}`;
+      const definition = JSON.stringify({ 'max-length': 500_000, overflow: 'reject-publish' });
+      await broker.ctl('set_policy', '--apply-to', 'queues', name, `^${cluster.log}\\.`, definition);
+      await cluster.start();
+      await cluster.master.process.line('the policy', ({ policy }) => policy === name);
+      await eventually('every queue was checked', async () =>
+        expect((await cluster.master.health<Health>()).broker.policies).toBeUndefined(),
+      );
+      const { status, warning } = await cluster.master.health<Health>();
+      expect({ status, warning }).toEqual({ status: 'ok', warning: undefined });
+    },
+  ),
   TEST_MS,
 );
 

@@ -160,7 +160,7 @@ testWithPrivateNode(
         'the policy',
         ({ msg, policy }) => policy === 'harmful' && msg.startsWith('a policy limits a queue of the log'),
       );
-      expect(warning).toMatchObject({ level: 40, settings: definition });
+      expect(warning).toMatchObject({ level: 30, settings: definition });
       for (let crash = 1; crash <= 4; crash += 1) {
         await cluster.node(VICTIM).kill();
         await clients.burst(30, 2);

@@ -93,21 +93,48 @@ test('what is old is not shown, and an api that is away is said once', async () 
   expect(queues.of('secondary-1')).toBeNull();
 });
 
+test.each([{ 'max-length': 5, overflow: 'reject-publish' }, { 'delivery-limit': 3 }, { 'message-ttl': 1 }])(
+  "the policy %j on a member's queue only causes fetches: it is logged once, and is no warning",
+  async (settings) => {
+    answer.body = { messages: 0, message_bytes: 0, policy: 'theirs', effective_policy_definition: settings };
+    const queues = watch();
+    await queues.askAll();
+    await queues.askAll();
+    expect(queues.warnings).toEqual([]);
+    expect(log.lines.filter(({ event }) => event === 'queue.policy')).toMatchObject([{ level: 30, settings }]);
+  },
+);
+
+test("Amazon MQ's default policy is a warning only while the rejected queue is nearly full", async () => {
+  const policy = { effective_policy_definition: { 'max-length': 500_000, overflow: 'reject-publish' } };
+  answer.body = { ...policy, messages: 1, message_bytes: 1 };
+  const queues = watch({ otherQueues: ['rlog.replies'], appendQueue: true });
+  await queues.askAll();
+  expect(queues.warnings).toEqual([]);
+  for (const depth of [{ messages: 400_000 }, { message_bytes: 60 * 2 ** 20 }]) {
+    answer.body = { ...policy, ...depth };
+    await queues.askAll();
+    expect(queues.warnings).toEqual([expect.stringContaining('rlog.appends.rejected (overflow=reject-publish)')]);
+  }
+});
+
 test.each([
-  [{ 'delivery-limit': 3 }, true],
+  [{ 'delivery-limit': 3 }, false],
+  [{ 'max-length': 500_000, 'max-length-bytes': 2 ** 30, 'message-ttl': 60_000, expires: 60_000 }, false],
+  [{ 'max-length-bytes': 1_000 }, true],
   [{ 'max-length': 100 }, true],
   [{ 'message-ttl': 1 }, true],
   [{ expires: 1 }, true],
   [{ 'ha-mode': 'all' }, false],
   [[], false],
-])('the policy %j is named when it limits the queue: %s', async (definition, named) => {
+])('the policy %j is a warning when it can drop control messages: %s', async (definition, named) => {
   answer.body = { messages: 0, message_bytes: 0, policy: 'theirs', effective_policy_definition: definition };
-  const queues = watch();
+  const queue = 'rlog.replies';
+  const queues = watch({ otherQueues: [queue] });
   await queues.askAll();
   await queues.askAll();
-  const warnings = log.lines.filter(({ msg }) => `${msg}`.includes('policy'));
+  const warnings = log.lines.filter(({ event, level }) => event === 'queue.policy' && level === 40);
   expect(warnings).toHaveLength(named ? 1 : 0);
-  const queue = 'rlog.entries.secondary-1';
   if (named) expect(warnings[0]).toMatchObject({ policy: 'theirs', settings: definition, queue });
   expect(queues.warnings).toEqual(named ? [expect.stringContaining(`theirs limits the queue ${queue}`)] : []);
   answer.body = { messages: 0, message_bytes: 0, effective_policy_definition: {} };
