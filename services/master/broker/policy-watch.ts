@@ -40,6 +40,7 @@ const NEARLY_FULL = 0.75;
 
 /** A queue in the management API. It has no depth until its broker has reported one. */
 export const queueSchema = z.object({
+  state: z.string().nullish(),
   messages: z.number().optional(),
   message_bytes: z.number().optional(),
   policy: z.string().nullish(),

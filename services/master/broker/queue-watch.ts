@@ -3,7 +3,7 @@
  * one: their depth, whether their bound drops the oldest messages, and whether a policy limits
  * them. The state is only for `/health` and the logs.
  *
- *     unknown ──answered──▶ known ──not answered for STALE_MS──▶ unknown (left out of /health)
+ *     unknown ──answered──▶ known ──no depth, or no answer for STALE_MS──▶ unknown (left out)
  *
  * Each change is logged once.
  */
@@ -43,6 +43,8 @@ interface QueueWatchOptions {
 const ASK_EVERY_MS = 2_000;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
+/** In these states a queue reports no depth, and the API shows zeros or old numbers. */
+const SILENT_STATES: readonly unknown[] = ['down', 'crashed', 'stopped', 'minority'];
 
 interface Seen extends QueueState {
   readonly at: number;
@@ -122,6 +124,7 @@ export class QueueWatch {
     const { url, authorization } = this.requestFor(queue);
     try {
       const response = await fetch(url, { headers: { authorization }, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
+      if (response.status === 404) take?.({});
       const isMissing = take === null && response.status === 404;
       if (!response.ok && !isMissing) return `${response.status} ${response.statusText}`;
       const answer = isMissing ? null : queueSchema.parse(await response.json());
@@ -134,7 +137,11 @@ export class QueueWatch {
   }
 
   private take(node: string, answer: QueueAnswer): void {
-    const { messages = 0, message_bytes: bytes = 0 } = answer;
+    const { state, messages, message_bytes: bytes } = answer;
+    if (messages === undefined || bytes === undefined || SILENT_STATES.includes(state)) {
+      this.seen.delete(node);
+      return;
+    }
     const isFull = messages > 0 && bytes + (2 * bytes) / messages >= this.options.queueBytesMax;
     const before = this.seen.get(node);
     const overflowed = messages > 0 && (isFull || (before?.overflowed ?? false));

@@ -161,6 +161,18 @@ test('whether there are policies is not known before the api has answered, nor w
   expect(queues.unknown).toBeNull();
 });
 
+test.each([
+  ['has no statistics yet', { status: 200, body: {} }],
+  ['is on a broker that is down', { status: 200, body: { state: 'down', messages: 0, message_bytes: 0 } }],
+  ['is not known to the api', { status: 404, body: {} }],
+])('the depth of a queue that %s is unknown', async (_, later) => {
+  const queues = watch();
+  await queues.askAll();
+  answer = later;
+  await queues.askAll();
+  expect(queues.of('secondary-1')).toBeNull();
+});
+
 test('an answer that is none is no answer', async () => {
   answer.body = { messages: 'many' };
   const queues = watch();
