@@ -7,7 +7,10 @@
 #
 # Nothing but what runs is in it: no compiler, no development packages, no sources, no curl. There is no `# syntax` line, since
 # fetching another frontend would need a registry that the build otherwise does without.
-ARG NODE_IMAGE=node:24-slim
+ARG NODE_IMAGE=default-base
+
+# Dependabot updates only a literal FROM. This stage is not pulled when NODE_IMAGE names another image.
+FROM node:24-slim AS default-base
 
 # ---- the packages that run. Their install scripts are not needed: no dependency compiles anything.
 FROM ${NODE_IMAGE} AS packages

@@ -126,7 +126,7 @@ services:
     build:
       context: rabbitmq
       args:
-        RABBITMQ_IMAGE: ${RABBITMQ_IMAGE:-rabbitmq:4-management}
+        RABBITMQ_IMAGE: ${RABBITMQ_IMAGE:-default-base}
     # RabbitMQ's node name, and with it the folder of its data, contains the host's name.
     hostname: rabbitmq
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${MANAGEMENT_PORT:-15672}:15672']
@@ -137,7 +137,7 @@ services:
     build:
       context: .
       args:
-        NODE_IMAGE: ${NODE_IMAGE:-node:24-slim}
+        NODE_IMAGE: ${NODE_IMAGE:-default-base}
         REVISION: ${REVISION:-unknown}
     command: [master]
     environment:

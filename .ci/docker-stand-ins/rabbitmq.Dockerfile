@@ -1,4 +1,4 @@
-# Stands in for rabbitmq:4-management where no registry can be reached: the same user, paths, ports, plugins and entry point.
+# Stands in for the official RabbitMQ image where no registry can be reached: the same user, paths, ports, plugins and entry point.
 ARG BASE
 FROM ${BASE}
 # The package would start a server while it is being installed.

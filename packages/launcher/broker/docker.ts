@@ -12,7 +12,8 @@ import { LOGIN, OwnBroker, type StartOptions } from './own-broker';
 import { freePorts } from './ports';
 import { SHARED_CONF } from './private-node';
 
-export const IMAGE = 'rabbitmq:4-management';
+/** As in rabbitmq/Dockerfile: a minor version, because a volume cannot skip one or go back. */
+export const IMAGE = 'rabbitmq:4.4-management';
 
 /** An engine that runs answers within milliseconds. */
 const ENGINE_MS = 3_000;

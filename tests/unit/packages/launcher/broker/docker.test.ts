@@ -27,7 +27,7 @@ describe('pulling the image', () => {
 
   it('asks for the public image by its tag, and says how it goes', async () => {
     expect(await pull('echo "$@"; echo "0a1b: Pull complete"')).toBeUndefined();
-    expect(lines).toEqual(['  pull rabbitmq:4-management', '  0a1b: Pull complete']);
+    expect(lines).toEqual(['  pull rabbitmq:4.4-management', '  0a1b: Pull complete']);
   });
 
   it('fails with what the command says', async () => {
