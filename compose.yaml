@@ -40,7 +40,8 @@ x-broker: &broker
     interval: 3s
     timeout: 10s
     retries: 5
-    start_period: 60s
+    # `up` fails if the broker is not healthy by then. A busy machine, or a cluster that waits for its majority, takes minutes.
+    start_period: 10m
   logging: &logging
     driver: json-file
     options: { max-size: 10m, max-file: '3' }
@@ -258,9 +259,9 @@ services:
     <<: *broker
     profiles: [cluster]
     hostname: rabbitmq-2
-    # One after the other only at the very first start, when somebody must begin the cluster that the others join.
+    # Not `service_healthy`: after a stop, the first broker needs a majority to start. A new broker waits in its entry point.
     depends_on:
-      rabbitmq: { condition: service_healthy }
+      rabbitmq: { condition: service_started }
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${MANAGEMENT_2_PORT:-15673}:15672']
     volumes: ['rabbitmq-2:/var/lib/rabbitmq']
 
@@ -269,7 +270,7 @@ services:
     profiles: [cluster]
     hostname: rabbitmq-3
     depends_on:
-      rabbitmq: { condition: service_healthy }
+      rabbitmq: { condition: service_started }
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${MANAGEMENT_3_PORT:-15674}:15672']
     volumes: ['rabbitmq-3:/var/lib/rabbitmq']
 

@@ -10,6 +10,6 @@ FROM ${RABBITMQ_IMAGE}
 COPY --chmod=644 rabbitmq.conf /etc/rabbitmq/conf.d/50-replicated-log.conf
 COPY --chmod=644 container.conf /etc/rabbitmq/conf.d/60-container.conf
 COPY --chmod=644 enabled_plugins definitions.json /etc/rabbitmq/
-COPY --chmod=755 container-entrypoint.sh container-healthcheck.sh /usr/local/bin/
+COPY --chmod=755 container-entrypoint.sh container-healthcheck.sh container-stream-replicas.sh /usr/local/bin/
 ENTRYPOINT ["container-entrypoint.sh"]
 CMD ["rabbitmq-server"]

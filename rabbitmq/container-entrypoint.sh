@@ -3,7 +3,7 @@
 #
 #   RLOG_PASSWORD, RLOG_MONITOR_PASSWORD, RLOG_ADMIN_PASSWORD   of the users in definitions.json; unset: those written there
 #   RLOG_ERLANG_COOKIE                                          the secret that the brokers of a cluster share
-#   RLOG_PEERS                                                  hosts of all brokers of the cluster, this one among them
+#   RLOG_PEERS                                                  hosts of all brokers, this one among them; the first founds the cluster
 #   RLOG_MEMORY_MIB                                             the container's memory limit
 #
 # RabbitMQ stores salted hashes, never passwords; Erlang makes them, because it is there in every RabbitMQ image.
@@ -42,13 +42,30 @@ if [ -n "${RLOG_ERLANG_COOKIE:-}" ]; then
   chmod 400 "$data/.erlang.cookie"
 fi
 
-# Who may be in the cluster. A broker that starts for the first time joins those of them that it reaches. Only those that have an
-# address now are named: RabbitMQ would wait a dozen seconds for the others, and alone it would wait for nobody.
+listens() { timeout 2 bash -c ": </dev/tcp/$1/$2" 2>/dev/null; }
+is_new() { ! [ -d "$data/mnesia/rabbit@$(hostname)" ]; }
+
+# New brokers that start together can form separate clusters, so they wait for the founder. Members of a cluster must not wait:
+# the founder needs a majority to start.
+founder=${RLOG_PEERS:-$(hostname)}
+founder=${founder%% *}
+if [ "$founder" != "$(hostname)" ]; then
+  if is_new; then
+    echo "waiting for $founder, to join its cluster"
+    until listens "$founder" 5672; do sleep 1; done
+  fi
+  if [ "${1:-}" = rabbitmq-server ]; then (container-stream-replicas.sh &); fi
+fi
+
+# A new broker joins the peers that it reaches. RabbitMQ waits up to half a minute for a named peer that does not answer, such as
+# one that is waiting above. A broker with data needs the peers only if its first start was interrupted.
+is_peer() { if is_new; then listens "$1" 25672; else getent hosts "$1" >/dev/null; fi; }
+
 peers() {
   echo 'cluster_formation.peer_discovery_backend = classic_config'
   number=1
   for host in $RLOG_PEERS; do
-    if [ "$host" = "$(hostname)" ] || getent hosts "$host" >/dev/null; then
+    if [ "$host" = "$(hostname)" ] || is_peer "$host"; then
       echo "cluster_formation.classic_config.nodes.$number = rabbit@$host"
       number=$((number + 1))
     fi
