@@ -74,9 +74,14 @@ x-node: &node
     start_period: 60s
   logging: *logging
 
+# A node connects to the first broker of its list, and skips those that do not exist. The lists differ so that the loss of one
+# broker of the cluster profile disconnects only a minority of the nodes.
+x-brokers:
+  - &home-1 ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog}
+  - &home-2 ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog}
+  - &home-3 ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog}
+
 x-node-environment: &node-environment
-  # All three, one or three of them being there: an address that nobody has is passed over.
-  AMQP_URL: ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog}
   # PUBLIC_URL is for clients outside. The console of a node reads the others by these.
   PEER_URLS: "master=http://master:8000,secondary-1=http://secondary-1:8001,secondary-2=http://secondary-2:8002,\
     secondary-3=http://secondary-3:8003,secondary-4=http://secondary-4:8004,master-standby=http://master-standby:8010,\
@@ -144,6 +149,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: master
+      AMQP_URL: *home-1
       HTTP_PORT: 8000
       PUBLIC_URL: ${MASTER_URL:-http://localhost:${MASTER_PORT:-8000}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${MASTER_PORT:-8000}:8000']
@@ -155,6 +161,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: secondary-1
+      AMQP_URL: *home-2
       HTTP_PORT: 8001
       PUBLIC_URL: ${SECONDARY_1_URL:-http://localhost:${SECONDARY_1_PORT:-8001}}
       DELAY_MS: ${SECONDARY_1_DELAY_MS:-0}
@@ -167,6 +174,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: secondary-2
+      AMQP_URL: *home-3
       HTTP_PORT: 8002
       PUBLIC_URL: ${SECONDARY_2_URL:-http://localhost:${SECONDARY_2_PORT:-8002}}
       DELAY_MS: ${SECONDARY_2_DELAY_MS:-0}
@@ -182,6 +190,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: secondary-3
+      AMQP_URL: *home-2
       HTTP_PORT: 8003
       PUBLIC_URL: ${SECONDARY_3_URL:-http://localhost:${SECONDARY_3_PORT:-8003}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${SECONDARY_3_PORT:-8003}:8003']
@@ -194,6 +203,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: secondary-4
+      AMQP_URL: *home-3
       HTTP_PORT: 8004
       PUBLIC_URL: ${SECONDARY_4_URL:-http://localhost:${SECONDARY_4_PORT:-8004}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${SECONDARY_4_PORT:-8004}:8004']
@@ -206,6 +216,7 @@ services:
     environment:
       <<: *node-environment
       NODE_ID: master-standby
+      AMQP_URL: *home-2
       # It takes the log over and never begins one.
       STANDBY: 'true'
       PROMOTABLE: 'false'
@@ -226,6 +237,7 @@ services:
     environment:
       <<: *equal-environment
       NODE_ID: node-1
+      AMQP_URL: *home-1
       HTTP_PORT: 8021
       PUBLIC_URL: ${NODE_1_URL:-http://localhost:${NODE_1_PORT:-8021}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${NODE_1_PORT:-8021}:8021']
@@ -238,6 +250,7 @@ services:
     environment:
       <<: *equal-environment
       NODE_ID: node-2
+      AMQP_URL: *home-2
       HTTP_PORT: 8022
       PUBLIC_URL: ${NODE_2_URL:-http://localhost:${NODE_2_PORT:-8022}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${NODE_2_PORT:-8022}:8022']
@@ -250,6 +263,7 @@ services:
     environment:
       <<: *equal-environment
       NODE_ID: node-3
+      AMQP_URL: *home-3
       HTTP_PORT: 8023
       PUBLIC_URL: ${NODE_3_URL:-http://localhost:${NODE_3_PORT:-8023}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${NODE_3_PORT:-8023}:8023']

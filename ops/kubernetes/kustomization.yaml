@@ -19,6 +19,8 @@ configMapGenerator:
       # With `all`, every drain and update would block appends that name no write concern.
       - DEFAULT_W=majority
       - QUEUE_TYPE=quorum
+      # The broker frees the lock of a hung master after two missed heartbeats.
+      - AMQP_HEARTBEAT_S=2
       # After the first start: the id that /health shows as `log`.
       - LOG_ID=auto
 

@@ -14,7 +14,12 @@ spec:
       # A node stops within 10 s.
       terminationGracePeriodSeconds: 15
       automountServiceAccountToken: false
+      # One node and its own broker on each host, so that a lost host disconnects no other node.
       affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app.kubernetes.io/name: rabbitmq } }
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
@@ -42,8 +47,14 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             # Redirects name this address, so it must resolve in every namespace.
             - { name: PUBLIC_URL, value: 'http://$(NODE_ID).nodes.$(POD_NAMESPACE).svc:8000' }
+            - name: BROKER_USER
+              valueFrom: { secretKeyRef: { name: rabbitmq-default-user, key: username } }
+            - name: BROKER_PASSWORD
+              valueFrom: { secretKeyRef: { name: rabbitmq-default-user, key: password } }
+            # The broker on this host, then any broker.
             - name: AMQP_URL
-              valueFrom: { secretKeyRef: { name: rabbitmq-default-user, key: connection_string } }
+              value: "amqp://$(BROKER_USER):$(BROKER_PASSWORD)@rabbitmq-local:5672,\
+                amqp://$(BROKER_USER):$(BROKER_PASSWORD)@rabbitmq:5672"
             - { name: MANAGEMENT_URL, value: 'http://rabbitmq:15672' }
             - name: API_TOKEN
               valueFrom: { secretKeyRef: { name: replicated-log, key: api-token } }

@@ -1,4 +1,4 @@
-# The operator makes the Service `rabbitmq`, and the Secret `rabbitmq-default-user` with the address.
+# The operator makes the Service `rabbitmq`, and the Secret `rabbitmq-default-user` with the login.
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -12,11 +12,29 @@ spec:
   persistence:
     storage: 10Gi
   affinity:
+    # A restarted broker returns to a host that has a node. Not required: brokers start first.
+    podAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+        - weight: 100
+          podAffinityTerm:
+            topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: { app: replicated-log }
     podAntiAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
         - topologyKey: kubernetes.io/hostname
           labelSelector:
             matchLabels: { app.kubernetes.io/name: rabbitmq }
+---
+# Reaches only the broker on the client's own host.
+apiVersion: v1
+kind: Service
+metadata:
+  name: rabbitmq-local
+spec:
+  internalTrafficPolicy: Local
+  selector: { app.kubernetes.io/name: rabbitmq }
+  ports: [{ name: amqp, port: 5672 }]
 ---
 # Quorum queues need two of the three brokers. The operator creates no budget.
 apiVersion: policy/v1
