@@ -65,6 +65,77 @@ describe('the cluster profile', () => {
   );
 });
 
+describe('the cluster profile, added to a running broker', () => {
+  let project: ComposeProject;
+  const upWithCluster = () => project.compose(['--profile', 'cluster', 'up', '--detach', '--wait']);
+
+  beforeAll(async () => {
+    const env = { QUEUE_TYPE: 'quorum', COMMITTED_STREAM: 'true', AMQP_HEARTBEAT_S: '30' };
+    project = await ComposeProject.prepare([], env);
+    await project.up();
+  });
+  afterAll(() => project.end());
+
+  it(
+    'gives the committed stream a replica on each new broker',
+    onProject(
+      () => project,
+      async () => {
+        expect((await project.node('master').post({ message: 'one' })).status).toBe(201);
+        await untilStreamIsOn(project, ['rabbitmq']);
+        await upWithCluster();
+        await untilStreamIsOn(project, BROKERS);
+      },
+    ),
+  );
+
+  it(
+    'starts a second time, as one cluster',
+    onProject(
+      () => project,
+      async () => {
+        await project.compose(['--profile', 'cluster', 'down']);
+        await upWithCluster();
+        expect((await project.node('master').post({ message: 'two' })).status).toBe(201);
+        await project.node('secondary-2').untilShows(['one', 'two']);
+        await untilStreamIsOn(project, BROKERS);
+      },
+    ),
+  );
+
+  it(
+    'puts each restarted node on its own broker, with the heartbeat that it asks for',
+    onProject(
+      () => project,
+      async () => {
+        await project.compose(['restart', '--no-deps', ...NODES]);
+        await eventually('the broker lists the connections', async () => {
+          const connections = (await project.management('/connections')).body as readonly Connection[];
+          const found = connections.map(({ client_properties: { connection_name: name }, node, timeout }) =>
+            [name.split(' ')[0], node, timeout].join(' '),
+          );
+          expect(new Set(found)).toEqual(new Set(NODES.map((node, at) => `${node} rabbit@${BROKERS[at]} 30`)));
+        });
+      },
+    ),
+  );
+});
+
+interface Connection {
+  readonly node: string;
+  /** The heartbeat, in seconds. */
+  readonly timeout: number;
+  readonly client_properties: { readonly connection_name: string };
+}
+
+async function untilStreamIsOn(project: ComposeProject, brokers: readonly string[]): Promise<void> {
+  const look = async () => {
+    const { body } = await project.management('/queues/rlog/rlog.committed');
+    expect(new Set((body as { online?: string[] }).online)).toEqual(new Set(brokers.map((host) => `rabbit@${host}`)));
+  };
+  await eventually(`the stream runs on ${brokers.join(', ')}`, look, { withinMs: 120_000 });
+}
+
 describe('the cluster profile with classic queues', () => {
   let project: ComposeProject;
 
