@@ -18,7 +18,7 @@ export interface KnownSecondary {
   readonly id: string;
   readonly status: string;
   readonly httpUrl: string | null;
-  readonly lag?: number;
+  readonly lag?: number | null;
   readonly queue?: { readonly messages: number };
 }
 

@@ -79,7 +79,7 @@ function reasonIn(master: MasterReport | null, { seq, id }: Wanted): string | nu
   const entry = seq ?? (master.waiting.find((each) => each.id === id) ?? master.waiting[0])?.seq;
   if (entry === undefined) return master.closed?.detail ?? null;
   const missing = master.members
-    .filter(({ acked }) => acked < entry)
+    .filter(({ acked }) => acked === null || acked < entry)
     .map((member) => `${member.id} (${member.status})`);
   return missing.length === 0 ? null : `entry ${entry} is not known to be on ${missing.join(', ')}`;
 }

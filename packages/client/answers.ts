@@ -87,8 +87,9 @@ export interface History {
 export interface Member {
   readonly id: string;
   readonly status: string;
-  readonly acked: number;
-  readonly lag: number;
+  /** Both are null until the master has heard the member. */
+  readonly acked: number | null;
+  readonly lag: number | null;
   readonly lastSeenMs: number | null;
   readonly httpUrl?: string | null;
   readonly [more: string]: unknown;

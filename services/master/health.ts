@@ -108,11 +108,13 @@ export function masterReadiness(view: MasterView, shortage: Shortage | null, now
 export function memberHealth(view: MasterView, queues: QueueWatch | null, now: number): readonly MemberHealth[] {
   return view.members.map((id) => {
     const { status, acked, lastSeenMs, left, httpUrl, voter, differsAt } = view.member(now, id);
+    // A standby receives no acks, so its positions are those of an earlier reign.
+    const isKnown = lastSeenMs !== null && view.phaseName !== 'standby';
     const member = {
       id,
       status,
-      acked,
-      lag: view.head - acked,
+      acked: isKnown ? acked : null,
+      lag: isKnown ? view.head - acked : null,
       lastSeenMs,
       httpUrl,
       voter,

@@ -35,10 +35,10 @@ export type MasterChange =
 
 /** A secondary, as `/health` shows it. */
 interface SecondaryHealth extends MissingNode {
-  /** Seq up to which it is known to hold the log; 0: nothing yet. */
-  readonly acked: number;
-  /** Number of entries that it is behind the master. */
-  readonly lag: number;
+  /** Seq up to which it is known to hold the log; 0: nothing yet; null: this master has not heard it. */
+  readonly acked: number | null;
+  /** Number of entries that it is behind the master; null: as `acked`. */
+  readonly lag: number | null;
   /** URL of its HTTP edge; null: not reported yet. */
   readonly httpUrl: string | null;
   /** The depth of its queue; left out if the management API does not report it. */

@@ -45,7 +45,7 @@ export class MasterReporter {
     const health = this.parts.health();
     const members = this.parts.members(now);
     const { head, commit, voters } = view;
-    const acked = members.map((member) => member.acked);
+    const acked = members.flatMap((member) => member.acked ?? []);
     const oldestMs = this.oldest.appendedAt();
     return {
       atMs: this.clock.timeOf(now),

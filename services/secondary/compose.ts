@@ -85,7 +85,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const health = () => {
     const { shortage } = context.store;
     const { warnings } = broker;
-    const edge = { broker: broker.status(), warnings };
+    const edge = { broker: broker.status(), warnings, now: performance.now() };
     return secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage });
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);

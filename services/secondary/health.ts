@@ -24,10 +24,20 @@ interface HealthParts {
   readonly catchUp: CatchUp | null;
   /** Of the disk; null while there is room. */
   readonly shortage: Shortage | null;
+  /** Milliseconds of the core's clock. */
+  readonly now: number;
 }
 
 /** The body of `GET /health`. */
-export function secondaryHealth({ node, view, broker, warnings, catchUp, shortage }: HealthParts): SecondaryHealth {
+export function secondaryHealth({
+  node,
+  view,
+  broker,
+  warnings,
+  catchUp,
+  shortage,
+  now,
+}: HealthParts): SecondaryHealth {
   const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster: met, differsAt } = view;
   const { blocked, consuming, redelivered, dropped, malformed, trouble } = broker;
   const foreign =
@@ -44,7 +54,7 @@ export function secondaryHealth({ node, view, broker, warnings, catchUp, shortag
     first,
     applied,
     head,
-    lag: head - applied,
+    lag: view.leaderAt(now) === null ? null : head - applied,
     buffered: view.buffered,
     ...(shortage === null ? {} : { storage: shortage }),
     broker: { connected: view.isConnected, blocked, consuming, ...(trouble === null ? {} : { trouble }) },

@@ -35,7 +35,13 @@ type Action = (node: string | undefined, context: Context, isSure: boolean) => P
 const ACTIONS: Readonly<Record<string, Action>> = {
   list: async (_, { log, output }) => {
     const members = await log.members();
-    const rows = members.map(({ id, status, voter, acked, lag }) => [id, status, voter ? 'voter' : '-', acked, lag]);
+    const rows = members.map(({ id, status, voter, acked, lag }) => [
+      id,
+      status,
+      voter ? 'voter' : '-',
+      acked ?? '?',
+      lag ?? '?',
+    ]);
     await output.table(members, ['node', 'state', 'vote', 'acked', 'lag'], rows);
   },
   add: async (node, context) => {

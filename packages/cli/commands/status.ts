@@ -18,7 +18,7 @@ export const STATUS = defineCommand(
     options: { '--watch': flag('refresh every second') },
     notes: `Asks the given nodes, the master and all members. "exposed" counts entries that are not on a
 majority yet, and "lag" the entries that a node is missing. "queue" counts the batches, of one or more
-entries each, that recently waited at the broker (needs MANAGEMENT_URL).
+entries each, that recently waited at the broker (needs MANAGEMENT_URL). "?" is unknown.
 Exit code 4: no node answers.
 
 Example:
@@ -60,11 +60,24 @@ function rowOf({ name, url, health, trouble }: SeenNode, known: KnownSecondary |
   const queue = known?.queue?.messages ?? '-';
   // A node that is stopped or disconnected cannot know its own lag.
   const knownLag = known?.status === 'Unknown' ? undefined : known?.lag;
-  if (health === null) return [name, '-', 'unreachable', '-', '-', knownLag ?? '-', '-', queue, trouble];
+  if (health === null) return [name, '-', 'unreachable', '-', '-', knownLag ?? '?', '-', queue, trouble];
   const { role, status, head, applied, commit, lag, exposure } = health;
   const exposed = (exposure as { readonly belowMajority?: number } | undefined)?.belowMajority;
-  const numbers = [applied ?? head, commit, known?.status === 'Healthy' ? lag : (knownLag ?? lag), exposed].map(
-    (each) => (typeof each === 'number' ? each : '-'),
-  );
-  return [name, role, status, ...numbers, queue, url];
+  const lags = known?.status === 'Healthy' ? [lag, knownLag] : [knownLag, lag];
+  const shownLag = role === 'master' ? '-' : numberOr('?', lags[0] ?? lags[1]);
+  return [
+    name,
+    role,
+    status,
+    numberOr('?', applied ?? head),
+    numberOr('-', commit),
+    shownLag,
+    exposed ?? '-',
+    queue,
+    url,
+  ];
+}
+
+function numberOr(otherwise: string, value: unknown): string | number {
+  return typeof value === 'number' ? value : otherwise;
 }

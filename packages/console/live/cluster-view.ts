@@ -85,7 +85,8 @@ function namesOf(known: KnownState, live: readonly Live[], master: MasterReport 
 
 function exposureOf({ exposure }: MasterReport, ageOf: (ms: number) => number): ClusterView['exposure'] {
   const { masterOnly, belowMajority, oldestMs } = exposure;
-  return { masterOnly, belowMajority, oldestMs: oldestMs === null ? 0 : ageOf(oldestMs) };
+  if (oldestMs === null) return { masterOnly, belowMajority, oldestMs: belowMajority === 0 ? 0 : null };
+  return { masterOnly, belowMajority, oldestMs: ageOf(oldestMs) };
 }
 
 interface Around {
@@ -114,7 +115,8 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
     epoch: report?.epoch ?? 0,
     first: report?.first ?? 1,
     applied: own?.applied ?? heard?.acked ?? report?.applied ?? 0,
-    acked: heard?.acked,
+    hasReported: report !== null,
+    acked: heard?.acked ?? undefined,
     commit: report?.commit ?? 0,
     buffered: secondary?.buffered ?? [],
     cut: report?.cut ?? null,

@@ -56,6 +56,8 @@ export interface NodeView {
   readonly first: number;
   /** Seq up to which its own store holds the log without a gap. */
   readonly applied: number;
+  /** False: it has never reported, so `epoch` and `commit` are placeholders, and `applied` is `acked` or 0. */
+  readonly hasReported?: boolean;
   /** Its last ack at the master, read together with the head; left out: unknown. */
   readonly acked?: number | undefined;
   /** Seq up to which it knows entries to be committed. */
@@ -161,7 +163,8 @@ export interface ClusterView {
   readonly exposure: {
     readonly masterOnly: number;
     readonly belowMajority: number;
-    readonly oldestMs: number;
+    /** Null: not known. */
+    readonly oldestMs: number | null;
   } | null;
   /** The oldest ones, at most `WAITING_SHOWN_MAX`. */
   readonly waiting: readonly WaitingAppend[];

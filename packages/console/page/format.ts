@@ -4,9 +4,9 @@ import type { SeqRange } from '#console/model/view';
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const ONE_PLACE = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
 
-/** `1204331` → `1,204,331`. */
-export function count(value: number): string {
-  return WHOLE.format(value);
+/** `1204331` → `1,204,331`; a dash if it is unknown. */
+export function count(value: number | null): string {
+  return value === null ? '–' : WHOLE.format(value);
 }
 
 /** Entries a second, with one decimal place below ten: `0`, `3.5`, `4,980`. */

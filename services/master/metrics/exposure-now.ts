@@ -7,7 +7,7 @@ import type { MasterView } from '../core/view';
 /** Rejects with a `StorageError` when the oldest entry that is not committed cannot be read. */
 export async function exposureNow(
   view: Pick<MasterView, 'head' | 'commit' | 'voters' | 'outline'>,
-  members: readonly { readonly acked: number }[],
+  members: readonly { readonly acked: number | null }[],
   store: Pick<LogStore, 'read'>,
   entryTime: () => number,
 ): Promise<Exposure> {
@@ -16,5 +16,11 @@ export async function exposureNow(
   const records = oldest === null ? [] : await store.read(oldest, { to: oldest, maxBytes: 1, maxRecords: 1 });
   const appendedAt = records.map(({ bytes }) => Date.parse(entryOf(bytes).ts));
   const oldestMs = Math.max(0, ...appendedAt.map((at) => entryTime() - at));
-  return exposure({ head, commit, acked: members.map(({ acked }) => acked), voters: voters.length, oldestMs });
+  return exposure({
+    head,
+    commit,
+    acked: members.flatMap(({ acked }) => acked ?? []),
+    voters: voters.length,
+    oldestMs,
+  });
 }

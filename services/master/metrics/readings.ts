@@ -40,7 +40,9 @@ export function masterReadings(parts: MasterParts): RoleReadings {
     rlog_commit_seq: commit,
     rlog_first_seq: first,
     rlog_retention_clock_faults: parts.retention?.warnings.length ?? 0,
-    rlog_member_lag_entries: members.map(({ id, lag }) => ({ labels: { member: id }, value: lag })),
+    rlog_member_lag_entries: members.flatMap(({ id, lag }) =>
+      lag === null ? [] : { labels: { member: id }, value: lag },
+    ),
     rlog_member_status: isStandby ? [] : statuses(members, view.foreign(now)),
     ...queueReadings(members),
     ...exposureReadings(isStandby ? null : parts.exposure),
@@ -67,7 +69,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
       { labels: { outcome: 'lost' }, value: elections.lost },
     ],
     rlog_quorum_ok: isStandby ? null : Number(quorum.ok && hasVoters),
-    rlog_voters: voters.length,
+    rlog_voters: voters.length === 0 ? null : voters.length,
   };
 }
 

@@ -71,7 +71,7 @@ const SECONDARY = z
 const MEMBER = z.strictObject({
   id: z.string(),
   status: z.enum(['Unknown', 'Healthy', 'Suspected', 'Unhealthy']),
-  acked: WHOLE,
+  acked: WHOLE.nullable(),
   heardMs: TIME.nullable(),
   httpUrl: z.string().nullable(),
   isVoter: z.boolean(),

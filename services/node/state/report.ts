@@ -97,8 +97,8 @@ export interface SecondaryReport extends CommonReport {
 export interface ReportedMember {
   readonly id: string;
   readonly status: 'Unknown' | 'Healthy' | 'Suspected' | 'Unhealthy';
-  /** Up to here it is known to hold the log. */
-  readonly acked: number;
+  /** Up to here it is known to hold the log; null: this master has not heard it. */
+  readonly acked: number | null;
   /** When it was last heard; null: never. */
   readonly heardMs: number | null;
   readonly httpUrl: string | null;

@@ -32,8 +32,8 @@ const HEALTH = z
     epoch: WHOLE,
     first: WHOLE.describe('The first entry that is kept.'),
     applied: WHOLE.describe('Highest seq in its log.'),
-    head: WHOLE.describe("The master's head, as last announced."),
-    lag: WHOLE,
+    head: WHOLE.describe("The master's head, as last announced; at least `applied`."),
+    lag: WHOLE.nullable().describe('Replication lag, in entries; null: no master was heard lately.'),
     buffered: WHOLE.describe('Out-of-order records in the reorder buffer.'),
     storage: SHORTAGE.exactOptional(),
     broker: z.strictObject({

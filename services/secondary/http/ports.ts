@@ -36,7 +36,8 @@ export interface SecondaryHealth {
   readonly applied: number;
   /** The master's head as last announced, never below `applied`. */
   readonly head: number;
-  readonly lag: number;
+  /** Entries behind the master; null: no master was heard lately. */
+  readonly lag: number | null;
   /** Records held in the reorder buffer. */
   readonly buffered: number;
   /** While the disk has less free than DISK_FREE_MIN: entries wait in the queue, and are not acked. */

@@ -54,6 +54,6 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     ],
     rlog_retention_clock_faults: null,
     rlog_quorum_ok: null,
-    rlog_voters: outline.newestConfiguration().members?.voters.length ?? 0,
+    rlog_voters: outline.newestConfiguration().members?.voters.length ?? null,
   };
 }

@@ -16,7 +16,7 @@ const COLUMNS: Readonly<Record<string, (node: NodeView, view: ClusterView) => st
   State: ({ state }) => STATES[state].word,
   Version: ({ setup }) => setup?.version,
   Format: ({ setup }) => setup?.format,
-  'Lag (entries)': (node, { head }) => lagOf(node, head),
+  'Lag (entries)': lagOf,
   'Queue (batches)': ({ queue }) => queue?.messages,
   'Log size': ({ storage }) => storage && bytes(storage.logBytes),
   'Disk free': ({ storage }) => storage && diskText(storage),

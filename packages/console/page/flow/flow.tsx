@@ -4,7 +4,7 @@ import type { BrokerObject, ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
-import { STATES } from '../state/node-states';
+import { positionsOf, STATES } from '../state/node-states';
 import { FlowLayout, type Point } from './layout';
 import './flow.css';
 
@@ -116,7 +116,8 @@ function NodeBox({ node, at, fault }: NodeBoxProps) {
         {word}
         {!node.isVoter && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
         <span class="flow-wide">
-          {node.role === 'master' && ' · master'} · epoch {count(node.epoch)} · seq {count(node.applied)}
+          {node.role === 'master' && ' · master'} · epoch {count(positionsOf(node).epoch)} · seq{' '}
+          {count(positionsOf(node).applied)}
         </span>
       </small>
     </div>

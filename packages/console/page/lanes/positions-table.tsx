@@ -1,7 +1,7 @@
 /** What the lanes show, as a table: for screen readers, and for everybody who wants the numbers. */
 import type { NodeView } from '#console/model/view';
 import { count, range, ranges } from '../format';
-import { STATES } from '../state/node-states';
+import { positionsOf, STATES } from '../state/node-states';
 import { missingOf } from './cells';
 
 interface PositionsTableProps {
@@ -34,8 +34,8 @@ export function PositionsTable({ nodes, head }: PositionsTableProps) {
                   <bdi>{node.id}</bdi>
                 </th>
                 <td>{STATES[node.state].word}</td>
-                <td class="number-cell">{count(node.applied)}</td>
-                <td class="number-cell">{count(node.commit)}</td>
+                <td class="number-cell">{count(positionsOf(node).applied)}</td>
+                <td class="number-cell">{count(positionsOf(node).commit)}</td>
                 <td>{ranges(missingOf(node, head))}</td>
                 <td>{ranges(node.buffered)}</td>
                 <td>{node.cut === null ? 'none' : range(node.cut)}</td>

@@ -1,5 +1,5 @@
 /** How a node's state is shown: a word, and a tone that has a colour and a shape of its own. Pure. */
-import type { NodeState, NodeView } from '#console/model/view';
+import type { ClusterView, NodeState, NodeView } from '#console/model/view';
 
 /** `good` a disc, `warning` a triangle, `bad` a square, `busy` a half disc, `idle` a ring, `odd` a diamond. */
 export type Tone = 'good' | 'warning' | 'bad' | 'busy' | 'idle' | 'odd';
@@ -31,8 +31,15 @@ export function inOrder(nodes: readonly NodeView[]): readonly NodeView[] {
   return [...nodes].sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
 }
 
-/** Entries that a node is missing, by its last known position; null: it has none in this log. */
-export function lagOf(node: NodeView, head: number): number | null {
+/** The node's positions for display; null: unknown. */
+export function positionsOf(node: NodeView): Readonly<Record<'applied' | 'commit' | 'epoch', number | null>> {
+  const { applied, commit, epoch, acked = null } = node;
+  return node.hasReported === false ? { applied: acked, commit: null, epoch: null } : { applied, commit, epoch };
+}
+
+/** Entries that a node is missing, by its last known position; null: that or the head is unknown. */
+export function lagOf(node: NodeView, { master, head }: Pick<ClusterView, 'master' | 'head'>): number | null {
+  if (master === null || positionsOf(node).applied === null) return null;
   const wasNeverSeen = node.lastSeenMs === null && node.epoch === 0 && node.applied === 0;
   // Under load, a node's own report is older than the master's, and would overstate the lag.
   const position = node.state === 'Healthy' ? Math.max(node.applied, node.acked ?? 0) : node.applied;

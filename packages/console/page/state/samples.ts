@@ -37,9 +37,9 @@ export function addSample(samples: readonly Sample[], view: ClusterView): readon
   return [...samples.slice(1 - SAMPLES_MAX), sample];
 }
 
-function sampleOf({ atMs, head, nodes, answered }: ClusterView): Sample {
+function sampleOf({ atMs, master, head, nodes, answered }: ClusterView): Sample {
   const known = nodes.filter(({ state }) => state !== 'unreachable' && state !== 'stopped');
-  const lags = new Map(nodes.map((node) => [node.id, lagOf(node, head)]));
+  const lags = new Map(nodes.map((node) => [node.id, lagOf(node, { master, head })]));
   return { atMs, head, lags, applied: new Map(known.map(({ id, applied }) => [id, applied])), answered };
 }
 

@@ -16,7 +16,7 @@ export function Exposure({ view: { exposure, head } }: { readonly view: ClusterV
           <span class="quiet">
             {exposure.belowMajority === 0
               ? 'A majority holds every entry.'
-              : `The oldest one was appended ${duration(exposure.oldestMs)} ago.`}
+              : exposure.oldestMs !== null && `The oldest one was appended ${duration(exposure.oldestMs)} ago.`}
           </span>
         )
       }

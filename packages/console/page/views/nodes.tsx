@@ -4,7 +4,7 @@ import { count, dayAndTime, duration, rate } from '../format';
 import { NodeName } from '../parts/node-name';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { inOrder, isHeard, lagOf, STATES } from '../state/node-states';
+import { inOrder, isHeard, lagOf, positionsOf, STATES } from '../state/node-states';
 import { rateOf } from '../state/samples';
 
 export function Nodes({ view }: { readonly view: ClusterView }) {
@@ -24,13 +24,13 @@ function NodeCard({ node, view }: { readonly node: NodeView; readonly view: Clus
   const { samples, isOutdated } = useConsole();
   const perSecond = rateOf(samples.value, node.id);
   const { word, tone } = STATES[node.state];
-  const lag = lagOf(node, view.head);
+  const { applied, commit, epoch } = positionsOf(node);
   const figures: readonly (readonly [name: string, value: string])[] = [
-    [node.role === 'master' ? 'Head' : 'Applied', count(node.applied)],
-    ['Lag', lag === null ? '–' : count(lag)],
+    [node.role === 'master' ? 'Head' : 'Applied', count(applied)],
+    ['Lag', count(lagOf(node, view))],
     ['Entries/s', isHeard(node) && perSecond !== null ? rate(perSecond) : '–'],
-    ['Commit', count(node.commit)],
-    ['Epoch', count(node.epoch)],
+    ['Commit', count(commit)],
+    ['Epoch', count(epoch)],
     [
       'Queue',
       node.queue === null ? '–' : `${count(node.queue.messages)} ${node.queue.messages === 1 ? 'batch' : 'batches'}`,

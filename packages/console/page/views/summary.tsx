@@ -36,7 +36,11 @@ export function Summary({ view }: { readonly view: ClusterView }) {
           means="Entries that a majority does not hold yet"
           value={exposure === null ? '–' : count(exposure.belowMajority)}
         />
-        <Figure name="Waiting" means="Appends that are not answered yet" value={count(view.waitingCount)} />
+        <Figure
+          name="Waiting"
+          means="Appends that are not answered yet"
+          value={count(quorum === null ? null : view.waitingCount)}
+        />
       </dl>
     </section>
   );

@@ -20,7 +20,7 @@ export function Waiting({ view }: { readonly view: ClusterView }) {
     <Panel
       title="Blocked and refused"
       area="area-waiting"
-      aside={<span class="quiet">{count(waitingCount)} waiting</span>}
+      aside={view.quorum !== null && <span class="quiet">{count(waitingCount)} waiting</span>}
     >
       <Gate view={view} />
       {waiting.length > 0 && (

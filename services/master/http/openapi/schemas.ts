@@ -30,8 +30,8 @@ export const HISTORY = z
 
 const SECONDARY = z.strictObject({
   ...MISSING_NODE.shape,
-  acked: WHOLE.describe('The seq up to which it is known to hold the log.'),
-  lag: WHOLE.describe('Replication lag, in entries.'),
+  acked: WHOLE.nullable().describe('The seq up to which it holds the log; null: this master has not heard it.'),
+  lag: WHOLE.nullable().describe('Replication lag, in entries; null: unknown.'),
   httpUrl: z.string().nullable(),
   queue: z
     .strictObject({ messages: WHOLE, bytes: WHOLE, overflowed: z.boolean() })

@@ -21,6 +21,7 @@ test('health shows what the machine and the broker edge have counted', () => {
     warnings: [],
     catchUp: null,
     shortage: null,
+    now: 0,
   });
   const { broker, counters, version, ...rest } = health;
   expect(version).toMatch(/^\d+\.\d+\.\d+/);
@@ -34,7 +35,7 @@ test('health shows what the machine and the broker edge have counted', () => {
     dropped: 2,
     malformed: 3,
   });
-  const position = { epoch: 0, first: 1, applied: 0, head: 0, lag: 0, buffered: 0 };
+  const position = { epoch: 0, first: 1, applied: 0, head: 0, lag: null, buffered: 0 };
   expect(rest).toEqual({ node: 's1', role: 'secondary', status: 'disconnected', log: null, format: null, ...position });
 });
 
@@ -42,10 +43,27 @@ test('a node that has met a master of another log names it, and is not ready for
   const parts = partsOf();
   parts.foreign.record(0, { node: 'm2', log: 'r9/r10' });
   const view = new SecondaryView(parts);
-  const health = secondaryHealth({ node: 's1', view, broker: BROKER, warnings: [], catchUp: null, shortage: null });
+  const health = secondaryHealth({
+    node: 's1',
+    view,
+    broker: BROKER,
+    warnings: [],
+    catchUp: null,
+    shortage: null,
+    now: 0,
+  });
   expect(health).toMatchObject({ status: 'foreign', foreign: { master: 'm2', log: 'r9' } });
   expect(secondaryReadiness(view, null)).toMatchObject({
     ready: false,
     reason: expect.stringContaining('m2') as string,
   });
+});
+
+test('the lag is known only while the master is heard', () => {
+  const parts = partsOf();
+  const sender = { epoch: 1, reign: 'r', log: 'r', node: 'm', httpUrl: 'http://m' };
+  parts.master.record(0, { type: 'announce', ...sender, head: 7, headIndex: 8, commit: 0, removed: [] });
+  const edge = { broker: BROKER, warnings: [], catchUp: null, shortage: null };
+  const lagAt = (now: number) => secondaryHealth({ node: 's1', view: new SecondaryView(parts), ...edge, now }).lag;
+  expect([lagAt(500), lagAt(5_000)]).toEqual([7, null]);
 });

@@ -23,3 +23,19 @@ it('shows the lag of a stopped node in entries, and its queue in batches', async
     await service.stop();
   }
 });
+
+it('shows an unknown position and lag as ?', async () => {
+  const master = new FakeMaster();
+  const service = await serveMaster(master, SETTINGS);
+  const member = { id: 's1', status: 'Unknown', acked: null, lag: null, lastSeenMs: null, httpUrl: null } as const;
+  const health = master.health();
+  master.health = () => ({ ...health, secondaries: [member] });
+  master.members = () => [{ ...member, voter: true }];
+  const run = async (command: string) => (await runRlog([command], { environment: { RLOG_URL: service.url } })).out;
+  try {
+    expect(await run('status')).toContain('s1\t-\tunreachable\t-\t-\t?\t');
+    expect(await run('members')).toBe('s1\tUnknown\tvoter\t?\t?\n');
+  } finally {
+    await service.stop();
+  }
+});

@@ -1,6 +1,7 @@
 import { clusterView } from '#console/live/cluster-view';
 import { withEvent } from '#console/live/known-state';
 import type { NodeState } from '#console/model/view';
+import { positionsOf } from '#console/page/state/node-states';
 import { knownState, masterReport, memberReport, RECEIVED_MS, secondaryReport } from './reports';
 
 const LIVE = { receivedMs: RECEIVED_MS, isLost: false };
@@ -115,4 +116,19 @@ test('changes are added to the report, and a whole one replaces it', () => {
   });
   const third = withEvent(second, { from: 'a', nodes: { a: masterReport() } }, 3);
   expect(third.nodes.a?.report).toEqual(masterReport());
+});
+
+test.each([
+  ['nobody has heard', { acked: null, heardMs: null }, { applied: null, commit: null, epoch: null }],
+  ['only the master hears', { acked: 3 }, { applied: 3, commit: null, epoch: null }],
+])('the positions of a node that %s', (_, heard, expected) => {
+  const report = masterReport({ members: [memberReport('secondary-2', heard)] });
+  const view = clusterView(knownState({ master: { report, ...LIVE }, 'secondary-2': null }), RECEIVED_MS);
+  const positions = Object.fromEntries(view.nodes.map((node) => [node.id, positionsOf(node)]));
+  expect(positions).toMatchObject({ master: { applied: 4, commit: 4, epoch: 2 }, 'secondary-2': expected });
+});
+
+test('the age of an uncommitted entry is unknown until the master has read it', () => {
+  const report = masterReport({ exposure: { masterOnly: 1, belowMajority: 1, oldestMs: null } });
+  expect(clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS).exposure?.oldestMs).toBeNull();
 });

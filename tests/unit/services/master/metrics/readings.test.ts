@@ -100,3 +100,9 @@ test('an election is lost once it is over and was not won', () => {
   master.state.becomeStandby();
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 3 });
 });
+
+test('a member that was never heard has no position and no lag', () => {
+  const master = new ViewHarness();
+  expect(memberHealth(master.view, null, 0)[0]).toMatchObject({ id: 's1', acked: null, lag: null });
+  expect(readingsOf(master).rlog_member_lag_entries).toEqual([]);
+});

@@ -77,3 +77,11 @@ test('latencies are told by write concern', () => {
   expect(concerns(samples)).toEqual(['all']);
   expect(latency(samples, 'all', 1)).toEqual([null, 2.5, 25]);
 });
+
+test('without a master no lag is known', () => {
+  const samples = addSample(
+    [],
+    clusterView({ master: null, head: 5, nodes: [nodeView('secondary-1', { applied: 5 })] }),
+  );
+  expect(lag(samples, 'secondary-1')).toEqual([null]);
+});
