@@ -7,7 +7,7 @@
  */
 import type { Options } from 'amqplib/callback_api';
 import type { LogReader } from '#http/reading/log-reader';
-import { entryOf } from '#protocol/record';
+import { entryWithoutHeadersOf } from '#protocol/record';
 import { type ReignRun, reignRunAt, tokenRest } from '#protocol/resume-token';
 import { isIdProperty } from '../id-properties';
 
@@ -46,7 +46,7 @@ export function streamMessages(
 
 /** Not every id can be a property; it is in the body too. */
 function messageOf(bytes: Uint8Array, headers: Options.Publish['headers']): StreamMessage {
-  const { id } = entryOf(bytes);
+  const { id } = entryWithoutHeadersOf(bytes);
   const messageId = isIdProperty(id) ? { messageId: id } : {};
   return {
     body: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength),
