@@ -218,7 +218,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a position that outlives its store',
-    seeds: 300,
+    seeds: 1_000,
     schedule: 'wipe after ack',
     plant: keepsPositions,
   },

@@ -24,13 +24,15 @@ function secondariesFrom(change: (start: SecondaryStart) => SecondaryStart): Cor
   return { ...REAL_CORES, secondary: (settings, start) => REAL_CORES.secondary(settings, change(start)) };
 }
 
-/** The former machine goes on, over the same disk. */
+/** The former machine goes on, over the same disk. Once per run: each would change its role again. */
 function keepsMachine(): () => void {
   const { changeRole } = World.prototype;
+  const affected = new WeakSet<World>();
   return replace(World.prototype, 'changeRole', {
     value(...[process, role, delayMs]: Parameters<typeof changeRole>) {
       const end = process.end.bind(process);
-      process.end = () => undefined;
+      if (!affected.has(this)) process.end = () => undefined;
+      affected.add(this);
       changeRole.call(this, process, role, delayMs);
       process.end = end;
     },
