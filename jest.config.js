@@ -1,7 +1,8 @@
 /**
  * A project says what a test needs: `pure` no broker, `integration` real processes and a broker,
- * `compose` a Docker engine. A tier says when it runs: `quick` in `npm test`, `system` in
- * `npm run test:system`. The runner sets RLOG_TEST_TIER; without it, jest sees every file.
+ * `compose` a Docker engine, `hosts` root and RabbitMQ 4. A tier says when it runs: `quick` in
+ * `npm test`, `system` in `npm run test:system`. The runner sets RLOG_TEST_TIER; without it, jest
+ * sees every file.
  */
 
 // These may name a production system. Workers and child processes inherit the cleaned environment.
@@ -22,6 +23,8 @@ const PURE_SYSTEM = [
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
+/** Host tests are system tests, except these, which only `npm run test:long` runs. */
+const HOSTS_LONG = ['hosts/every-fault'];
 
 const under = (prefixes) => `<rootDir>/tests/(${prefixes.join('|')})`;
 const outside = (prefixes) => `<rootDir>/tests/(?!${prefixes.join('|')})`;
@@ -66,6 +69,13 @@ module.exports = {
       displayName: 'compose',
       testMatch: ['<rootDir>/tests/acceptance/compose*.test.ts'],
       globalSetup: '<rootDir>/tests/support/compose/setup.ts',
+    },
+    {
+      ...common,
+      displayName: 'hosts',
+      testMatch: testsIn('hosts'),
+      testPathIgnorePatterns: tier === 'all' ? [] : [under(HOSTS_LONG)],
+      globalSetup: '<rootDir>/tests/hosts/setup.ts',
     },
   ],
 };

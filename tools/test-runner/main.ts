@@ -8,7 +8,8 @@ import { defineProgram, option } from '#process/cli/program';
 import { runProgram, terminate } from '#process/cli/run-program';
 import { textField } from '#process/setting-fields';
 import { whyNoDocker } from './docker-tests';
-import { planOf, SELECTIONS, wantsDocker } from './plan';
+import { planOf, RABBITMQ_4_TEST, SELECTIONS, wantsDocker } from './plan';
+import { findRabbitmq4 } from './rabbitmq-4';
 import { say, TestRun } from './test-run';
 
 const EXIT_INTERRUPTED = 130;
@@ -22,8 +23,8 @@ const PROGRAM = defineProgram({
   operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '', hasRest: true },
   notes: `(no name)    build, lint, types, unit, then the walk-throughs and failovers on a real broker
 unit         unit, scenario and contract tests and a short simulation; needs no broker
-system       the rest: faults, browser, package, upgrade, compose, model, planted bugs, chaos
-long         fresh seeds, long chaos, and every integration test on a private broker
+system       the rest: faults, browser, package, upgrade, compose, hosts, model, planted bugs, chaos
+long         fresh seeds, long chaos, every host fault, every integration test on a private broker
 integration  every integration test, and a minute of chaos
 compose      the acceptance tests on containers
 
@@ -33,6 +34,7 @@ Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL 
 broker; RLOG_TEST_BROKER=container or private chooses the kind to start instead.
 RLOG_TEST_QUEUE_TYPE=quorum tests with quorum queues. SIM_SEED replaces the fixed seed.
 REQUIRE_DOCKER=1 fails instead of skipping the compose tests when there is no Docker engine.
+The host tests need root and RLOG_TEST_RABBITMQ_4; REQUIRE_HOSTS=1 fails instead of skipping them.
 
 The last line is "N passed, N failed". Exit codes: 0 no failure; 1 some; 2 wrong use; 130 interrupted.`,
 });
@@ -43,12 +45,16 @@ async function main(operands: readonly string[], jestOptions: readonly string[])
   const jestArgs = [...patterns, ...jestOptions];
   const isFiltered = jestArgs.some((arg) => /^([^-]|-t|--test(Name|Path)Pattern)/.test(arg));
   const noDocker = wantsDocker({ selection, isFiltered }) ? await whyNoDocker() : null;
+  const rabbitmq4 = findRabbitmq4(process.env);
+  const rabbitmq4Path = 'path' in rabbitmq4 ? rabbitmq4.path : null;
   const freshSeed = Number(process.env.SIM_SEED ?? randomInt(1_000_000_000));
   if (selection === 'long') say(`Repeat this run with SIM_SEED=${freshSeed}`);
   const run = new TestRun();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => run.interruption.abort());
   try {
-    await run.run(planOf({ selection, jestArgs, isFiltered, hasDocker: noDocker === null, freshSeed }));
+    await run.run(planOf({ selection, jestArgs, isFiltered, hasDocker: noDocker === null, rabbitmq4Path, freshSeed }));
+    if (selection === 'system' && jestArgs.length === 0 && 'missing' in rabbitmq4)
+      run.skips.push(`${RABBITMQ_4_TEST} on RabbitMQ 4: ${rabbitmq4.missing}`);
     if (noDocker !== null)
       (process.env.REQUIRE_DOCKER === '1' ? run.failures : run.skips).push(`compose tests: ${noDocker}`);
   } finally {

@@ -25,11 +25,13 @@ export interface PlanRequest {
   /** The arguments select tests, which are then looked for in both tiers. */
   readonly isFiltered: boolean;
   readonly hasDocker: boolean;
+  /** A PATH that finds RabbitMQ 4 first; null if it is not installed. */
+  readonly rabbitmq4Path: string | null;
   /** Used by the long tier only. */
   readonly freshSeed: number;
 }
 
-type Project = 'pure' | 'integration' | 'compose';
+type Project = 'pure' | 'integration' | 'compose' | 'hosts';
 type Tier = 'quick' | 'system' | 'all';
 
 /** A cluster keeps about one core busy; with more clusters than cores, heartbeats are late. */
@@ -41,6 +43,8 @@ const CHAOS_SEED = 1;
 const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
 /** What depends on the broker's kind. The outage tests always start a private node. */
 const SECOND_BROKER_TESTS = ['integration/amqp/(?!broker-outages)', 'settings/rights', 'walkthroughs-replication'];
+/** RabbitMQ 4 converts and checks properties that 3.10 passes through. */
+export const RABBITMQ_4_TEST = 'tests/integration/amqp/odd-input.test.ts';
 
 const TSC = 'node_modules/typescript/bin/tsc';
 export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
@@ -57,15 +61,22 @@ export function wantsDocker({ selection, isFiltered }: Pick<PlanRequest, 'select
 }
 
 export function planOf(request: PlanRequest): readonly Stage[] {
-  const { selection, jestArgs, isFiltered, hasDocker, freshSeed } = request;
+  const { selection, jestArgs, isFiltered, hasDocker, rabbitmq4Path, freshSeed } = request;
   const tier = isFiltered ? 'all' : 'quick';
   const real: Project[] = hasDocker && wantsDocker(request) ? ['integration', 'compose'] : ['integration'];
   const tests = (projects: readonly Project[], of: Tier): Step => jest(projects, of, jestArgs);
   const extras = (...steps: Step[]): Step[] => (jestArgs.length === 0 ? steps : []);
+  // Always a stage of its own: three brokers and three nodes need both cores.
+  const hosts = (of: Tier): Step => jest(['hosts'], of, jestArgs, 1);
   switch (selection) {
     case undefined:
       // The checks use the CPU time that waiting tests leave.
-      return [[[BUILD]], [[tests(['pure'], tier)], [ESLINT]], [[tests(real, tier)], CHECKS]];
+      return [
+        [[BUILD]],
+        [[tests(['pure'], tier)], [ESLINT]],
+        [[tests(real, tier)], CHECKS],
+        ...(isFiltered ? inOrder(hosts('all')) : []),
+      ];
     case 'unit':
       return inOrder(tests(['pure'], tier));
     case 'integration':
@@ -76,13 +87,18 @@ export function planOf(request: PlanRequest): readonly Stage[] {
       // One more worker uses the CPU time that the fault tests leave while they wait out outages.
       const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
       const beside = [jest(['pure'], 'system', jestArgs, 1), ...compose, ...extras(chaos(1, CHAOS_SEED))];
-      return [[[BUILD]], [[tests(['integration'], 'system'), ...extras(onSecondBroker(SECOND_BROKER_TESTS))], beside]];
+      const otherBrokers = [
+        onSecondBroker(SECOND_BROKER_TESTS),
+        ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
+      ];
+      return [[[BUILD]], [[tests(['integration'], 'system'), ...extras(...otherBrokers)], beside], [[hosts('system')]]];
     }
     case 'long':
       return inOrder(
         BUILD,
         { ...tests(['pure'], 'all'), env: { RLOG_TEST_TIER: 'all', SIM_SEED: String(freshSeed) } },
         onSecondBroker(jestArgs),
+        hosts('all'),
         ...extras(
           program('sim', 'tests/simulation/main.ts', 10, ['--seed', String(freshSeed + 1_000_000)]),
           chaos(10, freshSeed),
@@ -117,6 +133,16 @@ function jest(projects: readonly Project[], tier: Tier, given: readonly string[]
 function onSecondBroker(given: readonly string[]): Step {
   const step = jest(['integration'], 'all', given);
   return { ...step, title: `${step.title} on a private broker, quorum queues`, env: { ...step.env, ...SECOND_BROKER } };
+}
+
+function onRabbitmq4(PATH: string): Step {
+  const step = jest(['integration'], 'all', []);
+  return {
+    ...step,
+    title: 'odd input on a private RabbitMQ 4',
+    args: [...step.args, '--runTestsByPath', RABBITMQ_4_TEST],
+    env: { ...step.env, RLOG_TEST_BROKER: 'private', PATH },
+  };
 }
 
 function chaos(minutes: number, seed: number, ...options: readonly string[]): Step {

@@ -16,8 +16,16 @@ test('every test file is in exactly one tier', () => {
   const all = readdirSync(join(ROOT, 'tests'), { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.test\.\w+$/.test(file))
     .map((file) => join(ROOT, 'tests', file));
-  const tiers = [...filesOf('quick', 'pure', 'integration'), ...filesOf('system', 'pure', 'integration', 'compose')];
+  const tiers = [
+    ...filesOf('quick', 'pure', 'integration'),
+    ...filesOf('system', 'pure', 'integration', 'compose', 'hosts'),
+    join(ROOT, 'tests/hosts/every-fault.test.ts'),
+  ];
   expect(tiers.sort()).toEqual(all.sort());
+});
+
+test('the long tier has every host test', () => {
+  expect(filesOf('all', 'hosts')).toContain(join(ROOT, 'tests/hosts/every-fault.test.ts'));
 });
 
 test('a run without tests fails', () => {

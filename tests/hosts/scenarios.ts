@@ -1,0 +1,56 @@
+/** The part of the host tests that runs inside the sandbox. */
+import { join } from 'node:path';
+import { ROOT } from '#tools/build';
+import { eventually } from '../support/eventually';
+import { deploy, logNameOf } from '../support/hosts/deployment';
+import { HOST_FAULTS, type HostFault } from '../support/hosts/faults';
+import { type Deployment, Nodes, type Settings } from '../support/hosts/nodes';
+import { type Outage, type OutageResult, playOutage } from '../support/hosts/outage';
+import type { Folders } from '../support/hosts/sandbox/sandbox';
+
+export interface Scenario extends Omit<Outage, 'fault'> {
+  readonly fault: HostFault;
+  readonly settings?: Settings;
+}
+
+let deployment: Deployment;
+let nodes: Nodes | undefined;
+let played = 0;
+
+export async function start(folders: Folders): Promise<void> {
+  deployment = await deploy(folders, join(ROOT, 'dist'));
+}
+
+/** Replaces the log of the previous scenario. */
+export async function play({ fault, settings, ...outage }: Scenario): Promise<OutageResult> {
+  await nodes?.remove();
+  played += 1;
+  nodes = new Nodes(deployment, logNameOf(played, fault, outage.host, 'master', outage.master), settings);
+  return playOutage(nodes, deployment.brokers, { ...outage, fault: HOST_FAULTS[fault] });
+}
+
+/** Publishes to the append queue, and resolves with the ids in the committed stream once it has this one. */
+export function appendOverAmqp(id: string): Promise<string[]> {
+  if (nodes === undefined) throw new Error('no scenario was played');
+  const { appendsQueue, committedStream } = nodes.topology;
+  return deployment.brokers.use('host1', async (channel) => {
+    channel.sendToQueue(appendsQueue, Buffer.from('over AMQP'), { messageId: id, persistent: true });
+    await channel.waitForConfirms();
+    const ids: string[] = [];
+    await channel.prefetch(100);
+    await channel.consume(
+      committedStream,
+      (delivery) => {
+        if (delivery === null) return;
+        ids.push(String(delivery.properties.messageId));
+        channel.ack(delivery);
+      },
+      { arguments: { 'x-stream-offset': 'first' } },
+    );
+    const look = () => {
+      if (!ids.includes(id)) throw new Error(`it has ${ids.length} other messages`);
+      return ids;
+    };
+    return eventually(`the committed stream has ${id}`, look, { withinMs: 90_000 });
+  });
+}
