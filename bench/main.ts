@@ -11,6 +11,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runProgram, terminate } from '#process/cli/run-program';
 import { build, ROOT } from '#tools/build';
+import { measureHosts } from './hosts/measure';
+import { type HostsRun, hostsTable } from './hosts/report';
 import { endOnSignal, type Measured, measure, say, write, writeJson } from './measure';
 import { type Options, optionsOf, PROGRAM } from './options';
 import { PeerComparison } from './peers/comparison';
@@ -18,7 +20,7 @@ import type { PeersRun } from './peers/peer';
 import { peersParts } from './peers/report';
 import { type Reference, referenceOf } from './reference';
 import { budgetTable } from './report/budget';
-import { writeDocs, writePeersDocs } from './report/docs';
+import { writeDocs, writeHostsDocs, writePeersDocs } from './report/docs';
 import { movedCpu, movedRatios, notesOf, type Run, tableOf } from './report/report';
 
 /**
@@ -31,7 +33,21 @@ const MOVED_SHARE = { build: 1 / 3, saved: 1 / 2 };
 const EXIT_NOT_COMPARED = 3;
 
 async function main(options: Options): Promise<number> {
+  if (options.hosts.length > 0) return measureOutages(options);
   return options.peers.length > 0 ? comparePeers(options) : measureRows(options);
+}
+
+/** @returns the exit code: 1 when a measurement failed */
+async function measureOutages(options: Options): Promise<number> {
+  const path = join(options.out, 'hosts.json');
+  const kept = options.into === null ? [] : read<HostsRun>(options.into).rows;
+  const merged = (own: HostsRun): HostsRun => ({ ...own, rows: withThoseOf(kept, own.rows) });
+  const save = (soFar: HostsRun) => writeJson(path, merged(soFar));
+  const run = merged(options.from === null ? await measureHosts(options, save) : read<HostsRun>(options.from));
+  if (options.docs) writeHostsDocs(run, ROOT);
+  process.stdout.write(`\n${hostsTable(run.rows, { withTargets: true })}\n`);
+  if (options.from === null) say(`written to ${path}`);
+  return run.rows.some(({ failures }) => failures.length > 0) ? 1 : 0;
 }
 
 /** @returns the exit code: 1 when a system failed; one that is not installed is no failure */

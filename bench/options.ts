@@ -2,7 +2,8 @@
 import { join } from 'node:path';
 import { WAYS, type Way } from '#launcher/broker/provide';
 import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
-import { positiveField, textField, wordField, wordsField } from '#process/setting-fields';
+import { positiveField, textField, wholeNumberField, wordField, wordsField } from '#process/setting-fields';
+import { HOST_GROUPS, type HostGroup } from './hosts/rows';
 import { PEER_NAMES, type PeerName } from './peers/peer';
 
 export interface Options {
@@ -11,6 +12,11 @@ export interface Options {
   readonly rows: readonly string[];
   /** Peers to compare with instead of measuring rows; empty: none. */
   readonly peers: readonly PeerName[];
+  /** Measurements on three hosts to make instead of the rows; empty: none. */
+  readonly hosts: readonly HostGroup[];
+  /** How often each measurement on three hosts is made. */
+  readonly repeat: number;
+  readonly overloadMinutes: number;
   /** Of the rows `soak` and `retention`. */
   readonly minutes: number;
   /** Where the compiled product is. */
@@ -52,13 +58,20 @@ export const PROGRAM = defineProgram({
       positiveField(60),
     ),
     '--peers': option('a,b', `no rows, but our cluster beside these: ${PEER_NAMES.join(',')}`, wordsField(PEER_NAMES)),
-    '--out': option('DIR', 'where run.json (peers.json) and the plots go (.cache/bench)', textField(null)),
+    '--hosts': option('a,b', `no rows, but outages on three hosts: ${HOST_GROUPS.join(',')}`, wordsField(HOST_GROUPS)),
+    '--repeat': option(
+      'N',
+      'repetitions of each outage of --hosts (1)',
+      wholeNumberField({ min: 1, max: 1000, fallback: 1 }),
+    ),
+    '--overload-minutes': option('M', 'of --hosts overload (10)', positiveField(10)),
+    '--out': option('DIR', 'where run.json (peers.json, hosts.json) and the plots go (.cache/bench)', textField(null)),
     '--compare': option('FILE', 'compare with a saved run.json', textField(null)),
     '--check': flag('exit 1 when a ratio has fallen by more than a half against --compare'),
     '--baseline': option('FILE', "check against this CPU's runs in FILE, or else the former build", textField(null)),
     '--docs': flag('write the run into docs/performance.md and docs/images, named rows into a table of their own'),
     '--into': option('FILE', "show the rows in the place of a saved run's, with its others", textField(null)),
-    '--from': option('FILE', 'show a saved run.json (with --peers: peers.json), measure nothing', textField(null)),
+    '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),
     '--broker': option('WAY', `one of ${WAYS.join(', ')} (as npm start)`, wordField(WAYS, null)),
     '--dist': option('DIR', 'the compiled product to measure (dist)', textField(null)),
     '--other-dist': option('DIR', 'add the row other-dist, against this compiled product', textField(null)),
@@ -75,6 +88,9 @@ export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Optio
     isQuick: values['--quick'],
     rows: (values['--rows'] ?? '').split(',').filter((row) => row !== ''),
     peers: values['--peers'],
+    hosts: values['--hosts'],
+    repeat: values['--repeat'],
+    overloadMinutes: values['--overload-minutes'],
     minutes: values['--minutes'],
     dist: values['--dist'] ?? join(root, 'dist'),
     otherDist: values['--other-dist'],

@@ -1,11 +1,12 @@
 /**
  * Writes a run into docs/performance.md and its plots into docs/images. The full run, named rows,
- * the soak and the peer comparison each have their own block. Targets and per-round details appear
- * only in the terminal report.
+ * the soak, the host outages and the peer comparison each have their own block. Targets and
+ * per-round details appear only in the terminal report.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
+import { type HostsRun, hostsTable } from '../hosts/report';
 import type { PeersRun } from '../peers/peer';
 import { peersFacts, peersNotes, peersTable } from '../peers/report';
 import type { RowResult } from '../row';
@@ -16,6 +17,7 @@ import { type Run, shown, tableLines } from './report';
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const NAMED_PLACE = ['<!-- named: written by npm run bench -- --rows … --docs -->', '<!-- /named -->'] as const;
 const SOAK_PLACE = ['<!-- soak: written by npm run bench -- --rows soak --docs -->', '<!-- /soak -->'] as const;
+const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
 
 /**
@@ -50,6 +52,12 @@ export function writePeersDocs(run: PeersRun, root: string): void {
   replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, parts);
 }
 
+/** @param root of the checkout */
+export function writeHostsDocs(run: HostsRun, root: string): void {
+  const parts = [factsOf(run), hostsTable(run.rows, { withTargets: false })];
+  replace(join(root, 'docs', 'performance.md'), HOSTS_PLACE, parts);
+}
+
 function replace(path: string, marks: readonly [string, string], parts: readonly string[]): void {
   putBetween(path, marks, `\n\n${parts.join('\n\n')}\n\n`);
 }
@@ -58,7 +66,7 @@ function commitOf({ commit }: Pick<Run, 'commit'>): string {
   return commit === undefined ? 'Unknown commit' : `Commit ${commit}`;
 }
 
-function factsOf(run: Run): string {
+function factsOf(run: Run | HostsRun): string {
   const { at, machine, broker, load, isQuick } = run;
   const setup = `${commitOf(run)}, ${at.slice(0, 10)}, ${machine}; ${broker.split(',')[0]}.`;
   return `${setup}\nSystem load was ${load[0]} before the ${isQuick ? 'quick run' : 'run'} and ${load[1]} after it.`;

@@ -1,5 +1,5 @@
 /**
- * How long a log of three equal nodes takes no appends when its master dies, hangs or hands over: from
+ * How long a log of three equal nodes takes no appends when its master dies or hands over: from
  * that moment to the answer of the next append that a majority holds. The client asks
  * the other nodes in turn, again and again with the same id, until one of them takes it as the master.
  */
@@ -22,20 +22,14 @@ export const failover: Row = {
   title: 'from the loss of the master to the next majority append',
   async measure(context) {
     const cluster = await context.newCluster(2, EQUAL);
-    const [kills, hangs, transfers] = context.isQuick ? [5, 2, 5] : [15, 3, 15];
-    const killed = await repeat(cluster, kills, async (leader) => {
+    const times = context.isQuick ? 5 : 15;
+    const killed = await repeat(cluster, times, async (leader) => {
       const lostAt = performance.now();
       await leader.stop('SIGKILL');
       return { lostAt, bringBack: () => startAgain(cluster, leader) };
     });
     context.say(`killed: ${killed.map(whole).join(', ')} ms`);
-    const hung = await repeat(cluster, hangs, async (leader) => {
-      const lostAt = performance.now();
-      leader.signal('SIGSTOP');
-      return { lostAt, bringBack: async () => leader.signal('SIGCONT') };
-    });
-    context.say(`hung: ${hung.map(whole).join(', ')} ms`);
-    const handedOver = await repeat(cluster, transfers, async (leader) => ({
+    const handedOver = await repeat(cluster, times, async (leader) => ({
       lostAt: await handOver(leader),
       bringBack: async () => undefined,
     }));
@@ -44,7 +38,6 @@ export const failover: Row = {
     return {
       rows: [
         row('failover-kill', 'master killed (kill -9) to the next majority append, p50', killed, 0.5, [1.5, 1]),
-        row('failover-hang', 'master hung (SIGSTOP) to the next majority append, p50', hung, 0.5, [6, 5]),
         row('failover-transfer', 'leadership transfer to the next majority append, p50', handedOver, 0.5, [0.3, 0.2]),
       ],
     };
@@ -126,7 +119,6 @@ async function appendAnywhere(nodes: readonly BenchNode[], startedAt: number): P
   } as const;
   for (let at = 0; performance.now() - startedAt < GIVE_UP_MS; at += 1) {
     const { url } = nodes[at % nodes.length] as BenchNode;
-    // A node that hangs takes the connection and never answers.
     const answer = await fetch(`${url}/messages`, { ...init, signal: AbortSignal.timeout(1_000) }).catch(() => null);
     if (answer?.ok === true) return;
     await pause(RETRY_MS);

@@ -1,0 +1,83 @@
+/** Measures the selected rows in a sandbox with three hosts, and replaces the sandbox after a failure. */
+import { join, resolve } from 'node:path';
+import { whyNoHosts } from '#tests/support/hosts/requirements';
+import { Sandbox } from '#tests/support/hosts/sandbox/sandbox';
+import { say } from '../measure';
+import type { Options } from '../options';
+import { describeCommit, describeMachine, systemLoad } from '../report/report';
+import type { HostRowResult, HostsRun, Sample } from './report';
+import { HOST_ROWS, type HostRow } from './rows';
+import type * as sandboxed from './sandboxed';
+
+type Hosts = Sandbox<typeof sandboxed>;
+
+/** Per repetition: etcd draws its election timeout between 1 and 2 s, so one hang says little. */
+const HANGS = 7;
+
+/** @param save gets the run after each row */
+export async function measureHosts(options: Options, save: (soFar: HostsRun) => void): Promise<HostsRun> {
+  const missing = whyNoHosts();
+  if (missing !== null) throw new Error(`--hosts cannot run: ${missing}`);
+  const facts = { ...describeCommit(), isQuick: false, machine: describeMachine() };
+  const loadBefore = systemLoad();
+  const session = new HostsSession(options);
+  const rows: HostRowResult[] = [];
+  const soFar = (): HostsRun => {
+    const load = [loadBefore, systemLoad()] as const;
+    return { ...facts, at: new Date().toISOString(), broker: session.broker, load, rows };
+  };
+  try {
+    for (const row of HOST_ROWS.filter(({ group }) => options.hosts.includes(group))) {
+      rows.push(await session.measure(row));
+      save(soFar());
+    }
+  } finally {
+    await session.stop();
+  }
+  return soFar();
+}
+
+class HostsSession {
+  broker = '';
+  private hosts: Hosts | null = null;
+
+  constructor(private readonly options: Options) {}
+
+  async measure(row: HostRow): Promise<HostRowResult> {
+    const samples: Sample[] = [];
+    const failures: string[] = [];
+    const repetitions = row.group === 'overload' ? 1 : this.options.repeat;
+    for (let done = 0; done < repetitions; done += 1) {
+      const hosts = this.hosts ?? (await this.start());
+      say(`${row.title} …`);
+      try {
+        const taken = await this.sample(hosts, row);
+        for (const sample of taken) say(`    ${JSON.stringify(sample)}`);
+        samples.push(...taken);
+      } catch (error) {
+        say(String(error));
+        failures.push(String(error));
+        await this.stop();
+      }
+    }
+    const { outage: _, ...described } = row;
+    return { ...described, samples, failures };
+  }
+
+  async stop(): Promise<void> {
+    await this.hosts?.stop();
+    this.hosts = null;
+  }
+
+  private async start(): Promise<Hosts> {
+    this.hosts = new Sandbox(join(__dirname, 'sandboxed.ts'));
+    say(`starting three hosts; their logs go to ${this.hosts.folders.logs}`);
+    this.broker = `RabbitMQ ${await this.hosts.call('start', this.hosts.folders, resolve(this.options.dist))}`;
+    return this.hosts;
+  }
+
+  private async sample(hosts: Hosts, { group, outage }: HostRow): Promise<readonly Sample[]> {
+    if (outage !== undefined) return [await hosts.call('outage', outage)];
+    return group === 'hung' ? hosts.call('hangs', HANGS) : [await hosts.call('overload', this.options.overloadMinutes)];
+  }
+}

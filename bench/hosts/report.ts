@@ -1,0 +1,92 @@
+/** Formats the measurements on three hosts as a table. */
+import { markOf, type Run, tableLines } from '../report/report';
+import type { HostRow } from './rows';
+
+/** The longest time without an ack while the fault lasts, and from its end on. */
+export interface OutageSample {
+  readonly downMs: number;
+  readonly backMs: number;
+}
+
+/** The time until the next write succeeds. */
+export interface HangSample {
+  readonly ownMs: number;
+  readonly etcdMs: number;
+  readonly etcdVersion: string;
+}
+
+export interface OverloadSample {
+  readonly elections: number;
+  readonly minutes: number;
+  readonly entries: number;
+  readonly bulks: number;
+  readonly failedCalls: number;
+}
+
+export type Sample = OutageSample | HangSample | OverloadSample;
+
+export interface HostRowResult extends Omit<HostRow, 'outage'> {
+  readonly samples: readonly Sample[];
+  /** Why repetitions gave no sample. */
+  readonly failures: readonly string[];
+}
+
+export interface HostsRun extends Omit<Run, 'rows' | 'series' | 'budgets'> {
+  readonly rows: readonly HostRowResult[];
+}
+
+interface Summary {
+  readonly result: string;
+  readonly atReturn?: string;
+  /** What the targets apply to. */
+  readonly value: number;
+}
+
+export function hostsTable(rows: readonly HostRowResult[], { withTargets }: { readonly withTargets: boolean }): string {
+  const body = rows.map((row) => {
+    const { title, floor, goal, samples } = row;
+    const { result, atReturn = '', value } = summaryOf(row);
+    const targets = [`${floor} / ${goal}`, markOf({ value, floor, goal, lessIsBetter: true })];
+    return [title, result, atReturn, String(samples.length), ...(withTargets ? targets : [])];
+  });
+  return tableLines(
+    ['Fault', 'Result', 'At the return', 'Runs', ...(withTargets ? ['Floor / goal', 'Meets'] : [])],
+    body,
+  );
+}
+
+/** A row with a failure shows no time, because the other repetitions would flatter it. */
+function summaryOf({ group, samples, failures }: HostRowResult): Summary {
+  if (failures.length > 0)
+    return { result: `failed in ${failures.length} of ${failures.length + samples.length} runs`, value: Number.NaN };
+  if (group === 'hung') return ofHangs(samples as readonly HangSample[]);
+  if (group === 'overload') return ofOverload(samples[0] as OverloadSample);
+  const down = (samples as readonly OutageSample[]).map(({ downMs }) => downMs);
+  const back = (samples as readonly OutageSample[]).map(({ backMs }) => backMs);
+  return { result: spread(down), atReturn: spread(back), value: Math.max(...down, ...back) / 1000 };
+}
+
+function ofHangs(samples: readonly HangSample[]): Summary {
+  const [own, etcd] = [median(samples.map(({ ownMs }) => ownMs)), median(samples.map(({ etcdMs }) => etcdMs))];
+  const result = `${(own / etcd).toFixed(2)} × (${seconds(own)} s; etcd ${samples[0]?.etcdVersion}: ${seconds(etcd)} s)`;
+  return { result, value: own / etcd };
+}
+
+function ofOverload({ elections, minutes, entries, bulks, failedCalls }: OverloadSample): Summary {
+  const work = `${entries.toLocaleString('en')} entries, ${bulks} bulks, ${failedCalls} failed calls`;
+  return { result: `${elections} in ${minutes} min (${work})`, value: elections };
+}
+
+function spread(timesMs: readonly number[]): string {
+  return `${seconds(median(timesMs))} s${timesMs.length > 1 ? ` (${seconds(Math.max(...timesMs))})` : ''}`;
+}
+
+function median(values: readonly number[]): number {
+  const sorted = values.toSorted((a, b) => a - b);
+  const middle = (sorted.length - 1) / 2;
+  return ((sorted[Math.floor(middle)] ?? Number.NaN) + (sorted[Math.ceil(middle)] ?? Number.NaN)) / 2;
+}
+
+function seconds(ms: number): string {
+  return (ms / 1000).toFixed(2);
+}
