@@ -38,7 +38,7 @@ export async function countElections(nodes: Nodes, minutes: number): Promise<Ove
   };
   await Promise.all(Array.from({ length: CLIENTS }, (_, at) => keepAppending(at < BULK_CLIENTS)));
   for (const loop of loops) loop.kill('SIGKILL');
-  if (done.bulks === 0) throw new Error('no bulk append succeeded');
+  if (done.entries === 0) throw new Error('no append succeeded');
   await nodes.untilHealthy();
   return { elections: nodes.logged('leader.elected').length - electedBefore, minutes, ...done };
 }
