@@ -1,5 +1,5 @@
 /**
- * Finds the RabbitMQ 4 that `.ci/hosts` installs. A variable names it rather than PATH, so that the
+ * Finds the RabbitMQ 4 that `.ci/rabbitmq-4` installs. A variable names it, not PATH, so that the
  * other tests keep their older broker.
  */
 import { existsSync } from 'node:fs';

@@ -1,7 +1,7 @@
 /** Sends requests at a fixed rate, whether or not earlier ones are answered, and records the outcomes. */
 import { eventually } from '../eventually';
 
-/** Less than the client's 30 s of retries would hide the cause of a stall behind its errors. */
+/** Longer than the client's 30 s of retries, so that its error names the cause of a stall. */
 const STALL_MS_MAX = 45_000;
 /** Timers are coarse; each tick sends the requests that are due. */
 const TICK_MS = 10;
