@@ -19,6 +19,8 @@ const APPENDS_BEFORE = 20;
 const APPENDS_AFTER = 60;
 /** 15 s: the brokers give up a silent peer after 8 to 10 s, and then retry it every 7 s. */
 const APPENDS_WHILE_DOWN = 300;
+/** Each read holds a connection. Without a limit, a slow machine runs out of file descriptors. */
+const READS_PENDING_MAX = 250;
 
 export interface Outage {
   readonly fault: Fault;
@@ -47,7 +49,7 @@ export async function playOutage(nodes: Nodes, brokers: Brokers, outage: Outage)
   const [writer, reader] = [nodes.client(), nodes.client()];
   const appends = new SteadyLoad(APPENDS_PER_SECOND, (number) => writer.append(`entry ${number}`));
   await appends.untilSucceeded(APPENDS_BEFORE, 'appends succeed before the fault');
-  const reads = new SteadyLoad(readsPerSecond, () => readLinearizably(reader));
+  const reads = new SteadyLoad(readsPerSecond, () => readLinearizably(reader), READS_PENDING_MAX);
   await appends.untilSucceeded(APPENDS_BEFORE, 'appends succeed before the fault');
   if ((await nodes.untilHealthy()) !== master) throw new Error(`the master left ${master} before the fault`);
 

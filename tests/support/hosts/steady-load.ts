@@ -19,6 +19,8 @@ export class SteadyLoad<Result> {
   constructor(
     private readonly perSecond: number,
     private readonly request: (number: number) => Promise<Result>,
+    /** While so many are unanswered, due requests are skipped. */
+    private readonly pendingMax = Number.POSITIVE_INFINITY,
   ) {
     const startedAt = performance.now();
     this.timer = setInterval(() => {
@@ -47,6 +49,7 @@ export class SteadyLoad<Result> {
   }
 
   private async send(number: number): Promise<void> {
+    if (this.pending.size >= this.pendingMax) return;
     this.pending.add(number);
     try {
       this.results.push(await this.request(number));
