@@ -21,6 +21,8 @@ const APPENDS_AFTER = 60;
 const APPENDS_WHILE_DOWN = 300;
 /** Each read holds a connection. Without a limit, a slow machine runs out of file descriptors. */
 const READS_PENDING_MAX = 250;
+/** Longer times without an ack are noted beside the nodes' logs. */
+const PAUSE_MS_MIN = 400;
 
 export interface Outage {
   readonly fault: Fault;
@@ -64,6 +66,7 @@ export async function playOutage(nodes: Nodes, brokers: Brokers, outage: Outage)
 
   const endAt = mark(nodes, 'end');
   await Promise.all([appends.stop(), reads.stop()]);
+  markPauses(nodes, appends.succeededAt);
   const gapBetween = (from: number, to: number) => Math.round(longestGap(appends.succeededAt, { from, to }));
   return {
     gapMs: { down: gapBetween(faultAt, healAt), back: gapBetween(healAt, endAt) },
@@ -79,8 +82,21 @@ async function readLinearizably(client: RlogClient): Promise<void> {
   for await (const _ of client.read({ linearizable: true, limit: 1 }));
 }
 
-/** Notes the start of a phase beside the nodes' logs, and returns its time. */
+/** Notes the start of a phase, and returns its time. */
 function mark(nodes: Nodes, event: string): number {
-  appendFileSync(join(nodes.logsFolder, 'phases.log'), `${JSON.stringify({ time: new Date(), event })}\n`);
-  return performance.now();
+  const now = performance.now();
+  note(nodes, now, { event });
+  return now;
+}
+
+function markPauses(nodes: Nodes, ackedAt: readonly number[]): void {
+  for (const [at, time] of ackedAt.entries()) {
+    const elapsedMs = Math.round((ackedAt[at + 1] ?? time) - time);
+    if (elapsedMs >= PAUSE_MS_MIN) note(nodes, time, { event: 'pause', elapsedMs });
+  }
+}
+
+function note(nodes: Nodes, at: number, fields: object): void {
+  const line = JSON.stringify({ time: new Date(performance.timeOrigin + at), ...fields });
+  appendFileSync(join(nodes.logsFolder, 'phases.log'), `${line}\n`);
 }
