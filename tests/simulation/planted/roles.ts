@@ -8,8 +8,8 @@
  * - A former master that takes its tail for checked: every other master has a higher epoch, and so
  *   the tail is checked all the same.
  * - A commit index that begins anew: as after a restart, it may be too low.
+ * - A master without the lock that is deaf to claims: a pre-vote replaces it all the same.
  */
-import { BrokerLink } from '#master/core/broker-link';
 import { Handover } from '#master/core/leadership/handover';
 import { Membership } from '#master/core/members/membership';
 import { NO_PROMISE } from '#protocol/promised';
@@ -92,11 +92,5 @@ export const PLANTED_ROLE_BUGS: readonly PlantedBug[] = [
         },
       });
     },
-  },
-  {
-    name: 'a master without the lock that is deaf to claims',
-    seeds: 100,
-    promotable: true,
-    plant: () => replace(BrokerLink.prototype, 'hasRival', { get: () => false }),
   },
 ];
