@@ -204,13 +204,13 @@ describe.each(['backup', 'export'])('rlog %s without a quorum', (command) => {
     const { onRead } = master;
     master.reader.moveHead(ENTRIES);
     await loseQuorum();
-    // Each refusal asks for a pause of one second.
-    const answers = [master.onRead, master.onRead, master.onRead];
-    master.onRead = () => (answers.pop() ?? onRead)();
-    expect(await run(command, file, '--url', services[0].url)).toMatchObject({
-      code: 0,
-      complaints: 'No master with a quorum yet; retrying for 30 s.\n',
-    });
+    const complaints = [];
+    const complain = (line) => {
+      complaints.push(line);
+      master.onRead = onRead;
+    };
+    const { code } = await runRlog([command, file, '--url', services[0].url], { complain });
+    expect([code, complaints]).toEqual([0, ['No master with a quorum yet; retrying for 30 s.']]);
     expect(await readFile(file, 'utf8')).toContain('"seq":600');
   });
 });

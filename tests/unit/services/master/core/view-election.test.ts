@@ -4,10 +4,17 @@ import { ENTRIES, endAhead, openMaster, ViewHarness, VOTERS } from './view-harne
 
 const LISTENED = SETTINGS.unhealthyAfterMs;
 
+function lockedOut() {
+  const harness = new ViewHarness();
+  harness.state.broker.becomeLockedOut();
+  return harness;
+}
+
 describe('a recovery waits for', () => {
   test.each<[what: string, create: () => ViewHarness]>([
     ['the broker', () => new ViewHarness()],
-    ['the lock of this log', () => new ViewHarness().up()],
+    ['the lock of this log', lockedOut],
+    ['its next election', () => new ViewHarness().up()],
     ['1 more vote from s1, s2', () => new ViewHarness().up().claim()],
     ['answers from s1, s2, which may hold the log', () => new ViewHarness({ voters: [] }).up().claim()],
     ['a majority to hold the first record of epoch 2', () => new ViewHarness().up().reign()],
