@@ -79,9 +79,13 @@ export class Membership {
     // A node that is promoted need not have been told of the others: the log names them.
     const isNamed = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = isNamed ? this.settings.secondaries : members;
+    // SECONDARIES omits the founder, which matters only to a node that may begin a log.
+    const mayOmit = this.settings.promotable === true && this.settings.birth === 'never';
     const ever = this.outline.everVoters;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
-    return named.filter((node) => !ever.has(node) || !members.includes(node) || !secondaries.includes(node));
+    return named.filter(
+      (node) => !ever.has(node) || !members.includes(node) || !(mayOmit || secondaries.includes(node)),
+    );
   }
 
   /**

@@ -9,7 +9,7 @@ import { beat, ReignHarness, reignOfThree, SELF, SETTINGS } from '../reign-harne
 type List = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
 
 /** A log with this list; null: an empty log. */
-function membershipOf(secondaries: readonly string[], list: List | null): Membership {
+function membershipOf(secondaries: readonly string[], list: List | null, more = {}): Membership {
   const outline = new LogOutline();
   const opening = { control: 'epoch', reign: 'r1', ...SELF } as const;
   if (list !== null) {
@@ -17,7 +17,7 @@ function membershipOf(secondaries: readonly string[], list: List | null): Member
     const members = { control: 'members', voters: [SELF], members: [], ...list } as const;
     outline.append(controlRecord({ index: 2, epoch: 1, seq: 0 }, members));
   }
-  return new Membership({ ...SETTINGS, secondaries }, outline);
+  return new Membership({ ...SETTINGS, secondaries, ...more }, outline);
 }
 
 /** An operator's change, and what becomes of it when the log is stored. */
@@ -40,6 +40,12 @@ function newReign(settings: Partial<MasterCoreSettings> = {}): ReignHarness {
 }
 
 const VOTERS = [SELF, { node: 's1', store: 'disk' }];
+
+test('the founder is not young for a promoted node, although SECONDARIES omits it', () => {
+  const list = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
+  expect(membershipOf(['s1'], list, { promotable: true, birth: 'never' }).young).toEqual([]);
+  expect(membershipOf(['s1'], list, { promotable: true, birth: 'auto' }).young).toEqual(['founder']);
+});
 
 describe.each<[what: string, secondaries: string[], list: List | null, expected: Record<string, string[]>]>([
   [
