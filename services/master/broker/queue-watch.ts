@@ -43,6 +43,7 @@ interface QueueWatchOptions {
 const ASK_EVERY_MS = 2_000;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
+const NOT_FOUND = '404 Not Found';
 /** In these states a queue reports no depth, and the API shows zeros or old numbers. */
 const SILENT_STATES: readonly unknown[] = ['down', 'crashed', 'stopped', 'minority'];
 
@@ -107,7 +108,10 @@ export class QueueWatch {
       ...members.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))),
       ...[...others].map(([queue, purpose]) => this.ask(queue, purpose, null)),
     ]);
-    const failure = answers.find((answer) => answer !== null) ?? null;
+    // A new master may not have declared a queue yet. If all are missing, the URL or the vhost is wrong.
+    const isAnyFound = answers.includes(null);
+    const failures = answers.filter((answer) => answer !== null && answer !== NOT_FOUND);
+    const failure = failures[0] ?? (isAnyFound || members.length === 0 ? null : NOT_FOUND);
     this.failure = failure;
     if (members.length === 0 || this.isReachable === (failure === null)) return;
     this.isReachable = failure === null;
@@ -115,7 +119,7 @@ export class QueueWatch {
     else logEvent(this.options.logger, 'warn', 'management.down', { reason: failure });
   }
 
-  /** Null, or why there is no answer. `take` null: a queue that need not be there. */
+  /** Null, or why there is no answer. */
   private async ask(
     queue: string,
     purpose: QueuePurpose,
@@ -124,13 +128,12 @@ export class QueueWatch {
     const { url, authorization } = this.requestFor(queue);
     try {
       const response = await fetch(url, { headers: { authorization }, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
-      if (response.status === 404) take?.({});
-      const isMissing = take === null && response.status === 404;
+      const isMissing = response.status === 404;
       if (!response.ok && !isMissing) return `${response.status} ${response.statusText}`;
       const answer = isMissing ? null : queueSchema.parse(await response.json());
       this.policies.look(queue, purpose, answer);
-      if (answer !== null) take?.(answer);
-      return null;
+      take?.(answer ?? {});
+      return isMissing ? NOT_FOUND : null;
     } catch (error) {
       return error instanceof Error ? error.message : String(error);
     }

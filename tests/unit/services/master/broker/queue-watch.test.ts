@@ -16,7 +16,7 @@ beforeEach(async () => {
   log = new LogLines();
   server = createServer((request, response) => {
     asked.push({ url: request.url ?? '', authorization: request.headers.authorization });
-    response.writeHead(answer.status, { 'content-type': 'application/json' });
+    response.writeHead(request.url?.endsWith('.found') ? 200 : answer.status, { 'content-type': 'application/json' });
     response.end(JSON.stringify(answer.body));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -171,6 +171,15 @@ test.each([
   answer = later;
   await queues.askAll();
   expect(queues.of('secondary-1')).toBeNull();
+});
+
+test.each([
+  [['rlog.found'], 0],
+  [['rlog.replies'], 1],
+])('a missing member queue beside %j logs management.down %i times', async (otherQueues, times) => {
+  answer.status = 404;
+  await watch({ otherQueues }).askAll();
+  expect(log.lines.filter(({ event }) => event === 'management.down')).toHaveLength(times);
 });
 
 test('an answer that is none is no answer', async () => {
