@@ -2,7 +2,7 @@
  * One call of the client over all its attempts: its deadline, its signal, its retry budget, and what
  * is known about whether it stored anything. Appends, reads and all other requests share these rules.
  */
-import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError } from './errors';
+import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError, UnreachableError } from './errors';
 import { isPassing, type Retries } from './retries';
 import { whenAborted } from './shared-aborts';
 
@@ -35,6 +35,8 @@ export class Call {
   private isInFlight = false;
   /** An attempt of this call may have stored the entry. */
   private mayBeStored = false;
+  /** The last refusal by a node, and the number of attempts that have failed since. */
+  private refusal: { readonly error: RefusedError; later: number } | null = null;
   private deadline: number;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private unwatch: (() => void) | undefined;
@@ -76,6 +78,8 @@ export class Call {
   returned(error: RlogError | null): void {
     this.isInFlight = false;
     this.mayBeStored ||= error === null || mayHaveStored(error);
+    if (error instanceof RefusedError && isPassing(error)) this.refusal = { error, later: 0 };
+    else if (this.refusal !== null) this.refusal.later += 1;
   }
 
   /** The pause before the next attempt, in ms; null: the call ends with this error. */
@@ -100,12 +104,19 @@ export class Call {
 
   /** The error for the caller: with `stored` over all attempts, and the ids to retry with. */
   errorFor(error: RlogError): RlogError {
-    return error.withStored(this.storedAfter(error), this.kind.ids);
+    return this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
   }
 
   end(): void {
     clearTimeout(this.timer);
     this.unwatch?.();
+  }
+
+  /** A round over the nodes may end at one that is down, while another has said why the log is unavailable. */
+  private causeOf(error: RlogError): RlogError {
+    const { refusal } = this;
+    const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < this.retries.nodes;
+    return isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
   }
 
   private storedAfter(error: RlogError): Stored {

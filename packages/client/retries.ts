@@ -35,7 +35,7 @@ export class Retries {
     /** How long a series of failures may last. */
     private readonly budgetMs: number,
     /** Number of nodes; each is asked once, whatever the budget. */
-    private readonly nodes: number,
+    readonly nodes: number,
   ) {}
 
   /**

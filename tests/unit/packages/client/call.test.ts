@@ -33,6 +33,15 @@ describe.each(CALLS)('%s', (_, run) => {
     expect(await endWithin(501, run(log, { timeoutMs: 500 }))).toMatchObject({ stored: false });
   });
 
+  it.each(['a', 'b'])('reports the refusal of node %s rather than that the other is down', async (host) => {
+    const answer = async (url) =>
+      url.startsWith(`http://${host}/`)
+        ? problem('no-quorum', 503, { stored: false })
+        : failing('ECONNREFUSED', 'connect');
+    const ended = await endWithin(5_000, run(connect(answer, { retryMs: 2_000 }), {}));
+    expect(ended).toMatchObject({ name: 'RefusedError', kind: 'no-quorum', stored: false });
+  });
+
   it('ends at its deadline when a live node never answers, and waits without one', async () => {
     const log = () => connect(async (url, init) => (isProbe(url) ? new Response() : silent(init)));
     expect(await endWithin(6_001, run(log(), { timeoutMs: 5_000 }))).toMatchObject({ name: 'TimeoutError' });
