@@ -77,7 +77,7 @@ interface Ready {
 }
 
 const WITHOUT_SESSION =
-  'this master lacks the lock or its queues: members fetch their entries, and the append queue and the committed stream wait';
+  'this master lacks the lock or its queues: members fetch their entries, and any append queue or committed stream waits';
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
 const MEND_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };

@@ -87,7 +87,7 @@ export const METRICS = {
   rlog_batch_entries: { type: 'histogram', help: 'Entries in a batch.' },
   rlog_resends_total: {
     type: 'counter',
-    help: 'Batches that the broker refused, after which the unconfirmed records are published again.',
+    help: 'Batches whose publication failed, after which the unconfirmed records are published again.',
   },
   rlog_broker_connected: { type: 'gauge', help: '1 while this node is connected to the broker.' },
   rlog_broker_blocked: {
