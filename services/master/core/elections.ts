@@ -52,13 +52,18 @@ export class Elections {
     this.listensUntil = mayHaveRival ? now + electionTimeoutMs(settings.heartbeatIntervalMs) : 0;
   }
 
+  /** Does this node still listen for a master that leads without the lock? */
+  listensForRival(now: number): boolean {
+    return now < this.listensUntil;
+  }
+
   /**
    * Votes for itself in an epoch above every known one. The claim is sent once the vote is durable.
    * It names the end of a durable log: a master that is elected for records which a failed write
    * then removes could lack committed ones.
    */
   claim(reign: string, step: Step): void {
-    if (this.state.isSuperseded || step.now < this.listensUntil) return;
+    if (this.state.isSuperseded || this.listensForRival(step.now)) return;
     // The records of a reign that has ended may still be collected.
     if (!this.state.log.isIdle) return this.state.log.flush(step.out);
     if (this.view.contradictedBy(step.now) !== null) return;

@@ -400,7 +400,8 @@ export class MasterMachine {
       if (reigning !== null) this.leading.tickReign(reigning, step);
       this.elections.yieldLock(OUTNUMBERED, random, step);
     } else if (reigning === null) {
-      if (this.view.listensBeforeBirth(step.now)) this.elections.restartWait();
+      if (this.view.listensBeforeBirth(step.now) || this.elections.listensForRival(step.now))
+        this.elections.restartWait();
       // A force that is prepared or given keeps the lock, because its operator waits for it.
       const { force } = this.state;
       this.elections.yieldLock(force.keepsLock(step.now) ? null : (claiming?.progress ?? 0), random, step);

@@ -4,6 +4,7 @@ import type { MasterCoreSettings } from '#master/core/settings';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord, type LogRecord } from '#protocol/record';
+import { saidEnd } from '#protocol/wire/messages';
 
 const SETTINGS: MasterCoreSettings = {
   node: 'master',
@@ -276,4 +277,21 @@ describe('a first write that was torn behind its first record', () => {
     lone.up(true);
     expect(lone.machine.view.phaseName).toBe('recovering');
   });
+});
+
+test('a promotable node keeps the lock while it listens for a master, however long the election timeout is', () => {
+  const voters = ['master', 's1', 's2'].map((node) => ({ node, store: 'former' }));
+  const records = [
+    controlRecord({ index: 1, epoch: 1, seq: 0 }, { control: 'epoch', reign: LOG, node: 'master', store: 'former' }),
+    controlRecord({ index: 2, epoch: 1, seq: 0 }, { control: 'members', voters, members: ['s1', 's2'] }),
+  ];
+  const times = { heartbeatIntervalMs: 5_000, suspectAfterMs: 15_000, unhealthyAfterMs: 30_000 };
+  const lone = new Lone({ promotable: true, quorumAppend: true, ...times }, records);
+  const { outline, epoch } = lone.machine.view;
+  const sender = { epoch: epoch.epoch, reign: LOG, log: LOG, node: 's1', store: 'S1', httpUrl: '' };
+  const join = { type: 'join', ...sender, ...saidEnd(outline.last, 0), storeKind: 'disk' } as const;
+  lone.tell({ type: 'up', freshBroker: false, reign: LOG }, { type: 'wire', replyTo: 's1', message: join });
+  for (; lone.now <= 10_000; lone.now += 100) lone.tell({ type: 'tick', reign: 'dddddddddddddddd', random: 0.99 });
+  expect(lone.machine.view.tenure.hasReleasedLock).toBe(false);
+  expect(lone.machine.view.canForce).toBe(true);
 });
