@@ -42,6 +42,8 @@ export class Announcer {
   private last = { at: 0, commit: 0, headIndex: 0 };
   /** The durable index at the last two ticks, the older first. A batch may wait one tick to leave. */
   private durableAtTicks: readonly [number, number] = [0, 0];
+  /** The reign that has named its successor; null: none has. */
+  private handedOver: { readonly reign: Reign; readonly successor: string } | null = null;
 
   constructor(
     private readonly parts: AnnouncerParts,
@@ -75,9 +77,10 @@ export class Announcer {
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
-  /** The last announcement of a reign: this node is to lead next. */
+  /** Names the node that is to lead next. Later announcements repeat it, because one without it revokes it. */
   announceSuccessor(successor: string, reign: Reign, out: MasterEffect[]): void {
-    out.push({ do: 'broadcast', message: { ...this.announcement(reign), successor } });
+    this.handedOver = { reign, successor };
+    out.push({ do: 'broadcast', message: this.announcement(reign) });
   }
 
   announceTo(queue: string, reign: Reign, out: MasterEffect[]): void {
@@ -102,7 +105,8 @@ export class Announcer {
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
-    const message = { type: 'announce', ...reign.sender, node, ...positions, ...nodes, httpUrl } as const;
+    const heir = this.handedOver?.reign === reign ? { successor: this.handedOver.successor } : {};
+    const message = { type: 'announce', ...reign.sender, node, ...positions, ...nodes, ...heir, httpUrl } as const;
     const checksum = log.checksumAt(headIndex);
     return { ...message, ...(checksum !== null && { checksum }), ...(stalls?.isStalled && { stalled: true }) };
   }

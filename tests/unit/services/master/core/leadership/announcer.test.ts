@@ -195,3 +195,12 @@ test('the checksum at the head is added where it is known, and left out where it
   expect(out).toMatchObject([{ message: { headIndex: 3, checksum: 77 } }, { message: { headIndex: 2 } }]);
   expect(out[1]).not.toHaveProperty('message.checksum');
 });
+
+test('once a successor is named, the later announcements of the reign name it too', () => {
+  const { harness, announcer, announce } = announcing(reignOfThree());
+  announcer.announceSuccessor('s2', harness.reign, []);
+  expect(announce()).toMatchObject([{ message: { successor: 's2' } }]);
+  const next: MasterEffect[] = [];
+  announcer.announceTo('q1', reignOfThree().reign, next);
+  expect(next).toMatchObject([{ message: expect.not.objectContaining({ successor: 's2' }) as unknown }]);
+});
