@@ -226,10 +226,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     }
   }
 
-  /**
-   * The queue of a former member may stay when the broker is away: nothing is bound to be lost by
-   * that.
-   */
+  /** After a failure the next session deletes the queue. */
   private async removeQueue(node: string): Promise<void> {
     try {
       await this.parts.broker.removeMember(node);

@@ -99,6 +99,8 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private lastMismatch: string | null = null;
   private repairing: Promise<void> | null = null;
   private readonly works: WorkLink[] = [];
+  /** Former members whose queues are still to be deleted. */
+  private readonly leftBehind = new Set<string>();
   /** The role has ended, and its session may still be closing. */
   private isClosed = false;
 
@@ -244,11 +246,13 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
 
   /**
    * Unbinds and deletes the queue of a former member, with its messages. Rejects with an AmqpError:
-   * `not-up`, or the reason of the session's end.
+   * `not-up`, or the reason of the session's end. The next session then tries again.
    */
   async removeMember(node: string): Promise<void> {
+    this.leftBehind.add(node);
     if (this.active === null) throw notUp();
     await this.topology.removeMember(this.active.session, node);
+    this.leftBehind.delete(node);
   }
 
   /**
@@ -367,7 +371,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     if (this.isClosed) return;
     this.active = { session, publisher };
     this.reportUp(() => this.events.up({ freshBroker }));
-    if (this.options.control !== undefined) void this.dropOwnQueue(session);
+    if (this.options.control !== undefined) this.leftBehind.add(this.options.node);
+    for (const node of this.options.members()) this.leftBehind.delete(node);
+    for (const node of this.leftBehind) void this.dropQueue(node);
   }
 
   protected override becomeDown(error: AmqpError): void {
@@ -376,9 +382,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   }
 
   /** A queue that stays costs the broker room, up to its bound. */
-  private async dropOwnQueue(session: AmqpSession): Promise<void> {
+  private async dropQueue(node: string): Promise<void> {
     try {
-      await this.topology.removeMember(session, this.options.node);
+      await this.removeMember(node);
     } catch (error) {
       if (error instanceof AmqpError) return;
       this.events.callbackThrew(error);

@@ -140,6 +140,23 @@ describe.each([TEST_QUEUE_TYPE])('members with %s queues', (type) => {
     expect(again.messageCount).toBe(0);
   });
 
+  it('a member that is removed without a session loses its queue in the next one, unless it is back', async () => {
+    let members = ['s1', 's2'];
+    const { broker, seen } = cast.master({ members: () => members });
+    await seen.next('up');
+    await broker.publishEntries(batch(1));
+    broker.yieldLock();
+    await seen.next('down');
+    for (const node of members) expect(await refusal(broker.removeMember(node))).toBe('not-up');
+    members = ['s1'];
+    await seen.next('up');
+    const queue = cast.topology.entriesQueue('s2');
+    await eventually('the queue is gone', () => expect(operator.depth(queue)).rejects.toThrow('404'), {
+      withinMs: 10_000,
+    });
+    expect(await operator.depth(cast.topology.entriesQueue('s1'))).toBeGreaterThan(0);
+  });
+
   it('a queue that exists with other settings is deleted and declared anew, and the log says so', async () => {
     const queue = cast.topology.entriesQueue('s1');
     await operator.do((channel) =>
