@@ -217,6 +217,13 @@ test('votes that take longer than the election timeout still elect a master', ()
   cluster.runUntil('another node leads', () => masterOf(cluster) !== undefined, 30_000);
 });
 
+test('disks that all take longer than the election timeout slow appends down, and cost one election', () => {
+  const cluster = running();
+  for (const node of NODES) cluster.slowStore(node, 1_400);
+  expect(appendFor(cluster, 20_000).gapMs).toBeLessThan(10_000);
+  expect(epochsOf(cluster)).toEqual([2, 2, 2]);
+});
+
 test('a master whose disk is full transfers leadership', () => {
   const cluster = running();
   cluster.fullDisks.add('a');

@@ -12,6 +12,11 @@ import type { MasterEffect } from '../events';
 
 /** Share of the election timeout after which a write is stalled. The election follows one timeout later. */
 const WRITE_SHARE = 0.25;
+/**
+ * Where all disks are slow, elections would not end. So a master's first write may take some election
+ * timeouts, and each later one a multiple of the first.
+ */
+const FIRST_WRITE = { timeouts: 3, multiple: 2 };
 
 /** The parts of a master that are watched. */
 interface Watched {
@@ -29,6 +34,8 @@ export class StallWatch {
   private heardUntil = 0;
   private tickedAt = 0;
   private write = { durableIndex: -1, since: 0, isReported: false };
+  /** Null: no write has ended yet. */
+  private firstWriteMs: number | null = null;
   private readonly timeoutMs: number;
 
   constructor(
@@ -54,15 +61,23 @@ export class StallWatch {
   /** Has to be called at each tick of a reign. */
   checkDisk(now: number, out: MasterEffect[]): void {
     const { isIdle, durableIndex } = this.parts.log;
-    if (isIdle || durableIndex !== this.write.durableIndex)
-      this.write = { durableIndex, since: now, isReported: false };
+    if (this.write.durableIndex < 0) this.write = { durableIndex, since: now, isReported: false };
     // While this process did not run, it could not learn that the write has ended.
     else if (now - this.tickedAt > WRITE_SHARE * this.timeoutMs) this.write.since += now - this.tickedAt;
     this.tickedAt = now;
+    if (isIdle || durableIndex !== this.write.durableIndex) {
+      this.firstWriteMs ??= now - this.write.since;
+      this.write = { durableIndex, since: now, isReported: false };
+    }
     const storingMs = Math.round(now - this.write.since);
-    this.isDiskStalled = storingMs >= WRITE_SHARE * this.timeoutMs;
-    if (storingMs < this.timeoutMs || this.write.isReported) return;
+    this.isDiskStalled = storingMs >= this.writeMsMax;
+    if (!this.isDiskStalled || storingMs < this.timeoutMs || this.write.isReported) return;
     this.write.isReported = true;
     out.push(trace('warn', 'leader.resigning', { storingMs }));
+  }
+
+  private get writeMsMax(): number {
+    if (this.firstWriteMs === null) return FIRST_WRITE.timeouts * this.timeoutMs;
+    return Math.max(WRITE_SHARE * this.timeoutMs, FIRST_WRITE.multiple * this.firstWriteMs);
   }
 }

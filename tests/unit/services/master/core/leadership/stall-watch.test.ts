@@ -1,6 +1,6 @@
 import { StallWatch } from '#master/core/leadership/stall-watch';
 
-function watching() {
+function watching({ hasWritten = true } = {}) {
   const log = { isIdle: false, durableIndex: 1 };
   const heard = { at: 0 };
   const watch = new StallWatch({ log, members: { majorityHeardAt: () => heard.at } }, 500);
@@ -10,6 +10,10 @@ function watching() {
       watch.checkDisk(now, out);
       return watch.isStalled;
     });
+  if (hasWritten) {
+    stalledAt(0);
+    log.durableIndex += 1;
+  }
   return { log, heard, watch, out, stalledAt };
 }
 
@@ -18,6 +22,20 @@ test('a write is stalled after a quarter of the election timeout, until it ends'
   expect(stalledAt(0, 125, 249, 250)).toEqual([250]);
   log.durableIndex += 1;
   expect(stalledAt(270)).toEqual([]);
+});
+
+const every200 = (from: number, to: number) =>
+  Array.from({ length: (to - from) / 200 + 1 }, (_, at) => from + 200 * at);
+
+test('the first write may take three timeouts', () => {
+  expect(watching({ hasWritten: false }).stalledAt(...every200(0, 3_000))).toEqual([3_000]);
+});
+
+test('a write may take twice as long as the first', () => {
+  const { log, stalledAt } = watching({ hasWritten: false });
+  stalledAt(...every200(0, 1_200));
+  log.durableIndex += 1;
+  expect(stalledAt(...every200(1_400, 4_200))).toEqual([4_200]);
 });
 
 test('a long turn of the event loop is no stall of the disk', () => {
