@@ -8,23 +8,31 @@ import { lookup } from 'node:dns/promises';
 import { isIPv6 } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** A name that does not resolve in this time counts as another host's, until the next search. */
+/** A name that does not resolve in this time is unknown, until the next search. */
 const LOOKUP_MS = 1_000;
 
 /** Resolves with the addresses of a host name. */
 type Resolve = (host: string) => Promise<readonly string[]>;
 
-/** Never rejects. `urls` must not be empty. */
-export async function findHomeBroker(urls: readonly string[], resolve: Resolve = resolveHost): Promise<string> {
+/**
+ * Never rejects. `urls` must not be empty.
+ * @param former the last result; it stays while its name is unknown, or all nodes would move to the first broker
+ */
+export async function findHomeBroker(
+  urls: readonly string[],
+  former: string | null,
+  resolve: Resolve = resolveHost,
+): Promise<string> {
   const [first = ''] = urls;
   if (urls.length === 1) return first;
-  const overdue = delay(LOOKUP_MS, false, { ref: false });
-  const isOwn = async (url: string): Promise<boolean> => {
-    const addresses = await resolve(new URL(url).hostname.replace(/^\[|\]$/g, '')).catch(() => []);
-    return (await Promise.all(addresses.map(canBind))).includes(true);
+  const overdue = delay(LOOKUP_MS, null, { ref: false });
+  const isOwn = async (url: string): Promise<boolean | null> => {
+    const addresses = await resolve(new URL(url).hostname.replace(/^\[|\]$/g, '')).catch(() => null);
+    return addresses && (await Promise.all(addresses.map(canBind))).includes(true);
   };
   const own = await Promise.all(urls.map((url) => Promise.race([isOwn(url), overdue])));
-  return urls[own.indexOf(true)] ?? first;
+  const keepsFormer = former !== null && own[urls.indexOf(former)] === null;
+  return urls[own.indexOf(true)] ?? (keepsFormer ? former : first);
 }
 
 async function resolveHost(host: string): Promise<readonly string[]> {

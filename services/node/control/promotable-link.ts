@@ -29,13 +29,14 @@ const CLOSE_TIMEOUT_MS = 1_000;
 
 export class PromotableLink extends ControlLink {
   private replyQueue = '';
+  private home: string | null = null;
   private starting: Promise<void> | null = null;
   /** By the id of a broadcast whose return is awaited. */
   private readonly echoes = new Map<string, () => void>();
 
   override start(): void {
     const { brokers } = this.options;
-    this.starting ??= findHomeBroker(brokers.all).then((home) => {
+    this.starting ??= this.findHome().then((home) => {
       brokers.turnTo(home);
       super.start();
     });
@@ -95,6 +96,11 @@ export class PromotableLink extends ControlLink {
     return `${this.options.topology.repliesQueue}.${randomInt(10 ** 14, 2 ** 48)}`;
   }
 
+  private async findHome(): Promise<string> {
+    this.home = await findHomeBroker(this.options.brokers.all, this.home);
+    return this.home;
+  }
+
   /** Runs as long as the session. A node that hears nobody stays, because an election may be under way. */
   private async returnHome(session: AmqpSession): Promise<void> {
     const { brokers, expiresMs } = this.options;
@@ -102,7 +108,7 @@ export class PromotableLink extends ControlLink {
     for (let attempt = 1; ; attempt += 1) {
       await pause(isHome ? AT_HOME_MS : retryDelayMs(HOME_RETRY, attempt, Math.random()), session.signal);
       if (!session.isOpen) return;
-      const home = await findHomeBroker(brokers.all);
+      const home = await this.findHome();
       isHome = home === brokers.current;
       if (isHome || !(await this.isUsable(home))) continue;
       if (!session.isOpen || performance.now() - this.heardAtMs > expiresMs) continue;

@@ -17,5 +17,14 @@ test.each([
   ['found beside names that do not resolve', ['unknown', 'silent', 'own'], 'own'],
 ])('home is %s', async (_, hosts, home) => {
   const urls = hosts.map((host) => `amqp://user:secret@${host}:5672/vhost`);
-  expect(await findHomeBroker(urls, resolve)).toBe(urls[hosts.indexOf(home)]);
+  expect(await findHomeBroker(urls, null, resolve)).toBe(urls[hosts.indexOf(home)]);
+});
+
+test.each([
+  ['silent', 'silent'],
+  ['unknown', 'unknown'],
+  ['three', 'one'],
+])('after a home named %s, home is %s', async (former, home) => {
+  const urls = ['amqp://one', `amqp://${former}`];
+  expect(await findHomeBroker(urls, urls[1], resolve)).toBe(`amqp://${home}`);
 });
