@@ -42,7 +42,7 @@ export interface FrameBytes {
   readonly running: number;
 }
 
-/** The disk has less free than it is to keep: entries are refused until it has. */
+/** The disk has less free than it is to keep, or has refused a write: entries are refused until it has. */
 export interface Shortage {
   readonly freeBytes: number;
   /** DISK_FREE_MIN. */
@@ -127,8 +127,11 @@ export interface LogStore extends StreamLookups {
    *
    * Lookups of ids and streams see the records at once. After a call with more than
    * `BATCH_RECORDS_MAX` records they may miss those and later ones until they are durable.
+   *
+   * @param mayUseReserve the log has accepted these entries and cannot commit without them, so they are
+   *   taken during a `shortage` too, as far as `Room.take` allows
    */
-  append(records: readonly LogRecord[]): Promise<void>;
+  append(records: readonly LogRecord[], mayUseReserve?: boolean): Promise<void>;
 
   /**
    * Makes the promise durable, its identity first. Resolves when it is. Its commit must not be
@@ -155,12 +158,15 @@ export interface LogStore extends StreamLookups {
   truncateAfter(index: number): Promise<void>;
 
   /**
-   * Drops records from the beginning of the log up to `index`, or fewer: the disk is freed by whole
-   * files. The log keeps its outline, its checksums and the ids of all entries. Resolves when it is
+   * Drops records from the beginning of the log up to `index`. Unless `isExact`, it may drop fewer,
+   * because it only removes whole files. The log keeps its outline, its checksums and the ids of all entries. Resolves when it is
    * durable. Rejects with a `StorageError`, or with a plain `Error` when the saved promise does not
    * say that `index` is committed.
    */
-  dropUpTo(index: number): Promise<void>;
+  dropUpTo(index: number, isExact?: boolean): Promise<void>;
+
+  /** A record after which the log has at least `bytes`, and not much more; at least `baseIndex`. */
+  indexKeeping(bytes: number): number;
 
   /**
    * Records from index `from` on, in order. It may return fewer than the limits allow, and returns

@@ -175,6 +175,11 @@ export class MemoryLogStore implements LogStore {
     this.running.splice(0, count);
   }
 
+  /** A log in memory is never trimmed. */
+  indexKeeping(): number {
+    return this.baseIndex;
+  }
+
   async read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]> {
     this.checkOpen();
     const first = Math.max(from, 1);

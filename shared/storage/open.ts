@@ -10,11 +10,12 @@ import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { StoreKind } from '#protocol/store-kind';
+import { ballastIn } from './disk/ballast';
 import { errorCode, nodeFileSystem } from './disk/file-system';
 import type { KeptLock } from './disk/lock/kept-lock';
 import { type LockOptions, takeStoreLock } from './disk/lock/lock';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
-import { watchRoom } from './disk/room';
+import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/room';
 import { type SalvageReason, setAsideAmong } from './disk/salvage';
 import type { RecoveryProgress } from './disk/segments/recovery';
 import { DiskLogStore } from './disk/store';
@@ -44,7 +45,7 @@ interface LogStoreOptions {
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
   /** Called when that part is damaged or cannot be read. */
   readonly onDamage?: (error: unknown) => void;
-  /** Free bytes of the disk below which no entry is taken; left out or 0 for no such bound. */
+  /** Free bytes of the disk below which no entry is taken; 0 for no such bound. Left out: no ballast either. */
   readonly freeBytesMin?: number;
   /** Called when a shortage of room begins, and with null when it ends. */
   readonly onShortage?: (shortage: Shortage | null) => void;
@@ -179,17 +180,15 @@ async function openMemory({ former }: LogStoreOptions): Promise<Opened> {
 }
 
 async function openDisk(options: LogStoreOptions): Promise<Opened> {
-  const { dataDir: directory, former, keptLock } = options;
+  const { dataDir: directory, former, keptLock, freeBytesMin, onShortage: onChange = () => undefined } = options;
   const failure = former instanceof DiskLogStore ? former.failure : null;
   // A process never continues after a failed write or sync, even one that failed during the close.
   if (failure !== null && !isDamage(failure) && !isPassing(failure)) throw failure;
   await nodeFileSystem.makeDirectory(directory);
+  const ballast = ballastIn(directory);
+  await makeRoomToOpen(directory, ballast);
   const lock = await (keptLock?.lend(directory, options.lock) ?? takeStoreLock(directory, options.lock));
-  const room = await watchRoom({
-    directory,
-    freeBytesMin: options.freeBytesMin ?? 0,
-    onChange: options.onShortage ?? (() => undefined),
-  });
+  const room = freeBytesMin === undefined ? UNLIMITED : await watchRoom({ directory, freeBytesMin, ballast, onChange });
   try {
     if (options.isRestore !== true) await checkRestored({ fileSystem: nodeFileSystem, directory });
     const { opened, replaced } = await openOrSalvage({
@@ -215,7 +214,7 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
     const records = store.opened.lastIndex;
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
   } catch (error) {
-    room.close();
+    await room.close();
     await lock.release();
     throw error;
   }

@@ -11,11 +11,17 @@ import { errorCode } from './disk/file-system';
 import { type Shortage, StorageError } from './log-store';
 
 const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);
-const OUT_OF_ROOM = new Set(['ENOSPC', 'EDQUOT', ...OUT_OF_DESCRIPTORS]);
+const OUT_OF_SPACE = new Set(['ENOSPC', 'EDQUOT']);
+const OUT_OF_ROOM = new Set([...OUT_OF_SPACE, ...OUT_OF_DESCRIPTORS]);
 
 /** Whether a file operation failed because the disk, the quota or the descriptors are used up. */
 export function isOutOfRoom(error: unknown): boolean {
   return OUT_OF_ROOM.has(errorCode(error));
+}
+
+/** Whether the fault is `full` because the disk or the quota has refused a write. */
+export function isOutOfSpace(fault: unknown): boolean {
+  return isPassing(fault) && OUT_OF_SPACE.has(errorCode(fault.cause));
 }
 
 /** A fatal `StorageError` `failed`; `cause` itself when it is fatal already. */
@@ -31,7 +37,10 @@ export function fullFault(what: string, cause: unknown): StorageError {
 
 /** A `StorageError` `full`: nothing was written, for the disk has less free than it is to keep. */
 export function tooLittleRoom(what: string, { freeBytes, freeBytesMin }: Shortage): StorageError {
-  const why = `${freeBytes} bytes are free on the disk, and DISK_FREE_MIN keeps ${freeBytesMin} free`;
+  const why =
+    freeBytesMin === 0
+      ? 'no space, inode or quota is left on the disk'
+      : `${freeBytes} bytes are free on the disk, and DISK_FREE_MIN keeps ${freeBytesMin} free`;
   return new StorageError(`${what}: ${why}`, { code: 'full', fatal: false });
 }
 

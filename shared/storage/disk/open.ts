@@ -22,6 +22,7 @@ import type { StoreLock } from './lock/lock';
 import type { Room } from './room';
 import { type RecoveryProgress, recoverLog } from './segments/recovery';
 import { SegmentedLog } from './segments/segmented-log';
+import { finishSplit } from './segments/split';
 import { SyncMarker } from './segments/sync-marker';
 import { DiskLogStore } from './store';
 
@@ -45,6 +46,8 @@ export interface DiskOptions {
   readonly runIds?: number;
   /** Bytes of a piece of a snapshot; for tests. */
   readonly pieceBytes?: number;
+  /** Bytes that one step of a split copies; for tests. */
+  readonly splitBytes?: number;
   /** Called between chunks of some MiB while the log is verified. */
   readonly onProgress: (progress: RecoveryProgress) => void;
   /** Free space of the disk; closed by the store's `close`. */
@@ -69,6 +72,7 @@ export interface OpenedDiskStore {
  */
 export async function openDiskLogStore(options: DiskOptions): Promise<OpenedDiskStore> {
   const { fileSystem, directory } = options;
+  await finishSplit(options);
   const manifest = (await readManifest(options)) ?? (await createStore(options, options));
   const { storeId } = manifest;
   const files = new StoreFiles({ fileSystem, directory }, manifest, await readPromise(options));
@@ -148,6 +152,7 @@ async function recoverStore(
     log,
     cacheBytes,
     pieceBytes: options.pieceBytes,
+    splitBytes: options.splitBytes,
     room,
     lock,
   });

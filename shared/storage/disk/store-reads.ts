@@ -22,14 +22,14 @@ interface ReadParts {
 /** The reads of one store; as the port says. */
 export class StoreReads {
   /**
-   * Incremented when records are taken back or dropped, so that a read in progress notices that it
+   * Incremented when records are taken back, moved or dropped, so that a read in progress notices that it
    * may have read them, or that their file is gone.
    */
   private generation = 0;
 
   constructor(private readonly parts: ReadParts) {}
 
-  /** Records were taken back or dropped: what is being read has to be read again. */
+  /** Records were taken back, moved or dropped: what is being read has to be read again. */
   invalidate(): void {
     this.generation += 1;
   }
@@ -82,6 +82,15 @@ export class StoreReads {
     for (;;) {
       this.checkReadable(from);
       const read = await this.fromDisk(() => this.parts.log.readFrames(from, limits));
+      if (read !== null) return read.found;
+    }
+  }
+
+  /** Running CRC-32 up to this durable index. */
+  async runningAt(index: number): Promise<number> {
+    for (;;) {
+      this.parts.checkOpen();
+      const read = await this.fromDisk(() => this.parts.log.runningAt(index));
       if (read !== null) return read.found;
     }
   }

@@ -11,7 +11,7 @@
  * Files in the folder: `store.json`, `promise.json`, `begin`, `renew` (files.ts), `base.json` (where
  * the log begins, if not at record 1), `synced` (the
  * marker), `0000000000000001.log` … (segments), `ids/` and `streams/` (indexes.ts),
- * `checkpoint.json`, `lock`, and `salvage.json` while a store is being replaced (salvage.ts).
+ * `checkpoint.json`, `lock`, `ballast` (ballast.ts), and `salvage.json` while a store is being replaced (salvage.ts).
  */
 
 import type { Distribution } from '#process/distribution';
@@ -21,22 +21,21 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
-import {
-  type DropPoint,
-  type EntryBytes,
-  type FrameBytes,
-  type LogStore,
-  type ReadLimits,
-  type Shortage,
-  type SnapshotPiece,
-  type SnapshotProgress,
-  TrimmedError,
+import type {
+  DropPoint,
+  EntryBytes,
+  FrameBytes,
+  LogStore,
+  ReadLimits,
+  Shortage,
+  SnapshotPiece,
+  SnapshotProgress,
 } from '../log-store';
 import { seqOfGeneratedId, seqOfNamed, takeRecords } from '../record-kind';
 import { closedFault, fatalFault, isPassing, storageFault } from '../storage-fault';
 import { checkExtends } from '../store-identity';
-import { writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
+import { Dropping } from './dropping';
 import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { messageHashOf } from './ids/text-hash';
 import { IndexBacklog } from './index-backlog';
@@ -64,6 +63,7 @@ interface DiskLogStoreParts {
   readonly checkpoints: CheckpointKeeper;
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
+  readonly splitBytes: number | undefined;
   readonly room: Room;
   /** Checked before each write; released last. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
@@ -82,6 +82,7 @@ export class DiskLogStore implements LogStore {
   private readonly writer: GroupWriter;
   private readonly reads: StoreReads;
   private readonly snapshots: Snapshots;
+  private readonly dropping: Dropping;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();
   private closing: Promise<void> | null = null;
@@ -106,6 +107,17 @@ export class DiskLogStore implements LogStore {
     this.writer = new GroupWriter(groupTargetOf(parts), {
       onDurable: () => this.becomeDurable(),
       onRefused: (index) => this.takeBack(index),
+    });
+    this.dropping = new Dropping({
+      ...parts,
+      flushableIndex: this.flushableIndex,
+      makeCheckpoint: () => this.makeCheckpoint(),
+      keep: (fails, change) => this.keep(fails, change),
+      inTurn: async (work) => {
+        this.checkWritable();
+        return this.writer.inTurn(work);
+      },
+      invalidateReads: () => this.reads.invalidate(),
     });
   }
 
@@ -150,17 +162,14 @@ export class DiskLogStore implements LogStore {
     return this.parts.log.syncs;
   }
 
-  async append(records: readonly LogRecord[]): Promise<void> {
+  async append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {
     this.checkWritable();
     const kinds = takeRecords(this.outline, records);
     this.cache.add(records);
     const indexed = this.backlog.add(records, kinds);
     const formatted = this.prepareFor(records);
-    return this.writer.append(
-      records,
-      kinds,
-      [indexed, formatted].filter((work) => work !== null),
-    );
+    const prepared = [indexed, formatted].filter((work) => work !== null);
+    return this.writer.append(records, kinds, { prepared, mayUseReserve });
   }
 
   async savePromise(promised: Promised): Promise<void> {
@@ -183,27 +192,16 @@ export class DiskLogStore implements LogStore {
     return this.writer.truncateAfter(index);
   }
 
-  async dropUpTo(index: number): Promise<void> {
+  async dropUpTo(index: number, isExact = false): Promise<void> {
     this.checkWritable();
-    const { place, indexes, log } = this.parts;
     const { commit } = this.promised;
     if (index > commit)
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
-    const base = log.baseUpTo({ index, commit });
-    if (base.index <= this.baseIndex) return;
-    // Merges of many ids take their time, and promises should not wait for them.
-    await indexes.flushTo(base.index, this.flushableIndex);
-    const idsFrom = this.outline.idsFromAt(this.promised.commit);
-    await indexes.ids.forgetTo((this.outline.indexOf(idsFrom) ?? 1) - 1);
-    await this.keep('the beginning of the log could not be removed', async (files) => {
-      if (base.index <= this.baseIndex) return;
-      await files.raiseFormat(TRIMMED_FORMAT);
-      const outline = this.outline.factsUpTo(base.index);
-      await writeBase(place, { running: base.running, outline, salt: indexes.ids.salt });
-      indexes.beginAfter(base.index);
-      this.reads.invalidate();
-      await log.beginAfter(base);
-    });
+    await this.orFault('the beginning of the log could not be removed', () => this.dropping.dropUpTo(index, isExact));
+  }
+
+  indexKeeping(bytes: number): number {
+    return this.parts.log.indexKeeping(bytes);
   }
 
   read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]> {
@@ -242,13 +240,7 @@ export class DiskLogStore implements LogStore {
     if (this.closing !== null) throw closedFault();
     if (index === this.durableIndex) return this.checksum;
     if (index === 0) return 0;
-    const { checkpoints, log } = this.parts;
-    const isDropped = () => index < this.baseIndex;
-    try {
-      return await checkpoints.watch(() => log.runningAt(index), isDropped);
-    } catch (error) {
-      throw isDropped() ? new TrimmedError(index, this.baseIndex) : error;
-    }
+    return this.reads.runningAt(index);
   }
 
   /**
@@ -336,6 +328,7 @@ export class DiskLogStore implements LogStore {
       try {
         await change(this.parts.files);
       } catch (cause) {
+        await this.parts.room.recordFault(cause);
         const fault = isPassing(cause) ? cause : fatalFault(fails, cause);
         if (fault.fatal) this.writer.fail(fault);
         throw fault;
@@ -370,7 +363,9 @@ export class DiskLogStore implements LogStore {
     try {
       return await work();
     } catch (cause) {
-      throw storageFault(what, cause);
+      const fault = storageFault(what, cause);
+      await this.parts.room.recordFault(fault);
+      throw fault;
     }
   }
 
@@ -384,10 +379,11 @@ export class DiskLogStore implements LogStore {
   }
 
   private async closeAll(): Promise<void> {
+    await this.dropping.settled();
     await this.writer.drain();
     await this.keeping;
     this.isClosed = true;
-    this.parts.room.close();
+    await this.parts.room.close();
     if (this.writer.failure === null) await this.parts.checkpoints.saveLast(() => this.makeCheckpoint());
     try {
       await this.parts.indexes.close();
@@ -416,9 +412,14 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts): 
     get running() {
       return log.running;
     },
-    takeRoom: (bytes) => room.take(bytes),
+    takeRoom: (bytes, mayUseReserve) => room.take(bytes, mayUseReserve),
     async appendGroup(group) {
-      await log.appendGroup(group);
+      try {
+        await log.appendGroup(group);
+      } catch (error) {
+        await room.recordFault(error);
+        throw error;
+      }
       checkpoints.note(group.bytes.length);
     },
     async truncateAfter(index) {

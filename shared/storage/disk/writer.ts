@@ -2,13 +2,13 @@
  * Batches appends for group commit. While one group is being made durable, later appends collect
  * and become the next group; so the number of syncs follows the speed of the disk and not the
  * number of appends, without a timer. Truncations wait in the same queue, and so follow the appends
- * made before them.
+ * made before them, and so does other work that changes segments.
  *
  * States: idle (nothing queued), writing (until the queue is empty), failed (after a fatal fault,
  * for good).
  *
  * When the disk is full, the group and every append queued after it are rejected, because they do
- * not follow the log any more; queued truncations stay. The owner is told where the log then ends.
+ * not follow the log any more; other queued work stays. The owner is told where the log then ends.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LogRecord } from '#protocol/record';
@@ -23,8 +23,8 @@ import { type EncodedGroup, encodeGroup, FrameKind, type KindedRecords } from '.
 export interface GroupTarget {
   readonly lastIndex: number;
   readonly running: number;
-  /** Throws `full` when entries of so many bytes are not to be written now. */
-  takeRoom(bytes: number): void;
+  /** As `Room.take`. */
+  takeRoom(bytes: number, mayUseReserve: boolean): void;
   appendGroup(group: EncodedGroup): Promise<void>;
   truncateAfter(index: number): Promise<void>;
 }
@@ -34,17 +34,25 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-interface Append extends KindedRecords, Waiter {
-  readonly bytes: number;
+interface AppendTerms {
   /** What has to be done before the records are written. */
   readonly prepared: readonly Promise<void>[];
+  readonly mayUseReserve: boolean;
+}
+
+interface Append extends KindedRecords, AppendTerms, Waiter {
+  readonly bytes: number;
 }
 
 interface Truncation extends Waiter {
   readonly after: number;
 }
 
-type Task = Append | Truncation;
+interface Turn extends Waiter {
+  readonly work: () => Promise<void>;
+}
+
+type Task = Append | Truncation | Turn;
 
 /**
  * A group takes no further append at this size: it is copied once, and one write should not occupy
@@ -88,18 +96,19 @@ export class GroupWriter {
    * Resolves when the records are durable, which they are not before all of `prepared` resolve.
    * Rejects with a `StorageError`.
    */
-  append(
-    records: readonly LogRecord[],
-    kinds: readonly number[],
-    prepared: readonly Promise<void>[] = [],
-  ): Promise<void> {
+  append(records: readonly LogRecord[], kinds: readonly number[], terms: AppendTerms): Promise<void> {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
-    return this.enqueue((waiter) => ({ records, kinds, bytes, prepared, ...waiter }));
+    return this.enqueue((waiter) => ({ records, kinds, bytes, ...terms, ...waiter }));
   }
 
   /** Resolves when the records after `index` are removed durably. Rejects with a `StorageError`. */
   truncateAfter(index: number): Promise<void> {
     return this.enqueue((waiter) => ({ after: index, ...waiter }));
+  }
+
+  /** Runs `work` between two groups. If it rejects with a fatal `StorageError`, the writer stops. */
+  inTurn(work: () => Promise<void>): Promise<void> {
+    return this.enqueue((waiter) => ({ work, ...waiter }));
   }
 
   /** Resolves when the queue is empty. Never rejects. */
@@ -127,8 +136,9 @@ export class GroupWriter {
   private async writeAll(): Promise<void> {
     await Promise.resolve();
     while (this.queue.length > 0) {
-      const first = this.queue[0];
-      if (first !== undefined && 'after' in first) await this.truncate(first);
+      const first = this.queue[0] as Task;
+      if ('after' in first) await this.truncate(first);
+      else if ('work' in first) await this.takeTurn(first);
       else await this.commit(this.nextGroup());
     }
     this.writing = null;
@@ -139,7 +149,7 @@ export class GroupWriter {
     const group: Append[] = [];
     let bytes = 0;
     for (const task of this.queue) {
-      if ('after' in task || (bytes > 0 && bytes + task.bytes > GROUP_BYTES_MAX)) break;
+      if (!('records' in task) || (bytes > 0 && bytes + task.bytes > GROUP_BYTES_MAX)) break;
       group.push(task);
       bytes += task.bytes;
     }
@@ -151,7 +161,8 @@ export class GroupWriter {
     try {
       for (const { prepared } of group) for (const work of prepared) await work;
       const encoded = encodeGroup(group, this.target.running);
-      if (encoded !== null && group.some(hasEntry)) this.target.takeRoom(encoded.bytes.length);
+      const mayUseReserve = group.every((append) => append.mayUseReserve);
+      if (encoded !== null && group.some(hasEntry)) this.target.takeRoom(encoded.bytes.length, mayUseReserve);
       if (encoded !== null) await this.target.appendGroup(encoded);
     } catch (cause) {
       this.refuse(group, cause);
@@ -175,12 +186,24 @@ export class GroupWriter {
     task.resolve();
   }
 
+  private async takeTurn({ work, resolve, reject }: Turn): Promise<void> {
+    this.queue.shift();
+    try {
+      await work();
+      resolve();
+    } catch (cause) {
+      const fault = isPassing(cause) ? cause : fatalFault('the log could not be rearranged', cause);
+      if (fault.fatal) this.fail(fault);
+      reject(fault);
+    }
+  }
+
   private refuse(group: readonly Append[], cause: unknown): void {
     const fault = isPassing(cause) ? cause : fatalFault('the log could not be written', cause);
     if (fault.fatal) this.failure = fault;
     const refused: Task[] = [...group];
     const kept: Task[] = [];
-    for (const task of this.queue) (fault.fatal || !('after' in task) ? refused : kept).push(task);
+    for (const task of this.queue) (fault.fatal || 'records' in task ? refused : kept).push(task);
     this.queue = kept;
     this.events.onRefused(this.stableIndex);
     for (const { reject } of refused) reject(fault);

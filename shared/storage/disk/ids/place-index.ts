@@ -207,7 +207,8 @@ export class PlaceIndex {
       await this.enqueue(async () => {
         if (this.completeTo >= index) return;
         await this.flush(index);
-        await this.mergeAll(stableIndex);
+        // A merge can wait for the room that the drop is about to free.
+        await this.mergeAll(stableIndex).catch((error: unknown) => (isOutOfRoom(error) ? null : Promise.reject(error)));
       });
     } catch (cause) {
       throw storageFault('the index of the entries to be dropped could not be written', cause);

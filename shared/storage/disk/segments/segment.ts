@@ -106,6 +106,10 @@ export class Segment {
     this.addPoint(0, firstIndex, SEGMENT_HEADER_BYTES, running);
   }
 
+  get isEmpty(): boolean {
+    return this.lastIndex < this.firstIndex;
+  }
+
   /**
    * Notes that the frame of `index` starts at `offset`. A point is kept when the one before it is
    * far enough away.
@@ -148,6 +152,18 @@ export class Segment {
       offset: this.pointOffsets[at] ?? SEGMENT_HEADER_BYTES,
       running: this.pointRunnings[at] ?? 0,
     };
+  }
+
+  /** The first read point with at most `bytes` behind it, or else the last one. */
+  placeNearEnd(bytes: number): ScanPlace {
+    const at = this.pointOffsets.findIndex((offset) => this.end - offset <= bytes);
+    return this.placeBefore(this.pointIndexes[at] ?? this.lastIndex);
+  }
+
+  /** The last read point with at least `bytes` behind it, or else the first one. */
+  placeKeeping(bytes: number): ScanPlace {
+    const at = this.pointOffsets.findLastIndex((offset) => this.end - offset >= bytes);
+    return this.placeBefore(this.pointIndexes[at] ?? this.firstIndex);
   }
 
   /** An offset, near if possible, that is not before the end of the frame of `index`. */

@@ -2,7 +2,7 @@
  * Appends to, reads and truncates the segment files as one log. It knows files and bytes, but no
  * promises, queues or ids.
  *
- * One writer calls `appendGroup` and `truncateAfter`, never two at once. Reads may come at any
+ * One writer calls `appendGroup`, `truncateAfter` and `splitToward`, never two at once. Reads may come at any
  * moment (segment-reader.ts).
  *
  * A segment is made for the first group that needs it, and only after the last group of the segment
@@ -14,7 +14,8 @@
  * A truncation works in this order, so that a crash at any moment leaves the old end, the new end
  * or a prefix in between that ends with a whole segment: the synced marker is lowered durably;
  * segments are removed from the last one down, each removal synced before the next; the remaining
- * one is truncated and synced.
+ * one is truncated and synced. A segment that begins at the new end stays, empty: the segments
+ * before it may be on their way out.
  */
 import { join } from 'node:path';
 import { Distribution, DURATIONS_S } from '#process/distribution';
@@ -29,6 +30,7 @@ import type { EncodedGroup } from './frame';
 import type { ScanPlace } from './frame-scan';
 import { encodeSegmentHeader, Segment } from './segment';
 import { type NearRange, SegmentReader } from './segment-reader';
+import { splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
 import { UnreadFrames } from './unread-frames';
 
@@ -123,11 +125,11 @@ export class SegmentedLog {
     if (index >= this.lastIndex) return;
     if (index < this.base.index) throw new TrimmedError(index, this.base.index);
     const what = `the log could not be truncated after record ${index}`;
-    const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index).at(-1) ?? null;
-    const place = kept === null ? null : await this.reader.placeBehind(kept, index);
+    const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
+    const place = index < kept.firstIndex ? kept.placeBefore(index) : await this.reader.placeBehind(kept, index);
     const folder = await openDirectory(this.options.fileSystem, this.options.directory, what);
     try {
-      const file = kept === null ? null : await this.openOrFault(kept, what);
+      const file = await this.openOrFault(kept, what);
       this.cutting = this.fatalIfFails(what, () => this.cutTo(index, { kept, place, file, folder }));
       await this.cutting;
     } finally {
@@ -138,23 +140,18 @@ export class SegmentedLog {
   private async cutTo(
     index: number,
     to: {
-      readonly kept: Segment | null;
-      readonly place: ScanPlace | null;
-      readonly file: OpenFile | null;
+      readonly kept: Segment;
+      readonly place: ScanPlace;
+      readonly file: OpenFile;
       readonly folder: OpenDirectory;
     },
   ): Promise<void> {
     const { kept, place, file, folder } = to;
-    await this.options.marker.lower({
-      index,
-      segment: kept?.firstIndex ?? 0,
-      offset: place?.offset ?? 0,
-      running: place?.running ?? this.base.running,
-    });
+    await this.options.marker.lower({ index, segment: kept.firstIndex, offset: place.offset, running: place.running });
     await this.active?.close();
     this.active = file;
     await this.removeAfter(kept, folder);
-    if (kept !== null && place !== null) await this.cut(kept, place);
+    await this.cut(kept, place);
   }
 
   /**
@@ -206,19 +203,47 @@ export class SegmentedLog {
     });
   }
 
-  /**
-   * The last point up to `index` from which the log could begin, which is where a segment does. That
-   * segment has a record that is committed, so no truncation removes it or reaches the ones before.
-   * @param commit the saved commit index
-   */
-  baseUpTo({ index, commit }: { readonly index: number; readonly commit: number }): LogPoint {
-    let base = this.base;
-    for (const [at, { firstIndex }] of this.segments.entries()) {
-      const before = this.segments[at - 1];
-      if (firstIndex - 1 > index || firstIndex > commit) break;
-      if (before !== undefined) base = { index: before.lastIndex, running: before.running };
+  /** The last record after which the log has at least `bytes`, to within a read point. */
+  indexKeeping(bytes: number): number {
+    let wanted = bytes;
+    for (const segment of this.segments.toReversed()) {
+      if (segment.end >= wanted) return segment.placeKeeping(wanted).index;
+      wanted -= segment.end;
     }
-    return base;
+    return this.base.index;
+  }
+
+  /** The last point up to `index` from which the log could begin, which is where a segment does. */
+  baseUpTo(index: number): LogPoint {
+    const before = this.segments.slice(0, -1).findLast(({ lastIndex }) => lastIndex <= index);
+    return before === undefined ? this.base : { index: before.lastIndex, running: before.running };
+  }
+
+  /** Verifies the segment of this record, whose read points a split needs. Rejects as `UnreadFrames.verify`. */
+  async prepareSplit(index: number): Promise<void> {
+    await this.unread.verifySegment(this.segmentOf(index), async () => true);
+  }
+
+  /**
+   * Takes one step towards a segment that begins after the durable record `index`, and copies about
+   * `bytesMax` at most. Rejects with a `StorageError`; after `full` the log is unchanged.
+   * @param onMoved called when records have changed their file, so that reads under way start again
+   */
+  async splitToward(index: number, bytesMax: number, onMoved: () => void): Promise<void> {
+    const segment = this.segmentOf(index);
+    const isLast = segment === this.segments.at(-1);
+    if (index === segment.lastIndex) return isLast ? void (await this.addSegment()) : undefined;
+    const point = segment.placeNearEnd(bytesMax);
+    const at = point.index > index ? point : await this.reader.placeBehind(segment, index);
+    await splitSegment(this.options, { segment, at }, async (next) => {
+      this.segments.splice(this.segments.indexOf(segment) + 1, 0, next);
+      segment.endAt(at);
+      onMoved();
+      if (!isLast) return;
+      this.advanceMarker();
+      await this.active?.close();
+      this.active = null;
+    });
   }
 
   /**
@@ -243,7 +268,7 @@ export class SegmentedLog {
 
   private async writable(): Promise<{ segment: Segment; file: OpenFile }> {
     const last = this.segments.at(-1);
-    if (last === undefined || last.end >= this.options.segmentBytes) return this.addSegment();
+    if (last === undefined || (last.end >= this.options.segmentBytes && !last.isEmpty)) return this.addSegment();
     if (this.active === null) {
       this.active = await this.openOrFault(last, 'the log could not be opened for writing');
       this.activeBytes = last.end;
@@ -353,7 +378,7 @@ export class SegmentedLog {
     this.options.marker.advance({ index, segment: firstIndex, offset, running });
   }
 
-  private async removeAfter(kept: Segment | null, folder: OpenDirectory): Promise<void> {
+  private async removeAfter(kept: Segment, folder: OpenDirectory): Promise<void> {
     const { fileSystem, directory } = this.options;
     for (let last = this.segments.at(-1); last !== undefined && last !== kept; last = this.segments.at(-1)) {
       await fileSystem.remove(join(directory, last.name));

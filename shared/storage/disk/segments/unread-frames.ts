@@ -69,8 +69,8 @@ export class UnreadFrames {
     if (end.stop === 'bad' && segment.cuts === cuts) throw damageAt(this.files.pathOf(segment), end);
   }
 
-  /** Resolves with false when `pause` has ended it. */
-  private async verifySegment(segment: Segment, pause: () => Promise<boolean>): Promise<boolean> {
+  /** Verifies one segment, as `verify` does. */
+  async verifySegment(segment: Segment, pause: () => Promise<boolean>): Promise<boolean> {
     const { unread: to, cuts } = segment;
     if (to === null) return true;
     let goesOn = true;

@@ -127,6 +127,7 @@ export class CrashingFileSystem implements FileSystem {
   async remove(path: string): Promise<void> {
     this.step();
     if (!this.names.has(path)) throw systemError('ENOENT', path);
+    this.room += this.sizeOf(path);
     this.changeNames(path, (names) => names.delete(path));
   }
 

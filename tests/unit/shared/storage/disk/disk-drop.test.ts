@@ -87,7 +87,7 @@ test('a truncation of all that is not committed never meets a drop, whenever the
     const dropped = store.dropUpTo(8);
     for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
     await Promise.all([dropped, store.truncateAfter(8)]);
-    expect([store.baseIndex, store.durableIndex]).toEqual([4, 8]);
+    expect([store.baseIndex, store.durableIndex]).toEqual([8, 8]);
   }
 });
 

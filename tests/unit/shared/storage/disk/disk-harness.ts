@@ -18,6 +18,7 @@ export interface SmallSizes {
   readonly checkpointBytes?: number;
   readonly runIds?: number;
   readonly pieceBytes?: number;
+  readonly splitBytes?: number;
   readonly room?: Room;
 }
 

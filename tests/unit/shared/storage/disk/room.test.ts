@@ -1,9 +1,9 @@
 import fs from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { NO_PROMISE } from '#protocol/promised';
-import { freeBytesOf, type Room, watchRoom } from '#storage/disk/room';
+import { freeBytesOf, type Room, UNLIMITED, watchRoom } from '#storage/disk/room';
 import type { Shortage } from '#storage/log-store';
-import { tooLittleRoom } from '#storage/storage-fault';
+import { fullFault, tooLittleRoom } from '#storage/storage-fault';
 import { RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from './crashing-file-system';
 import { storeOn } from './disk-harness';
@@ -11,6 +11,8 @@ import { storeOn } from './disk-harness';
 const MIB = 2 ** 20;
 const FULL = { status: 'rejected', reason: { code: 'full', fatal: false } };
 const tooFull = expect.objectContaining({ code: 'full', fatal: false });
+
+const NO_BALLAST = { hold: async () => true, release: async () => undefined };
 
 afterEach(() => {
   jest.useRealTimers();
@@ -21,14 +23,24 @@ describe('the free space of a disk', () => {
   let free: number;
   let changes: (Shortage | null)[];
   let room: Room;
+  let hasBallast: boolean;
 
-  async function start(freeBytes: number): Promise<void> {
+  async function start(freeBytes: number, freeBytesMin = MIB): Promise<void> {
     jest.useFakeTimers();
     free = freeBytes;
     changes = [];
     room = await watchRoom({
       directory: '/log',
-      freeBytesMin: MIB,
+      freeBytesMin,
+      ballast: {
+        hold: async () => {
+          hasBallast = free >= MIB / 2;
+          return hasBallast;
+        },
+        release: async () => {
+          hasBallast = false;
+        },
+      },
       onChange: (shortage) => changes.push(shortage),
       measure: async () => free,
     });
@@ -65,6 +77,48 @@ describe('the free space of a disk', () => {
     expect(room.shortage).toBeNull();
   });
 
+  test('lasts until the batch that was refused fits', async () => {
+    await start(3 * MIB);
+    expect(() => room.take(3 * MIB)).toThrow(tooFull);
+    await second();
+    expect(room.shortage).not.toBeNull();
+    free = 4 * MIB;
+    await second();
+    expect(room.shortage).toBeNull();
+  });
+
+  test('gives three quarters of the reserve to entries that may use it', async () => {
+    await start(MIB);
+    room.take(0.75 * MIB, true);
+    expect(room.shortage).not.toBeNull();
+    expect(() => room.take(1, true)).toThrow(tooFull);
+  });
+
+  test.each(['ENOSPC', 'EDQUOT'])('%s releases the ballast, and no entry is taken until it is back', async (code) => {
+    await start(MIB, 0);
+    free = MIB / 4;
+    await room.recordFault(fullFault('x', Object.assign(new Error(code), { code })));
+    await second();
+    expect(hasBallast).toBe(false);
+    expect(() => room.take(1, true)).toThrow(tooFull);
+    free = MIB;
+    await second();
+    expect([hasBallast, room.shortage]).toEqual([true, null]);
+  });
+
+  test('is not short for want of a file descriptor', async () => {
+    await start(MIB, 0);
+    await room.recordFault(fullFault('x', Object.assign(new Error('EMFILE'), { code: 'EMFILE' })));
+    expect([hasBallast, room.shortage]).toEqual([true, null]);
+  });
+
+  test('releases the ballast when another program has filled the disk', async () => {
+    await start(2 * MIB);
+    free = 0;
+    await second();
+    expect(hasBallast).toBe(false);
+  });
+
   test('is measured no more when it is closed', async () => {
     await start(2 * MIB);
     room.close();
@@ -80,7 +134,7 @@ test.each([
   ['knows no blocks', async () => ({ blocks: 0, bavail: 0, bsize: 4096 })],
 ])('a file system whose statfs %s has no minimum', async (_, answer) => {
   jest.spyOn(fs, 'statfs').mockImplementation(answer as unknown as typeof fs.statfs);
-  const options = { directory: tmpdir(), freeBytesMin: Number.MAX_SAFE_INTEGER, onChange: () => undefined };
+  const options = { directory: tmpdir(), freeBytesMin: 2 ** 53, ballast: NO_BALLAST, onChange: () => undefined };
   const unknown = await watchRoom(options);
   expect(() => unknown.take(1)).not.toThrow();
   unknown.close();
@@ -94,11 +148,11 @@ test('a store without room refuses entries, and takes promises, control records 
   const shortage = { freeBytes: 1, freeBytesMin: 2 };
   let isShort = false;
   const room: Room = {
+    ...UNLIMITED,
     shortage,
     take: () => {
       if (isShort) throw tooLittleRoom('the log was not extended', shortage);
     },
-    close: () => undefined,
   };
   const store = await storeOn(CrashingFileSystem.empty(), { room });
   const source = new RecordSource();

@@ -1,0 +1,101 @@
+/**
+ * Drops records from the beginning of a disk store's log. Whole segments go first, because that needs
+ * next to no room. An exact drop then splits the segment in which the kept records begin
+ * (segments/split.ts), and drops its first part.
+ */
+import type { LogOutline } from '#protocol/log/outline';
+import { isOutOfSpace } from '../storage-fault';
+import { writeBase } from './base';
+import type { Checkpoint, CheckpointKeeper } from './checkpoint';
+import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
+import type { StoreIndexes } from './indexes';
+import { POINT_SPACING_BYTES } from './segments/frame';
+import type { SegmentedLog } from './segments/segmented-log';
+
+/** Appends wait while a piece is copied, so it is no larger than a large group. */
+const PIECE_BYTES = 4 * 1024 * 1024;
+
+interface DroppingParts {
+  readonly place: StorePlace;
+  readonly files: StoreFiles;
+  readonly outline: LogOutline;
+  readonly log: SegmentedLog;
+  readonly indexes: StoreIndexes;
+  readonly checkpoints: CheckpointKeeper;
+  /** Replaces `PIECE_BYTES`; for tests. */
+  readonly splitBytes: number | undefined;
+  /** Index up to which the indexes may be flushed. */
+  readonly flushableIndex: () => number;
+  readonly makeCheckpoint: () => Checkpoint | null;
+  /** Changes small files after the changes before it. */
+  readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
+  /** Changes segments between two groups. */
+  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
+  /** Records were moved or dropped. */
+  readonly invalidateReads: () => void;
+}
+
+/** The drops of one store, one after the other. */
+export class Dropping {
+  private last: Promise<void> = Promise.resolve();
+
+  constructor(private readonly parts: DroppingParts) {}
+
+  /** As `LogStore.dropUpTo`; `index` is committed. */
+  dropUpTo(index: number, isExact: boolean): Promise<void> {
+    const done = this.last.then(() => (isExact ? this.dropExactly(index) : this.dropSegments(index)));
+    this.last = done.catch(() => undefined);
+    return done;
+  }
+
+  /** Resolves when no drop is under way. Never rejects. */
+  settled(): Promise<void> {
+    return this.last;
+  }
+
+  private async dropExactly(index: number): Promise<void> {
+    const { log, checkpoints, makeCheckpoint } = this.parts;
+    await this.dropSegments(index);
+    if (log.base.index >= index) return;
+    await checkpoints.watch(() => this.split(index));
+    await this.dropSegments(index);
+    // The old one describes other files, and one of version 2 has ids in clear text.
+    await checkpoints.dropAbove(-1);
+    checkpoints.note(log.bytes);
+    checkpoints.saveIfDue(makeCheckpoint);
+  }
+
+  /** Pieces get smaller until they fit on the disk. */
+  private async split(index: number): Promise<void> {
+    const { log, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
+    await log.prepareSplit(index);
+    let bytes = splitBytes;
+    while (log.baseUpTo(index).index < index) {
+      const bytesMax = bytes;
+      try {
+        await inTurn(() => log.splitToward(index, bytesMax, invalidateReads));
+      } catch (error) {
+        if (!isOutOfSpace(error) || bytes <= POINT_SPACING_BYTES) throw error;
+        bytes /= 2;
+      }
+    }
+  }
+
+  private async dropSegments(index: number): Promise<void> {
+    const { place, files, outline, indexes, log, keep, flushableIndex, invalidateReads } = this.parts;
+    const base = log.baseUpTo(index);
+    if (base.index <= log.base.index) return;
+    // Merges of many ids take their time, and promises should not wait for them.
+    await indexes.flushTo(base.index, flushableIndex);
+    const idsFrom = outline.idsFromAt(files.promised.commit);
+    await indexes.ids.forgetTo((outline.indexOf(idsFrom) ?? 1) - 1);
+    await keep('the beginning of the log could not be removed', async () => {
+      await files.raiseFormat(TRIMMED_FORMAT);
+      const facts = outline.factsUpTo(base.index);
+      await writeBase(place, { running: base.running, outline: facts, salt: indexes.ids.salt });
+      indexes.beginAfter(base.index);
+      invalidateReads();
+      await log.beginAfter(base);
+    });
+  }
+}

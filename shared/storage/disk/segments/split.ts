@@ -1,0 +1,146 @@
+/**
+ * Splits a segment in two, so that records can be dropped from the middle of a file. The frames behind
+ * the split are copied into a new segment, and the old file is then truncated. A long segment is split
+ * repeatedly from its end, so a step needs only the room of its own piece.
+ *
+ *     split.json is written ─▶ the copy is synced and renamed ─▶ the old file is truncated ─▶ split.json goes
+ *
+ * Every record is in a segment at each moment. A crash can leave some in both; the next open reads
+ * split.json and truncates the old file. The result is a log that every release opens.
+ */
+import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
+import { fatalFault, isDamage, storageFault } from '#storage/storage-fault';
+import type { OpenFile } from '../file-system';
+import type { StorePlace } from '../files';
+import { openDirectory, readSmallFile, replaceSmallFile } from '../small-file';
+import { type ScanPlace, scanBuffer } from './frame-scan';
+import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment } from './segment';
+import { damageAt } from './unread-frames';
+
+const NOTE = 'split.json';
+const COPY = 'split.new';
+
+/** The content of split.json. */
+export interface Split {
+  /** Name of the segment that is split, and its size afterwards. */
+  readonly name: string;
+  readonly size: number;
+  /** Name of the segment that takes the rest. */
+  readonly next: string;
+}
+
+interface SplitPlace extends StorePlace {
+  readonly storeId: string;
+}
+
+/**
+ * Moves the frames of `segment` behind `at` into a new segment. Nothing else may write to the log
+ * meanwhile. Rejects with a `StorageError`; after `full` the log is unchanged.
+ * @param adopt called when the new segment is durable, just before the old file loses its frames
+ */
+export async function splitSegment(
+  place: SplitPlace,
+  { segment, at }: { readonly segment: Segment; readonly at: ScanPlace },
+  adopt: (next: Segment) => Promise<void>,
+): Promise<void> {
+  const { fileSystem, directory } = place;
+  const what = `${segment.name} could not be split`;
+  const next = new Segment({ firstIndex: at.index + 1, running: at.running });
+  const folder = await openDirectory(fileSystem, directory, what);
+  let file: OpenFile | null = null;
+  try {
+    try {
+      file = await fileSystem.open(join(directory, segment.name), 'write');
+      const split: Split = { name: segment.name, size: at.offset, next: next.name };
+      await replaceSmallFile(fileSystem, { directory, name: NOTE }, split);
+      await writeCopy(place, await readPiece(place, file, { segment, at, next }));
+    } catch (cause) {
+      await removeLeftovers(place, () => folder.sync()).catch((error) => Promise.reject(fatalFault(what, error)));
+      throw storageFault(what, cause);
+    }
+    try {
+      await fileSystem.rename(join(directory, COPY), join(directory, next.name));
+      await folder.sync();
+      await adopt(next);
+      await file.truncate(at.offset);
+      await file.sync();
+      await fileSystem.remove(join(directory, NOTE));
+      await folder.sync();
+    } catch (cause) {
+      throw fatalFault(what, cause);
+    }
+  } finally {
+    await file?.close();
+    await folder.close();
+  }
+}
+
+/** The split whose copy is a segment already, so that the old file may be too long; null: none. */
+export async function readSplit({ fileSystem, directory }: StorePlace): Promise<Split | null> {
+  const names = await fileSystem.list(directory);
+  if (!names.includes(NOTE)) return null;
+  const split = (await readSmallFile(fileSystem, { directory, name: NOTE }).catch(nullIfDamaged)) as Split | null;
+  return split !== null && names.includes(split.name) && names.includes(split.next) ? split : null;
+}
+
+/** Completes or discards a split that a crash has interrupted. Rejects with the system error. */
+export async function finishSplit(place: StorePlace): Promise<void> {
+  const { fileSystem, directory } = place;
+  const split = await readSplit(place);
+  if (split !== null) {
+    // After a kill the new name may not be durable yet.
+    await fileSystem.syncDirectory(directory);
+    const file = await fileSystem.open(join(directory, split.name), 'write');
+    try {
+      if ((await file.size()) > split.size) await file.truncate(split.size);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+  }
+  const names = await fileSystem.list(directory);
+  if (names.includes(NOTE) || names.includes(COPY))
+    await removeLeftovers(place, () => fileSystem.syncDirectory(directory));
+}
+
+/** The content of the new segment's file, verified. `next` gets its read points and its end. */
+async function readPiece(
+  { directory, storeId }: SplitPlace,
+  file: OpenFile,
+  { segment, at, next }: { readonly segment: Segment; readonly at: ScanPlace; readonly next: Segment },
+): Promise<Buffer> {
+  const content = Buffer.allocUnsafe(SEGMENT_HEADER_BYTES + segment.end - at.offset);
+  content.set(encodeSegmentHeader({ storeId, ...next }));
+  const frames = content.subarray(SEGMENT_HEADER_BYTES);
+  const count = await file.read(frames, at.offset);
+  const shift = at.offset - SEGMENT_HEADER_BYTES;
+  const end = scanBuffer(frames.subarray(0, count), at, ({ index, offset, runningBefore }) => {
+    next.notePoint(index, offset - shift, runningBefore);
+    return true;
+  });
+  if (end.index !== segment.lastIndex) throw damageAt(join(directory, segment.name), end);
+  next.endAt({ ...end, offset: content.length });
+  return content;
+}
+
+async function writeCopy({ fileSystem, directory }: StorePlace, content: Buffer): Promise<void> {
+  const file = await fileSystem.open(join(directory, COPY), 'create');
+  try {
+    await file.write(content, 0);
+    await file.sync().catch((cause: unknown) => Promise.reject(fatalFault(`${COPY} could not be synced`, cause)));
+  } finally {
+    await file.close();
+  }
+}
+
+/** Durably, because the note must not come back when its two names mean other files. */
+async function removeLeftovers({ fileSystem, directory }: StorePlace, sync: () => Promise<void>): Promise<void> {
+  for (const name of [COPY, NOTE, `${NOTE}.new`]) await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
+  await sync();
+}
+
+function nullIfDamaged(error: unknown): null {
+  if (isDamage(error)) return null;
+  throw error;
+}
