@@ -218,6 +218,24 @@ tests:
                 The disk of secondary-1 has 100MiB free. Below DISK_FREE_MIN the node refuses writes.
               runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
+  - name: one of two disks is full, until a trim
+    interval: 15s
+    input_series:
+      - series: rlog_store_full{log="orders", node="master"}
+        values: 0x20
+      - series: rlog_store_full{log="orders", node="secondary-1"}
+        values: 0x3 1x8 0x8
+    alert_rule_test:
+      - { eval_time: 30s, alertname: RlogDiskFull, exp_alerts: [] }
+      - eval_time: 2m
+        alertname: RlogDiskFull
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders, node: secondary-1 }
+            exp_annotations:
+              summary: The disk of secondary-1 is full, so it takes no entries of orders.
+              runbook: docs/operations/monitoring.md#a-disk-is-full
+      - { eval_time: 4m, alertname: RlogDiskFull, exp_alerts: [] }
+
   - name: the broker has an alarm, then is gone
     interval: 15s
     input_series:

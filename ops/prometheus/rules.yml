@@ -89,6 +89,14 @@ groups:
             the node refuses writes.
           runbook: docs/operations/monitoring.md#the-disk-is-nearly-full
 
+      - alert: RlogDiskFull
+        expr: rlog_store_full == 1
+        for: 15s
+        labels: { severity: page }
+        annotations:
+          summary: 'The disk of {{ $labels.node }} is full, so it takes no entries of {{ $labels.log }}.'
+          runbook: docs/operations/monitoring.md#a-disk-is-full
+
       - alert: RlogBrokerBlocked
         expr: max by (log) (rlog_broker_blocked) == 1
         for: 15s

@@ -1,7 +1,7 @@
 /**
  * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do
  * their work, everything is healed, and then the cluster has to converge and to survive the fault of
- * a host; or, when more happened
+ * a host and full disks; or, when more happened
  * than is promised to be survived (promise-ledger.ts), everybody who waits has to be answered. The
  * result says what was wrong, if anything; the same seed gives the same trace, in Node and in a
  * browser, and however far the caller goes at once.
@@ -13,6 +13,7 @@ import { entryOf, type LogFormat, type LogRecord } from '#protocol/record';
 import { Availability } from './checks/availability';
 import { BrokenInvariant } from './checks/broken-invariant';
 import { consumptionFault } from './checks/consumption';
+import { FullDisks } from './checks/full-disks';
 import { History } from './checks/history';
 import { LogChecker } from './checks/log-checker';
 import { PromiseLedger, type Standing } from './checks/promise-ledger';
@@ -74,6 +75,8 @@ const SETTLE_MS = 10_000;
 const SUPERVISOR_MS = 1_000;
 /** For which a converged cluster is watched. */
 const CALM_MS = 5_000;
+/** Share of the converged runs in which disks fill. */
+const FULL_DISKS_SHARE = 0.25;
 /** Beside the bound itself: what one request may add, and control records. */
 const IN_FLIGHT_SLACK = 20_000;
 
@@ -99,6 +102,7 @@ export class Simulation {
   private readonly streamClients: StreamClients;
   private readonly nemesis: Nemesis;
   private readonly trimmer: Trimmer;
+  private hasFilledDisks = false;
   /** Entries that were decoded, by their bytes: every disk of a run stores the same ones. */
   private readonly entries = new WeakMap<Uint8Array, Entry>();
 
@@ -245,6 +249,7 @@ export class Simulation {
     if (ledger.isPromised) {
       yield* this.converge();
       if (profile.hosts > 1) yield* this.loseHost();
+      if (!profile.inMemory) yield* this.fillDisks();
       this.judge();
     } else yield* this.settle();
   }
@@ -291,6 +296,18 @@ export class Simulation {
     yield* new Availability({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
     yield* this.until('L1: the logs become equal after the host is back', () => this.isConverged());
     yield* this.until('L2: every client is answered after the host is back', () => clients.open.size === 0);
+  }
+
+  private *fillDisks(): Course {
+    const { world, clients, trimmer, nemesis } = this;
+    const random = nemesis.random.split('full disks');
+    const holder = this.holder();
+    if (holder === null || !random.chance(FULL_DISKS_SHARE)) return;
+    this.hasFilledDisks = true;
+    const kill = (node: string): void => nemesis.kill(node);
+    yield* new FullDisks({ world, clients, trimmer, random, kill }).check(holder);
+    yield* this.until('L1: the logs become equal after the disks have room', () => this.isConverged());
+    yield* this.until('L2: every client is answered after the disks have room', () => clients.open.size === 0);
   }
 
   /** Nothing goes wrong any more, so nobody else leads. */
@@ -383,9 +400,11 @@ export class Simulation {
       throw new Violation('S4', `${this.checker.cuts} entries were cut, and the one master has kept its disk`);
   }
 
-  /** A node hides only entries that the final log has trimmed. */
+  /** A node hides only entries that the final log has trimmed, or that a master gave up without a commit. */
   private checkHidden(node: string, { shown: { outline, first } }: MasterProcess): void {
-    const retained = Math.max(first, outline.firstSeqAt(outline.lastIndex));
+    const { askedTo, pointedTo } = this.trimmer;
+    const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;
+    const retained = Math.max(first, outline.firstSeqAt(outline.lastIndex), wasFull ? askedTo : pointedTo);
     const shown = this.world.shown(node)?.firstVisible ?? 1;
     if (shown > retained) throw new Violation('S8', `${node} begins at ${shown}, but the log retains ${retained}`);
   }

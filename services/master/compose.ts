@@ -89,7 +89,8 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
     members,
     health: () => {
       const { shortage } = store;
-      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...(retention?.warnings ?? [])];
+      const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
+      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };

@@ -26,8 +26,11 @@ import type { PendingRequests } from './pending-requests';
 import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {
-  readonly machine: Pick<MasterMachine, 'httpUrl' | 'step'> & {
-    readonly view: Pick<MasterView, 'canDrain' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity'>;
+  readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasRoom' | 'step'> & {
+    readonly view: Pick<
+      MasterView,
+      'canDrain' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity' | 'mayUseReserve'
+    >;
   };
   readonly broker: MasterBroker;
   /** Null: no management API is known. */

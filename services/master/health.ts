@@ -55,6 +55,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const readOnly = view.refusal(now) !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
+  const { fullNodes: full } = view;
   const { format } = view.outline;
   const fenced = format === 3 ? view.olderNodes(now) : [];
   const outdated = [...new Set([...parts.outdated, ...fenced])];
@@ -63,7 +64,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const isWell =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
-    foreign.length + outdated.length === 0 &&
+    foreign.length + outdated.length + full.length === 0 &&
     warnings.length === 0;
   const status = statusOf(phase, readOnly, isWell);
   const { votersUp, committedVoters: voters } = view;
@@ -90,6 +91,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     foreign: foreign.map(shownForeign),
     ...(settings.retention === null ? {} : { retention: settings.retention }),
     ...(shortage === null ? {} : { storage: shortage }),
+    ...(full.length > 0 ? { full } : {}),
     ...(unsurvivable === null ? {} : { unsurvivable }),
     ...(outdated.length > 0 ? { outdated } : {}),
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),
@@ -107,7 +109,7 @@ export function masterReadiness(view: MasterView, shortage: Shortage | null, now
 
 export function memberHealth(view: MasterView, queues: QueueWatch | null, now: number): readonly MemberHealth[] {
   return view.members.map((id) => {
-    const { status, acked, lastSeenMs, left, httpUrl, voter, differsAt } = view.member(now, id);
+    const { status, acked, lastSeenMs, left, httpUrl, voter, differsAt, full } = view.member(now, id);
     // A standby receives no acks, so its positions are those of an earlier reign.
     const isKnown = lastSeenMs !== null && view.phaseName !== 'standby';
     const member = {
@@ -119,6 +121,7 @@ export function memberHealth(view: MasterView, queues: QueueWatch | null, now: n
       httpUrl,
       voter,
       ...(left === true ? { left } : {}),
+      ...(full === true ? { full } : {}),
     };
     const queue = queues?.of(id) ?? null;
     return { ...member, ...(queue === null ? {} : { queue }), ...(differsAt === null ? {} : { differsAt }) };

@@ -4,7 +4,7 @@
  */
 
 import type { ForcePlan } from './core/election/force';
-import type { ChangeMember, MemberChange, Transfer, Trim, Upgrade } from './core/events';
+import type { ChangeMember, MemberChange, Transfer, Trim, TrimWay, Upgrade } from './core/events';
 import { PendingRequests, type RequestPort } from './pending-requests';
 
 interface OperatorRequestsOptions extends RequestPort {
@@ -46,8 +46,8 @@ export class OperatorRequests {
   }
 
   /** Resolves when readers see the log from `before` on, or with the reason why they do not. */
-  trim(before: number, published?: number): Promise<Trim> {
-    return this.trims.ask((request) => ({ type: 'trim', request, before, published }));
+  trim(before: number, published?: number, way: TrimWay = {}): Promise<Trim> {
+    return this.trims.ask((request) => ({ type: 'trim', request, before, published, ...way }));
   }
 
   /** Resolves when the format record is committed, or with the reason why it is not. */

@@ -16,7 +16,7 @@ import { CommittedStream } from './broker/committed/stream';
 import { MasterBroker } from './broker/master-broker';
 import { QueueWatch } from './broker/queue-watch';
 import type { MasterSettings } from './config';
-import type { MasterEvent, ReadIndex, Trim } from './core/events';
+import type { MasterEvent, ReadIndex, Trim, TrimWay } from './core/events';
 import { MasterMachine } from './core/master';
 import type { MasterCoreSettings as CoreSettings } from './core/settings';
 import type { MasterView } from './core/view';
@@ -49,7 +49,7 @@ export function createParts(context: Context) {
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
   const stream = createStream(reader, context);
-  const trim = (before: number): Promise<Trim> => operators.trim(before, stream?.published);
+  const trim = (before: number, way?: TrimWay): Promise<Trim> => operators.trim(before, stream?.published, way);
   const trace = traceTo(context.logger);
   const retention =
     bounds === null ? null : new Retention({ node: settings.nodeId, bounds, store, reader, view, clocks, trim, trace });

@@ -21,7 +21,7 @@ import type {
 } from './core/append';
 import type { Counters } from './core/counters';
 import type { ForcePlan } from './core/election/force';
-import type { MemberChange, ReadIndex, Transfer, Trim, Upgrade } from './core/events';
+import type { MemberChange, ReadIndex, Transfer, Trim, TrimWay, Upgrade } from './core/events';
 import type { Exposure } from './core/members/exposure';
 import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
@@ -48,6 +48,8 @@ interface SecondaryHealth extends MissingNode {
    * found yet. Left out when the logs agree.
    */
   readonly differsAt?: number;
+  /** Its disk takes no further entries. */
+  readonly full?: true;
 }
 
 /** A member, as `/members` shows it. */
@@ -117,6 +119,8 @@ export interface MasterHealth {
   readonly retention?: RetentionBounds;
   /** While the disk has less free than DISK_FREE_MIN: no entry is taken. */
   readonly storage?: Shortage;
+  /** The nodes whose disks take no further entries, this one included; left out: none. */
+  readonly full?: readonly string[];
   readonly unsurvivable?: Unsurvivable;
   /** Nodes that hold another log, members or not. */
   readonly foreign: readonly { readonly id: string; readonly log: string | null; readonly lastSeq: number }[];
@@ -181,7 +185,7 @@ export interface MasterPort {
   /** Admits a node, also a removed one. Resolves when the configuration with it is committed. */
   admitMember(id: string): Promise<MemberChange>;
   /** Gives up the entries below the seq `before`. Resolves when readers see the log from there on. */
-  trim(before: number): Promise<Trim>;
+  trim(before: number, way?: Pick<TrimWay, 'purge'>): Promise<Trim>;
   /** Moves the log to format 3. Resolves when that is committed. */
   upgrade(): Promise<Upgrade>;
   /** The plan of a force at this moment, and the entries that would be lost. */

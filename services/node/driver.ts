@@ -12,6 +12,7 @@ import { MachineDriver } from '#process/driver';
 import { logEvent } from '#process/logger';
 import { TICK_MS } from '#process/node-settings';
 import { PromiseKeeper } from '#process/promise-keeper';
+import type { DropEffect, Dropped } from '#protocol/log/drops';
 import type { Group } from '#protocol/log/group-commit';
 import type { OutlineView } from '#protocol/log/outline';
 import type { LogEffect } from '#protocol/log/replica-log';
@@ -50,13 +51,16 @@ export type SharedEvent =
       readonly random: number;
     }
   | { readonly type: 'promiseSaved'; readonly promised: Promised }
-  | { readonly type: 'dropped'; readonly baseIndex: number }
+  | Dropped
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView };
 
 /** A core, as its driver uses it. */
 interface Machine<Event, Effect> {
   /** URL of this node's HTTP edge, as other nodes learn it. */
   httpUrl: string;
+  /** Whether the store takes entries. */
+  hasRoom: boolean;
+  readonly view: { readonly mayUseReserve: boolean };
   /** Takes an event. `now`: milliseconds of a monotonic clock. */
   step(now: number, event: Event): readonly Effect[];
 }
@@ -116,6 +120,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     this.parts.broker.start();
     this.ticker = setInterval(() => {
       this.snapshots.tick(performance.now());
+      this.parts.machine.hasRoom = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
   }
@@ -158,7 +163,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       case 'truncate':
         return this.run(store.truncateAfter(effect.index));
       case 'drop':
-        return this.run(this.drop(effect.index));
+        return this.run(this.drop(effect));
       case 'takeSnapshot':
         return this.snapshots.take(performance.now(), effect);
       case 'installSnapshot':
@@ -202,8 +207,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   }
 
   private store({ generation, records }: Group): void {
-    const { store } = this.parts;
-    store.append(records).then(
+    const { store, machine } = this.parts;
+    store.append(records, machine.view.mayUseReserve).then(
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
@@ -212,11 +217,11 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     );
   }
 
-  private async drop(index: number): Promise<void> {
+  private async drop({ index, isExact, isUrgent }: DropEffect): Promise<void> {
     const { store } = this.parts;
-    await this.untilBackedUp();
-    await this.untilRoom(() => store.dropUpTo(index));
-    this.dispatch({ type: 'dropped', baseIndex: store.baseIndex });
+    if (!isUrgent) await this.untilBackedUp();
+    await this.untilRoom(() => store.dropUpTo(index, isExact));
+    this.dispatch({ type: 'dropped', baseIndex: store.baseIndex, ...(isExact && { exactIndex: index }) });
   }
 
   /** Resolves when no backup reads the store, or when the disk cannot wait for it. */

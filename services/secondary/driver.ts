@@ -91,8 +91,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   protected override tick(): void {
-    const { machine, store, broker, injector, catchUp } = this.parts;
-    machine.hasRoom = store.shortage === null;
+    const { machine, broker, injector, catchUp } = this.parts;
     this.dispatch({ type: 'tick', random: Math.random(), inHand: injector.inHand });
     if (machine.view.status === 'ok') broker.forgetWithdrawals();
     catchUp.tick(performance.now());

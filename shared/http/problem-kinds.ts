@@ -84,6 +84,14 @@ export const PROBLEM_KINDS = {
       'Some of the entries are not committed yet, or some nodes are not known to support trimming: they run an older release, or keep the log in memory.',
     remedy: 'See "detail". Retry once the entries are committed and all members have connected.',
   },
+  notPurged: {
+    name: 'not-purged',
+    status: 504,
+    title: 'Some nodes have not purged the entries',
+    meaning:
+      'The log is trimmed to "first", but the nodes in "nodes" have not confirmed that the bytes are gone: they are down, behind, or run an older release.',
+    remedy: 'They purge by themselves once they can. Repeat the request to confirm it.',
+  },
   notUpgradable: {
     name: 'not-upgradable',
     status: 409,
@@ -369,9 +377,10 @@ export const PROBLEM_KINDS = {
     name: 'storage',
     status: 503,
     title: 'The log cannot be read or written',
-    meaning: 'The disk of the node is nearly full (DISK_FREE_MIN), or a read or write has failed.',
+    meaning:
+      'The disk of the node, or of too many voters, is nearly full (DISK_FREE_MIN), or a read or write has failed.',
     stored: AS_SAID,
-    remedy: 'Free disk space; "storage" in /health says how much is needed. Then retry.',
+    remedy: 'Trim the log or enlarge the disks that "full" in /health names. Then retry.',
   },
   foreignLog: {
     name: 'foreign-log',

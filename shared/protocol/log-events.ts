@@ -28,7 +28,7 @@ export const LOG_EVENTS = {
   'configuration.changed': 'configuration changed',
   'disk.lock-watched':
     'the data folder is locked from another host or container: waiting to see whether the lock is stale',
-  'disk.low': 'free disk space is below DISK_FREE_MIN: refusing writes',
+  'disk.low': 'free disk space is below DISK_FREE_MIN, or used up: refusing entries',
   'disk.recovered': 'free disk space recovered: accepting writes',
   'disk.waiting': 'not enough disk space for a store operation, retrying',
   'echo.answered': 'echo',
@@ -86,6 +86,8 @@ export const LOG_EVENTS = {
   'management.up': 'management API reachable',
   'member.admit-ordered': 'adding a member at the request of an operator',
   'member.differs': 'the log of a member has diverged',
+  'member.full': 'the disk of a member is full',
+  'member.has-room': 'the disk of a member has room again',
   'member.healthy': 'member is Healthy',
   'member.joined': 'member joined',
   'member.joined-with-new-store': 'member joined with a new store',

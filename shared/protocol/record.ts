@@ -75,7 +75,7 @@ export const REMOVED_MAX = 1_024;
 
 /**
  * Once this record is committed, no node has to keep the entries below `first`, and no reader sees
- * them. A later trim has a higher `first`.
+ * them. A later trim has no lower `first`.
  */
 export interface TrimControl {
   readonly control: 'trim';
@@ -86,7 +86,19 @@ export interface TrimControl {
    * none are.
    */
   readonly idsFrom?: number;
+  /**
+   * The bytes of the entries below this seq are to leave every disk at once; never above `first`. Left
+   * out: none are. Releases up to 0.3 ignore it.
+   */
+  readonly purge?: number;
   readonly forced?: never;
+}
+
+/** The fields of a trim, with 1 for one that is left out. */
+export type TrimBounds = Required<Pick<TrimControl, 'first' | 'idsFrom' | 'purge'>>;
+
+export function trimControl({ first, idsFrom, purge }: TrimBounds): TrimControl {
+  return { control: 'trim', first, ...(idsFrom > 1 && { idsFrom }), ...(purge > 1 && { purge }) };
 }
 
 /** Format 3 adds units and streams. A log without a format record has format 2. */
@@ -243,6 +255,7 @@ function decodeControl(index: number, value: Fields): Control {
     restoredAt,
     first,
     idsFrom = 1,
+    purge = 1,
     format,
   } = value as Record<string, unknown>;
   const isNamed = typeof reign === 'string' && typeof node === 'string' && typeof store === 'string';
@@ -273,8 +286,8 @@ function decodeControl(index: number, value: Fields): Control {
       ...(removed.length > 0 ? { removed: [...removed] } : {}),
     };
   }
-  if (control === 'trim' && isCount(first) && first > 1 && isCount(idsFrom) && idsFrom <= first)
-    return idsFrom > 1 ? { control, first, idsFrom } : { control, first };
+  if (control === 'trim' && isCount(first) && first > 1 && isCountUpTo(idsFrom, first) && isCountUpTo(purge, first))
+    return trimControl({ first, idsFrom, purge });
   if (control === 'format' && format === 3) return { control, format };
   if (control === 'epoch' || control === 'members' || control === 'trim')
     throw new RecordError(index, `not a control record of the kind ${control}`);
@@ -283,6 +296,10 @@ function decodeControl(index: number, value: Fields): Control {
 
 function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
+}
+
+function isCountUpTo(value: unknown, max: number): value is number {
+  return isCount(value) && value <= max;
 }
 
 function isString(value: unknown): value is string {

@@ -1,5 +1,5 @@
 /** `rlog trim`: gives up the beginning of the log. */
-import { defineProgram } from '#process/cli/program';
+import { defineProgram, flag } from '#process/cli/program';
 import { defineCommand, seqIn } from '../command';
 import { confirmChange, YES } from '../consent';
 import { EXIT } from '../outcome';
@@ -7,16 +7,20 @@ import { Waits } from '../waits';
 
 export const TRIM = defineCommand(
   defineProgram({
-    does: 'Permanently deletes the entries before a seq.',
+    does: 'Deletes the entries before a seq.',
     synopsis: ['rlog trim SEQ [options]'],
-    options: { '--yes': YES },
+    options: {
+      '--purge': flag('also remove their bytes from the disk of every member, and wait for that'),
+      '--yes': YES,
+    },
     operands: { min: 1, max: 1, rule: 'the seq of the first entry to keep is needed' },
-    notes: `Only committed entries can be trimmed. Their ids are kept, so retries are still deduplicated. Each
-node frees disk space in segments of 64 MiB. For automatic retention, see
-docs/operations/backup-retention.md.
+    notes: `Only committed entries can be trimmed. Their ids are kept, so retries are still deduplicated. Without
+--purge, up to 64 MiB of their bytes stay on each disk, and in new backups, for a while. For automatic
+retention, see docs/operations/backup-retention.md.
 
-Example:
-  rlog trim 1000000`,
+Examples:
+  rlog trim 1000000
+  rlog trim 1000000 --purge`,
   }),
   async ({ operands, values }, context) => {
     const { log, output } = context;
@@ -27,9 +31,13 @@ Example:
         String(before),
         context,
       );
-    const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before });
+    const purge = values['--purge'];
+    const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before, ...(purge && { purge }) });
     const trimmed = await new Waits(context).changed(trim);
-    await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.`);
+    const bytes = purge
+      ? `The entries before ${before} are purged from every member's disk.`
+      : 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
+    await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.\n${bytes}`);
     return EXIT.done;
   },
 );

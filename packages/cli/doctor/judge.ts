@@ -8,6 +8,7 @@ import type { Finding } from './finding';
 
 /** The `Date` of an answer is right to half a second, and the answer takes its time. */
 const CLOCK_MS_MAX = 2_000;
+const FULL = 'it refuses appends. Free space with rlog trim or retention.';
 /** A disk with less than so many times DISK_FREE_MIN will be full soon. */
 const ROOM = 2;
 
@@ -19,6 +20,8 @@ interface Details extends Health {
   readonly warning?: string;
   readonly unsurvivable?: { readonly detail: string };
   readonly foreign?: unknown;
+  readonly storage?: unknown;
+  readonly full?: readonly string[];
   readonly broker: {
     readonly connected: boolean;
     readonly blocked: boolean;
@@ -144,12 +147,16 @@ function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
 }
 
 function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
-  for (const { name, disk } of nodes) {
-    if (disk === null || disk.freeBytes >= ROOM * disk.freeBytesMin) continue;
-    const isFull = disk.freeBytes < disk.freeBytesMin;
-    const consequence = isFull ? 'it refuses appends' : `below ${sizeOf(disk.freeBytesMin)} it refuses appends`;
-    yield [isFull ? 'fault' : 'warning', `${name} has ${sizeOf(disk.freeBytes)} free: ${consequence}.`];
+  // The master also knows of nodes that this machine cannot reach.
+  const full = new Set(nodes.flatMap(({ health }) => health.full ?? []));
+  for (const { name, health, disk } of nodes) {
+    const isFull = full.delete(health.node) || health.storage !== undefined;
+    const has = disk === null ? 'has a full disk' : `has ${sizeOf(disk.freeBytes)} free`;
+    if (isFull || (disk !== null && disk.freeBytes < disk.freeBytesMin)) yield ['fault', `${name} ${has}: ${FULL}`];
+    else if (disk !== null && disk.freeBytes < ROOM * disk.freeBytesMin)
+      yield ['warning', `${name} ${has}: below ${sizeOf(disk.freeBytesMin)} it refuses appends.`];
   }
+  for (const node of full) yield ['fault', `${node} has a full disk: ${FULL}`];
 }
 
 function leastFree(nodes: readonly Patient[]): string {

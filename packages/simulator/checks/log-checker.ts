@@ -70,6 +70,8 @@ export class LogChecker implements Watcher {
   /** Reigns that took appends. */
   reigns = 0;
   readonly committed = new CommitBook();
+  /** The highest trim point that each disk has saved. */
+  private readonly points = new Map<DiskModel, number>();
   /** By reign, then by index. */
   private readonly known = new Map<string, Map<number, Known>>();
   private readonly traced = new Map<DiskModel, Traced>();
@@ -142,9 +144,10 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${node} gives up ${placeOf(last)} for a snapshot of ${snapshot.length} records`);
   }
 
-  promised(disk: DiskModel, { commit }: Promised): void {
+  promised(disk: DiskModel, { commit, trimmed }: Promised): void {
     const traced = this.tracedOf(disk);
     traced.savedCommit = Math.max(traced.savedCommit, commit);
+    this.points.set(disk, Math.max(this.points.get(disk) ?? 1, trimmed?.first ?? 1));
   }
 
   stored(disk: DiskModel, record: LogRecord): void {
@@ -183,7 +186,7 @@ export class LogChecker implements Watcher {
   dropped(disk: DiskModel, index: number): void {
     const { outline, savedCommit } = this.tracedOf(disk);
     // A log that was set back after a trim may know the trim by its base alone.
-    const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1);
+    const first = Math.max(outline.firstSeqAt(savedCommit), outline.seqAt(disk.base) + 1, this.pointOf(disk));
     if (outline.seqAt(index) >= first)
       throw new Violation('S2', `${disk.node} drops ${index}, and its disk knows of no committed trim that says so`);
   }
@@ -225,10 +228,18 @@ export class LogChecker implements Watcher {
     this.events.stepped?.(process, effects);
   }
 
+  /** The highest trim point that the disk has saved, as far as the entries below it are committed there. */
+  private pointOf(disk: DiskModel): number {
+    const { outline, savedCommit } = this.tracedOf(disk);
+    return Math.min(this.points.get(disk) ?? 1, outline.seqAt(savedCommit) + 1);
+  }
+
   private checkBeginning({ node, shown: { first }, disk }: SimProcess): void {
     const traced = this.tracedOf(disk);
     if (first === traced.first) return;
     if (first < traced.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${traced.first}`);
+    // A restart may fall back from it, and then hides the entries by the trim point alone.
+    if (first <= this.pointOf(disk) && first > traced.outline.firstSeqAt(traced.savedCommit)) return;
     // The first one after a snapshot; what is dropped is checked when it is.
     const isBase = disk.base > 0 && first === traced.outline.seqAt(disk.base) + 1;
     const trim = disk.platter.find(({ control }) => control?.control === 'trim' && control.first === first);

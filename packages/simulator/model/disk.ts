@@ -8,6 +8,7 @@
  *                 └──no room, or broken──▶ told so (broken: a part of it is there)        crash: the first queued may be there, or a part of it
  */
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
+import type { DropEffect } from '#protocol/log/drops';
 import { LogOutline } from '#protocol/log/outline';
 import { wholeIndexAt } from '#protocol/log/units';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
@@ -27,6 +28,7 @@ type WriteEnd = { readonly checksum: number } | { readonly fatal: boolean; reado
 interface Write {
   readonly records: readonly LogRecord[];
   readonly done: (end: WriteEnd) => void;
+  readonly mayUseReserve: boolean;
 }
 
 type Task = Write | { readonly after: number };
@@ -52,6 +54,12 @@ export class DiskModel {
   promised: Promised = NO_PROMISE;
   /** No write finds room. */
   full = false;
+  /**
+   * The number of entries at which the disk takes no more, and how many more fit into its reserve. A
+   * write that begins below a limit is taken whole. Its log is one file, which only an exact drop
+   * shortens. Null: the disk has no size.
+   */
+  size: { readonly entries: number; readonly reserve: number } | null = null;
   /** What a write takes beside what the faults say, in milliseconds. */
   extraMs = 0;
   /** … and what it takes to save a promise. */
@@ -99,6 +107,15 @@ export class DiskModel {
     return outline;
   }
 
+  /** Number of the entries that take room. */
+  get entries(): number {
+    return (this.platter.at(-1)?.seq ?? 0) - (this.platter[this.base - 1]?.seq ?? 0);
+  }
+
+  get hasRoom(): boolean {
+    return !this.full && (this.size === null || this.entries < this.size.entries);
+  }
+
   /** Running checksum of the first `index` records of the platter. */
   checksumAt(index: number): number {
     return this.running[index - 1] ?? 0;
@@ -129,9 +146,9 @@ export class DiskModel {
     return record === undefined ? null : isSameEntry(entryOf(record.bytes), { ...content, id });
   }
 
-  write(records: readonly LogRecord[], done: (end: WriteEnd) => void): void {
+  write(records: readonly LogRecord[], done: (end: WriteEnd) => void, mayUseReserve = false): void {
     for (const record of records) this.take(record);
-    this.enqueue({ records, done });
+    this.enqueue({ records, done, mayUseReserve });
   }
 
   truncateAfter(index: number): void {
@@ -139,15 +156,14 @@ export class DiskModel {
     this.enqueue({ after: index });
   }
 
-  /** Drops the records up to `index`. */
-  drop(index: number, done: () => void): void {
+  drop({ index, isExact, isUrgent }: DropEffect, done: () => void): void {
     const { start } = this;
     const { timeline, random, faults } = this.parts;
-    const keptMs = random.chance(0.3) ? random.below(BACKUP_MS) : 0;
+    const keptMs = !isUrgent && random.chance(0.3) ? random.below(BACKUP_MS) : 0;
     timeline.after(1 + random.below(faults.storeMs) + this.slowness() + keptMs, () => {
       if (start !== this.start) return;
       this.parts.watcher?.dropped(this, index);
-      this.base = Math.max(this.base, index);
+      if (isExact || this.size === null) this.base = Math.max(this.base, index);
       this.streams.dropUpTo(this.base);
       done();
     });
@@ -349,12 +365,18 @@ export class DiskModel {
       this.land(task.records, random.below(task.records.length + 1));
       this.queue = [];
       task.done({ fatal: true, what: 'input/output error' });
-    } else if (this.full || random.chance(faults.fullRate)) this.refuse();
+    } else if (this.full || this.isTooLarge(task) || random.chance(faults.fullRate)) this.refuse();
     else {
       this.queue.shift();
       this.land(task.records, task.records.length);
       task.done({ checksum: this.checksum });
     }
+  }
+
+  private isTooLarge({ records, mayUseReserve }: Write): boolean {
+    const { size } = this;
+    if (size === null || records.every(({ control }) => control !== null)) return false;
+    return this.entries >= size.entries + (mayUseReserve ? size.reserve : 0);
   }
 
   private refuse(): void {

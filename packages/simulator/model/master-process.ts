@@ -4,7 +4,7 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim, Upgrade } from '#master/core/events';
+import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
@@ -107,10 +107,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** An operator gives up the entries below `before`. */
-  trim(before: number, told: (trim: Trim) => void, published?: number): void {
+  trim(before: number, told: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
     const request = this.world.nextRequest();
     this.trims.set(request, told);
-    this.enter(() => this.dispatch({ type: 'trim', request, before, published }));
+    this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...way }));
   }
 
   upgrade(told: (upgrade: Upgrade) => void): void {
@@ -160,6 +160,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   protected tick(): void {
+    this.machine.hasRoom = this.disk.hasRoom;
     this.dispatch({ type: 'tick', reign: this.world.random.hex(16), random: this.world.random.next() });
   }
 
@@ -251,13 +252,13 @@ export class MasterProcess extends SimProcess<MasterHost> {
     switch (effect.do) {
       case 'store': {
         const { generation } = effect;
-        return disk.write(effect.records, (end) =>
+        const done: Parameters<typeof disk.write>[1] = (end) =>
           this.enter(() =>
             this.dispatch(
               'checksum' in end ? { type: 'stored', generation, ...end } : { type: 'storeFailed', generation, ...end },
             ),
-          ),
-        );
+          );
+        return disk.write(effect.records, done, this.machine.view.mayUseReserve);
       }
       case 'savePromise': {
         const { promised } = effect;
@@ -306,7 +307,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
       case 'truncate':
         return disk.truncateAfter(effect.index);
       case 'drop':
-        return this.drop(effect.index);
+        return this.drop(effect);
       case 'takeSnapshot':
         return this.takeSnapshot(effect);
       case 'installSnapshot':

@@ -69,7 +69,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   protected tick(): void {
-    this.core.hasRoom = !this.disk.full;
+    this.core.hasRoom = this.disk.hasRoom;
     this.dispatch({
       type: 'tick',
       random: this.world.random.next(),
@@ -208,7 +208,7 @@ export class SecondaryProcess extends SimProcess {
       case 'truncate':
         return disk.truncateAfter(effect.index);
       case 'drop':
-        return this.drop(effect.index);
+        return this.drop(effect);
       case 'takeSnapshot':
         return this.takeSnapshot(effect);
       case 'installSnapshot':
@@ -243,7 +243,7 @@ export class SecondaryProcess extends SimProcess {
   }
 
   private store({ records, generation }: Extract<SecondaryEffect, { do: 'store' }>): void {
-    this.disk.write(records, (end) =>
+    const done: Parameters<typeof this.disk.write>[1] = (end) =>
       this.enter(() => {
         const random = this.world.random.next();
         this.dispatch(
@@ -251,7 +251,7 @@ export class SecondaryProcess extends SimProcess {
             ? { type: 'stored', generation, ...end, random }
             : { type: 'storeFailed', generation, ...end, random },
         );
-      }),
-    );
+      });
+    this.disk.write(records, done, this.machine.mayUseReserve);
   }
 }

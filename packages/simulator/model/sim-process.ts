@@ -4,6 +4,7 @@
  * on.
  */
 import type { Identity } from '#protocol/identity';
+import type { DropEffect, Dropped } from '#protocol/log/drops';
 import { LogOutline, type OutlineView } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
 import { fittingRecords } from '#protocol/wire/batch-size';
@@ -128,11 +129,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   abstract readonly machine: object;
   abstract readonly shown: Shown;
   protected abstract tick(): void;
-  protected abstract tell(
-    event:
-      | { readonly type: 'dropped'; readonly baseIndex: number }
-      | { readonly type: 'snapshotTaken'; readonly outline: OutlineView },
-  ): void;
+  protected abstract tell(event: Dropped | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }): void;
   abstract receiveControl(parcel: Envelope): void;
   /** The role's connection stands, or has ended. */
   protected abstract settle(connection: Connection): void;
@@ -257,9 +254,10 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     });
   }
 
-  protected drop(index: number): void {
+  protected drop(effect: DropEffect): void {
     const { disk } = this;
-    disk.drop(index, () => this.enter(() => this.tell({ type: 'dropped', baseIndex: disk.base })));
+    const exact = effect.isExact && { exactIndex: effect.index };
+    disk.drop(effect, () => this.enter(() => this.tell({ type: 'dropped', baseIndex: disk.base, ...exact })));
   }
 
   /** The pieces come one after the other, from a node that may go away or drop more meanwhile. */

@@ -1,8 +1,8 @@
 /**
  * Gives up the beginning of the log now and then: as an operator, up to any seq or beyond what may be, or
- * by the age of the entries, while the clock of one node is wrong.
+ * by the age of the entries, while the clock of one node is wrong. Some trims are purges.
  */
-import type { Trim } from '#master/core/events';
+import type { Trim, TrimWay } from '#master/core/events';
 import { entryOf } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
 import { Violation } from '../checks/violation';
@@ -24,6 +24,9 @@ const AHEAD_MS = 50_000;
 export class Trimmer {
   /** Trims that took effect. */
   done = 0;
+  /** The highest seq of all requests, and of those that only move the trim point. */
+  askedTo = 1;
+  pointedTo = 1;
   private isOver = false;
 
   constructor(
@@ -56,8 +59,23 @@ export class Trimmer {
   private trim(process: MasterProcess): void {
     const { commit } = process.machine.view;
     const lowest = this.isEager ? Math.max(commit - EAGER_KEPT, 1) : 1;
-    const before = this.random.chance(0.5) ? this.firstYoung(process) : this.random.between(lowest, commit + 3);
-    process.trim(before, (trim) => this.check(process, trim, before));
+    const isByAge = this.random.chance(0.5);
+    const before = isByAge ? this.firstYoung(process) : this.random.between(lowest, commit + 3);
+    this.ask(process, before, { purge: this.random.chance(0.3), isUnrecorded: isByAge && this.random.chance(0.5) });
+  }
+
+  /** Trims, and checks the answer. */
+  ask(process: MasterProcess, before: number, way: TrimWay, done: () => void = () => undefined): void {
+    this.askedTo = Math.max(this.askedTo, before);
+    if (way.isUnrecorded) this.pointedTo = Math.max(this.pointedTo, before);
+    const told = (trim: Trim): void => {
+      if (trim.outcome !== 'done') return;
+      this.done += 1;
+      if (!way.isUnrecorded) this.check(process, trim.first, before);
+      if (!way.isUnrecorded && way.purge) this.checkPurged(process, before);
+      done();
+    };
+    process.trim(before, told, undefined, way);
   }
 
   /** Seq of the first entry that RETENTION_AGE would keep. */
@@ -77,13 +95,21 @@ export class Trimmer {
     return view.commit + 1;
   }
 
-  private check({ node, machine }: MasterProcess, trim: Trim, before: number): void {
-    if (trim.outcome !== 'done') return;
-    this.done += 1;
-    if (trim.first < before || machine.view.first !== trim.first)
+  private check({ node, machine }: MasterProcess, first: number, before: number): void {
+    if (first < before || machine.view.first !== first)
       throw new Violation(
         'trim',
-        `${node} is trimmed to ${trim.first}, asked for ${before}, and shows ${machine.view.first}`,
+        `${node} is trimmed to ${first}, asked for ${before}, and shows ${machine.view.first}`,
       );
+  }
+
+  /** A disk that was replaced or rolled back since its node confirmed the purge is no concern of the master. */
+  private checkPurged({ node: master, machine }: MasterProcess, before: number): void {
+    for (const node of [master, ...machine.view.members]) {
+      const { platter, base, lostStores } = this.world.diskOf(node);
+      const left = platter.slice(base).find(({ control, seq }) => control === null && seq < before);
+      if (left !== undefined && lostStores.size === 0)
+        throw new Violation('trim', `the purge to ${before} is confirmed, and ${node} holds entry ${left.seq}`);
+    }
   }
 }

@@ -108,9 +108,14 @@ export class Elections {
     this.promise({ ...this.state.promised, identity: this.view.identity }, step);
   }
 
+  /** This node's log has given up the entries below `first`: saves the trim point, if that moves it. */
+  learnTrim(first: number | undefined, step: Step): void {
+    const { identity } = this.view;
+    if (this.state.log.trimPoint.learn(identity, first)) this.promise({ ...this.state.promised, identity }, step);
+  }
+
   promiseSaved(promised: Promised, step: Step): void {
-    const { claiming, log } = this.state;
-    if (log.trimPoint.recordSaved(promised)) step.out.push({ do: 'visible' });
+    const { claiming } = this.state;
     if (claiming === null || !isSameEpoch(claiming.claim, promised)) return;
     claiming.recordPromised(step.now, step.out);
     this.applyVerdict(claiming, step);
@@ -175,9 +180,7 @@ export class Elections {
   private recordVote(vote: MessageOf<'vote'>, replyTo: string | null, step: Step): void {
     const { claiming } = this.state;
     if (claiming === null) return;
-    const { identity } = this.view;
-    if (vote.lastLog === identity && this.state.log.trimPoint.learn(identity, vote.first))
-      this.promise({ ...this.state.promised, identity }, step);
+    if (vote.lastLog === this.view.identity) this.learnTrim(vote.first, step);
     claiming.recordVote(step.now, vote, replyTo, step.out);
     step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
     this.applyVerdict(claiming, step);

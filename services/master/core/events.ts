@@ -4,6 +4,7 @@
  */
 
 import type { NewEntry } from '#protocol/entry';
+import type { Dropped } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import type { BatchHeader, FetchEffect, LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
@@ -63,8 +64,16 @@ export interface BeginRead {
   readonly request: number;
 }
 
+/** How entries are given up. */
+export interface TrimWay {
+  /** Their bytes leave the disks too. A recorded trim is answered when they have. */
+  readonly purge?: boolean | undefined;
+  /** Only the trim point moves, so the log does not grow. It is answered at once. */
+  readonly isUnrecorded?: boolean | undefined;
+}
+
 /** An operator, or the retention settings, give up the entries below `before`. */
-export interface TrimLog {
+export interface TrimLog extends TrimWay {
   readonly type: 'trim';
   readonly request: number;
   /** Seq, 1 or more. */
@@ -115,8 +124,7 @@ export type MasterEvent =
   | { readonly type: 'stored'; readonly generation: number; readonly checksum: number }
   | { readonly type: 'storeFailed'; readonly generation: number; readonly fatal: boolean; readonly what: string }
   | { readonly type: 'promiseSaved'; readonly promised: Promised }
-  /** The store has dropped the records up to `baseIndex`. */
-  | { readonly type: 'dropped'; readonly baseIndex: number }
+  | Dropped
   /** A snapshot is here and intact. `outline`: of the records that it stands for. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
   /**
@@ -232,6 +240,8 @@ export type MemberChange =
 export type Trim =
   /** Readers see the log from the seq `first` on, which may be higher than was asked for. */
   | { readonly outcome: 'done'; readonly first: number }
+  /** As `done`, but these nodes have not confirmed the purge. They purge once they can. */
+  | { readonly outcome: 'not-purged'; readonly first: number; readonly nodes: readonly string[] }
   /** Entries below the seq are not committed yet: those up to `commit` are. */
   | { readonly outcome: 'not-committed'; readonly commit: number }
   /** With COMMITTED_STREAM: it has the entries up to this seq, and its readers take them one by one. */

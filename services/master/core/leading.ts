@@ -8,7 +8,7 @@ import type { LogRecord, Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
-import type { ChangeMember, MasterEvent, Step, Transfer, Trim, TrimLog } from './events';
+import type { ChangeMember, MasterEvent, Step, Transfer } from './events';
 import { Reign } from './leadership/reign';
 import { bootstrapFormat } from './log-format';
 import { refused } from './refusals';
@@ -172,58 +172,6 @@ export class Leading {
     // Without the lock there is no session to declare on; the next one declares all queues.
     if (!this.state.broker.hasLock) return;
     for (const node of membership.members) if (!former.includes(node)) step.out.push({ do: 'ensureMember', node });
-  }
-
-  /**
-   * Gives up the beginning of the log. A node that does not know trims would refuse every record from
-   * the first one on, and one in memory could never come back, so all members must have said that they
-   * can follow. Once the log has a trim, they did; one that was started otherwise since is heard.
-   */
-  trim({ request, before, published }: TrimLog, step: Step): void {
-    const { reigning, log, membership, isStopping } = this.state;
-    const answer = (trim: Trim) => step.out.push({ do: 'trimmed', request, trim });
-    const refusal = this.view.phaseName === 'reigning' && !isStopping ? null : this.view.refusal(step.now);
-    if (reigning === null || refusal !== null) {
-      answer(refusal ?? refused('recovering', 'Not ready yet.', this.view.situation(step.now)));
-      return;
-    }
-    const { firstSeq, commitSeq, outline } = log;
-    const asked = outline.firstSeqAt(outline.lastIndex);
-    if (!this.state.settings.quorumAppend) answer({ outcome: 'without-quorum' });
-    else if (before <= firstSeq) answer({ outcome: 'done', first: firstSeq });
-    else if (before > commitSeq + 1) answer({ outcome: 'not-committed', commit: commitSeq });
-    else if (published !== undefined && before - 1 > published)
-      answer({ outcome: 'not-published', published: Math.max(published, firstSeq - 1) });
-    else {
-      const { table } = membership;
-      const unable = asked > 1 ? table.unableToTrim : table.withoutTrims;
-      const nodes = this.state.settings.inMemory ? [this.state.self.node, ...unable] : unable;
-      if (nodes.length > 0) answer({ outcome: 'not-known', nodes });
-      else if (before <= asked) reigning.trims.add({ request, index: outline.lastIndex, first: asked });
-      else reigning.trim(request, { first: before, idsFrom: this.idsFrom(before) }, step.out);
-    }
-  }
-
-  /** `TrimControl.idsFrom` of a trim to `first`. It never falls, whatever the settings of the next master are. */
-  private idsFrom(first: number): number {
-    const { outline, commitSeq } = this.state.log;
-    const { idRetention = null } = this.state.settings;
-    const wanted = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
-    return Math.max(wanted, outline.idsFromAt(outline.lastIndex));
-  }
-
-  /**
-   * Do all members that are up and follow this log hold the record? One whose log differs fetches
-   * nothing, and nobody fetches from a master that stands by. After a start it is false until every
-   * node that is up was heard: one may be in the middle of a fetch, or of a snapshot.
-   */
-  isHeldByFollowers(now: number, index: number): boolean {
-    const { isLockedOut, reigning, listening, membership } = this.state;
-    const { table } = membership;
-    if (isLockedOut) return true;
-    if (reigning === null || !listening.isComplete(now)) return false;
-    const holders = table.tracker.holdersOf(index);
-    return table.followers.every((node) => holders.includes(node) || !table.agrees(node));
   }
 
   /** An operator, or this node itself, wants another master. */

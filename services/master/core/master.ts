@@ -15,7 +15,7 @@
  * lock.
  *
  * The parts do not know each other. They are in state.ts; view.ts reads them. This file takes the
- * events; elections.ts, leading.ts and rivals.ts act on the parts.
+ * events; elections.ts, leading.ts, trimming.ts and rivals.ts act on the parts.
  */
 import { extendsLog, isForeign } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
@@ -31,6 +31,7 @@ import { refused } from './refusals';
 import { Rivals } from './rivals';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { MasterState } from './state';
+import { Trimming } from './trimming';
 import { MasterView } from './view';
 
 /**
@@ -48,6 +49,7 @@ export class MasterMachine {
   private readonly leading: Leading;
   private readonly elections: Elections;
   private readonly rivals: Rivals;
+  private readonly trimming: Trimming;
   /** The value that was traced last; null: none yet. */
   private readOnly: boolean | null = null;
   private nextCommitSaveAt = 0;
@@ -61,6 +63,7 @@ export class MasterMachine {
     this.leading = new Leading(this.state, this.view);
     this.elections = new Elections(this.state, this.view, this.leading);
     this.rivals = new Rivals(this.state, this.view, this.elections);
+    this.trimming = new Trimming(this.state, this.view, this.elections);
   }
 
   /** The HTTP edge listens at this URL; '' until it does. */
@@ -70,6 +73,11 @@ export class MasterMachine {
 
   set httpUrl(url: string) {
     this.state.httpUrl = url;
+  }
+
+  /** Whether the store takes entries. */
+  set hasRoom(hasRoom: boolean) {
+    this.state.hasRoom = hasRoom;
   }
 
   /**
@@ -86,8 +94,7 @@ export class MasterMachine {
     if (event.type === 'wire' && reigning !== null) stalls?.checkMajority(now, step.out);
     if (reigning !== null && declaration.isDone) publisher.publish(reigning, step.out);
     if (reigning !== null) this.leading.answerReads(reigning, step);
-    // A trim that an operator waits for takes effect at once.
-    if (reigning?.trims.isCommitted(this.state.log.durableCommitIndex) === true) this.elections.saveCommit(step);
+    if (reigning !== null) this.trimming.proceed(reigning, step);
     if (reigning === null || this.state.isStopping) this.leading.endHandover(step);
     else this.leading.checkHandover(reigning, step);
     this.traceReadOnly(step);
@@ -119,10 +126,10 @@ export class MasterMachine {
       case 'storeFailed':
         return this.storeFailed(event, step);
       case 'promiseSaved':
-        this.commitSaved(event.promised.commit, step);
+        this.trimming.recordSaved(event.promised, step);
         return this.elections.promiseSaved(event.promised, step);
       case 'dropped':
-        return this.state.log.recordDropped(event.baseIndex);
+        return this.state.log.recordDropped(event);
       case 'snapshotTaken':
         return this.installSnapshot(event.outline, step);
       case 'up':
@@ -169,7 +176,7 @@ export class MasterMachine {
       case 'force':
         return this.elections.force(event, step);
       case 'trim':
-        return this.leading.trim(event, step);
+        return this.trimming.trim(event, step);
       case 'upgrade':
         return upgradeLog(event, this.state, this.view, step);
       case 'transfer':
@@ -181,14 +188,6 @@ export class MasterMachine {
         this.admission.end(this.momentOf(step));
         return this.state.reigning?.end(event.why ?? 'shutting-down', step.out);
     }
-  }
-
-  private commitSaved(index: number, { out }: Step): void {
-    const { log, reigning } = this.state;
-    const { firstSeq } = log;
-    log.recordCommitSaved(index, out);
-    if (log.firstSeq > firstSeq) reigning?.giveUpBelow(log.firstSeq, out);
-    reigning?.trims.finish(log.firstSeq, out);
   }
 
   /** A candidate ends before the log that it has to catch up with. */
@@ -386,7 +385,7 @@ export class MasterMachine {
     if (step.now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = step.now + SAVE_COMMIT_MS;
       this.elections.saveCommit(step);
-      this.state.log.drop((index) => this.leading.isHeldByFollowers(step.now, index), step.out);
+      this.trimming.drop(step);
     }
     if (!this.state.canSend) return;
     this.elections.endOutdatedReign(step);

@@ -54,6 +54,12 @@ export function withoutVoters(voters: readonly string[], situation: Situation): 
   return refused('no-quorum', detail, situation);
 }
 
+/** Sentences that name the full disks and the remedy. */
+export function withoutRoom(nodes: readonly string[]): string {
+  const disks = nodes.length === 1 ? `The disk of ${nodes[0]} is` : `The disks of ${nodes.join(', ')} are`;
+  return `${disks} full (DISK_FREE_MIN). Free space with rlog trim or retention, or enlarge the disk.`;
+}
+
 function describe({ id, status, lastSeenMs, left }: MissingNode): string {
   if (lastSeenMs === null) return `${id} (${status}, never seen)`;
   const ago = `${(lastSeenMs / 1000).toFixed(1)} s ago`;

@@ -33,12 +33,14 @@ export class Rivals {
   }
 
   /** It ends a reign of this node in an earlier epoch or branch. A master of a foreign log deposes none. */
-  private announced({ node, httpUrl, epoch, log, equal, stalled }: MessageOf<'announce'>, step: Step): void {
+  private announced(message: MessageOf<'announce'>, step: Step): void {
+    const { node, httpUrl, epoch, log, equal, stalled } = message;
     const { isUseless, identity, epoch: own } = this.view;
     const { broker, reigning, hasPreVotes } = this.state;
     if (broker.lockedOut) broker.recordOwner({ node, httpUrl, log, ...(equal && { equal }) });
     if (this.view.isUseless && !isUseless) step.out.push(trace('error', 'standby.useless', { peer: node }));
     if (log === null || isForeign(log, identity)) return;
+    if (broker.lockedOut && log === this.view.outline.identity && log === identity) this.followTrims(message, step);
     const isLater = extendsLog(log, identity);
     if (isLater ? reigning !== null : log === identity && epoch > own.epoch) this.elections.stepDown(epoch, step);
     if (isLater) this.elections.adoptLog(log, step);
@@ -46,6 +48,12 @@ export class Rivals {
     const isOwnEpoch = reigning === null && epoch === own.epoch && stalled !== true;
     if (hasPreVotes && (isLater || (log === identity && (epoch > own.epoch || isOwnEpoch))))
       this.elections.giveWay(epoch, step);
+  }
+
+  /** A standby does not replicate, but may hold the entries of its own reign. */
+  private followTrims({ first, purge }: MessageOf<'announce'>, step: Step): void {
+    this.elections.learnTrim(first, step);
+    this.state.log.drops.learnPurge(purge);
   }
 
   private claimed({ node, epoch, log }: MessageOf<'claim'>, step: Step): void {

@@ -52,6 +52,8 @@ export class MasterState {
   /** The last claim found that the log of this node is ahead and lacks entries that are committed here; null: none. */
   contradictedBy: Voter | null = null;
   isStopping = false;
+  /** Whether the store takes entries. */
+  hasRoom = true;
   /** Another node leads, or has a better claim: this one is to become a secondary (rivals.ts). */
   isSuperseded = false;
   /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */

@@ -178,6 +178,31 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.state.isStopping;
   }
 
+  /** The nodes that are known to have a full disk, this one included. */
+  get fullNodes(): readonly string[] {
+    const { hasRoom, self, membership } = this.state;
+    return hasRoom ? membership.full : [self.node, ...membership.full];
+  }
+
+  get isOutOfRoom(): boolean {
+    return !this.state.hasRoom || this.state.membership.lacksRoom;
+  }
+
+  /** As in `LogStore.append`: a candidate stores only entries that another master has accepted. */
+  get mayUseReserve(): boolean {
+    return this.state.claiming !== null;
+  }
+
+  /**
+   * Does this master take trims? One that is elected takes them before its reign opens, if full disks
+   * keep the reign from opening.
+   */
+  get canTrim(): boolean {
+    const { reigning, isStopping, isLockedOut, membership } = this.state;
+    if (reigning === null || isStopping || isLockedOut) return false;
+    return reigning.open || (reigning.isBegun && membership.lacksRoom);
+  }
+
   /** Requests that wait for their write concern. */
   get waiting(): number {
     return this.state.reigning?.waiters.size ?? 0;

@@ -17,6 +17,10 @@ export const TRIM = z.strictObject(
       .int({ error: 'must be a whole number of 1 or more' })
       .min(1, 'must be a whole number of 1 or more')
       .describe('Seq of the first entry that is kept.'),
+    purge: z
+      .boolean({ error: 'must be true or false' })
+      .optional()
+      .describe('Also remove the bytes of the trimmed entries from the folder of every member.'),
   },
   { error: 'must be a JSON object with the seq of the first entry that is kept' },
 );
@@ -32,9 +36,9 @@ export function addTrimRoute(
     if ('problem' in body) return sendProblem(ctx, body.problem);
     const request = TRIM.safeParse(body.value);
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, TRIM)));
-    const { before } = request.data;
-    const trim = await waits.within(() => master.trim(before));
-    if (trim.outcome === 'done') ctx.body = { first: trim.first };
+    const { before, purge = false } = request.data;
+    const trim = await waits.within(() => master.trim(before, { purge }));
+    if (trim.outcome === 'done') ctx.body = { first: trim.first, ...(purge && { purged: true }) };
     else sendProblem(ctx, problemOf(trim, before));
     return undefined;
   });
@@ -42,6 +46,11 @@ export function addTrimRoute(
 
 function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: number): Problem {
   if (trim.outcome === 'refused') return refusedProblem(trim);
+  if (trim.outcome === 'not-purged') {
+    const { first, nodes } = trim;
+    const detail = `the log begins with entry ${first}, but the purge is not confirmed by ${nodes.join(', ')}. A node purges when it is back and has caught up`;
+    return { kind: PROBLEM_KINDS.notPurged, detail, members: { first, nodes } };
+  }
   if (trim.outcome === 'not-committed') {
     const { commit } = trim;
     const detail = `entry ${before - 1} is not committed: entries up to ${commit} can be trimmed`;

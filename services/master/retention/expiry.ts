@@ -19,7 +19,7 @@ const PROBES_MAX = 16;
 export interface ExpiryParts {
   readonly node: string;
   readonly reader: Pick<LogReader, 'read'>;
-  readonly view: Pick<MasterView, 'phaseName' | 'first' | 'head' | 'commit' | 'outline' | 'epoch'>;
+  readonly view: Pick<MasterView, 'canTrim' | 'first' | 'head' | 'commit' | 'outline' | 'epoch'>;
   readonly clocks: VoterClocks;
 }
 
@@ -43,8 +43,8 @@ export class Expiry {
 
   /** Records the commit position. Entries age from the first call after their commit. */
   sample(): void {
-    const { phaseName, epoch, commit } = this.parts.view;
-    if (phaseName === 'reigning') this.commits.sample({ epoch: epoch.epoch, commit }, performance.now());
+    const { canTrim, epoch, commit } = this.parts.view;
+    if (canTrim) this.commits.sample({ epoch: epoch.epoch, commit }, performance.now());
   }
 
   /** @param ends the last seq of each segment that could be freed, ascending */
@@ -64,9 +64,8 @@ export class Expiry {
   }
 
   private async search(ends: readonly number[], time: number): Promise<Verdict> {
-    const { first, outline, epoch } = this.parts.view;
+    const { first, commit: to, outline, epoch } = this.parts.view;
     const from = Math.max(first, this.commits.expired + 1);
-    const to = ends.at(-1) ?? 0;
     if (from > to) return { young: from, warnings: [] };
     const oldBefore = time - this.ageMs;
     const isFuture = (ts: string) => Date.parse(ts) > time + SKEW_MS_MAX;

@@ -1,20 +1,28 @@
 /**
- * Trims the log by the settings: RETENTION_ENTRIES, RETENTION_BYTES and RETENTION_AGE say how much is
- * kept at least. It is an operator who looks once a minute; the core decides about each trim as about
- * any other.
+ * Trims the log by the settings: RETENTION_ENTRIES and RETENTION_BYTES say how much is kept at least,
+ * RETENTION_AGE for how long. The core decides about each trim as about an operator's.
  *
- * A trim is a record of the log for ever, so one is written only when it frees a file of this store.
- * The other stores have files of the same size, if not the same borders.
+ * Entries and bytes are trimmed by whole files of this store, and exactly while a node's disk is full.
+ * Age is always exact, and is followed by a purge.
+ *
+ * A trim record stays in the log for ever, so retention only moves the trim point, and writes a record
+ * now and then: ID_RETENTION needs it, and so do nodes of earlier releases.
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
-import type { Trim } from '../core/events';
+import type { Trim, TrimWay } from '../core/events';
+import type { MasterView } from '../core/view';
 import { Expiry, type ExpiryParts } from './expiry';
 
-/** A busy log fills a file of 64 MiB in about this time. */
-const LOOK_MS = 60_000;
+const LOOK_MS = 10_000;
 /** The smallest unit of RETENTION_AGE. */
 const SAMPLE_MS = 1_000;
+/** A record is written at most this often, once a file is freed or so many entries are trimmed without one. */
+const RECORD_MS = 60_000;
+const RECORD_ENTRIES = 16_384;
+/** A purge rewrites part of a file on every node, so trimmed entries wait for this fraction of RETENTION_AGE. */
+const PURGE_SHARE = 10;
+const PURGE_MS_MAX = 3_600_000;
 
 /** What is kept of the log at least; null: everything. If several are set, the smallest part is. */
 export interface RetentionBounds {
@@ -28,9 +36,10 @@ export interface RetentionBounds {
 
 interface RetentionParts extends ExpiryParts {
   readonly bounds: RetentionBounds;
-  readonly store: Pick<LogStore, 'dropPoints'>;
+  readonly store: Pick<LogStore, 'dropPoints' | 'indexKeeping'>;
+  readonly view: ExpiryParts['view'] & Pick<MasterView, 'fullNodes'>;
   readonly trace: Trace;
-  readonly trim: (before: number) => Promise<Trim>;
+  readonly trim: (before: number, way?: TrimWay) => Promise<Trim>;
 }
 
 /** The retention of one master. */
@@ -39,6 +48,13 @@ export class Retention {
   private isLooking = false;
   private reported: readonly string[] = [];
   private readonly expiry: Expiry | null;
+  /** Why the core has refused the last trim; null: it has not. */
+  private refusal: string | null = null;
+  private hasFreedFile = false;
+  private recordAt = 0;
+  /** The seq below which a purge was announced, and when the next is due. A new master repeats its predecessor's. */
+  private purged = 1;
+  private purgeAt: number | null = 0;
 
   constructor(private readonly parts: RetentionParts) {
     const { ageMs } = parts.bounds;
@@ -55,19 +71,22 @@ export class Retention {
     this.timers = [];
   }
 
-  /** Why less may be trimmed than the settings say, as sentences. */
+  /** How clocks delay RETENTION_AGE, as sentences. */
   get warnings(): readonly string[] {
-    return this.parts.view.phaseName === 'reigning' ? this.reported : [];
+    return this.parts.view.canTrim ? this.reported : [];
   }
 
-  /** Trims, if that frees anything. A refused trim is tried again at the next look. */
+  /** What keeps retention from trimming, as sentences. */
+  get obstacles(): readonly string[] {
+    return this.parts.view.canTrim && this.refusal !== null ? [this.refusal] : [];
+  }
+
+  /** Trims what is due. A refused trim is tried again at the next look. */
   async look(): Promise<void> {
-    if (this.isLooking || this.parts.view.phaseName !== 'reigning') return;
+    if (this.isLooking || !this.parts.view.canTrim) return;
     this.isLooking = true;
     try {
-      const young = await this.firstYoung();
-      const before = this.due(young);
-      if (before !== null) await this.parts.trim(before);
+      await this.trimTo(await this.firstYoung());
     } catch (error) {
       // The reader has reported it, or the node stops.
       if (!(error instanceof StorageError)) throw error;
@@ -76,8 +95,40 @@ export class Retention {
     }
   }
 
-  /** Seq of the first entry to keep; null: nothing is to be trimmed now. */
-  private due(young: number): number | null {
+  private async trimTo(young: number): Promise<void> {
+    const { view, trim } = this.parts;
+    const byFiles = this.firstByFiles(young);
+    const before = Math.max(byFiles, young, view.fullNodes.length > 0 ? this.firstBySize() : 1);
+    this.hasFreedFile ||= byFiles > view.first;
+    const purge = this.isPurgeDue(before);
+    const result = before > view.first || purge ? await trim(before, { isUnrecorded: true, purge }) : null;
+    this.refusal = result === null ? null : refusalIn(result);
+    if (result !== null && result.outcome !== 'done') return;
+    if (purge) [this.purged, this.purgeAt] = [before, null];
+    this.recordIfDue(before);
+  }
+
+  private isPurgeDue(before: number): boolean {
+    const { ageMs } = this.parts.bounds;
+    const now = performance.now();
+    if (ageMs === null || before <= this.purged) this.purgeAt = null;
+    else this.purgeAt ??= now + Math.min(ageMs / PURGE_SHARE, PURGE_MS_MAX);
+    return this.purgeAt !== null && now >= this.purgeAt;
+  }
+
+  /** Its commit is not awaited: without a quorum, entries go on expiring. */
+  private recordIfDue(before: number): void {
+    const { view, trim } = this.parts;
+    const unrecorded = before - view.outline.firstSeqAt(view.outline.lastIndex);
+    const now = performance.now();
+    if (unrecorded < (this.hasFreedFile ? 1 : RECORD_ENTRIES) || now < this.recordAt) return;
+    this.hasFreedFile = false;
+    this.recordAt = now + RECORD_MS;
+    void trim(before);
+  }
+
+  /** Seq of the first entry to keep if only whole files go. */
+  private firstByFiles(young: number): number {
     const { bounds, view } = this.parts;
     let before = view.first;
     for (const { next, bytesAfter } of this.candidates) {
@@ -85,10 +136,18 @@ export class Retention {
       const isBeyondBytes = bounds.bytes !== null && bytesAfter >= bounds.bytes;
       if (isBeyondEntries || isBeyondBytes || next <= young) before = Math.max(before, next);
     }
-    return before > view.first ? before : null;
+    return before;
   }
 
-  /** Seq of the first entry that RETENTION_AGE keeps, as far as that frees anything. */
+  /** Seq of the first entry that RETENTION_ENTRIES and RETENTION_BYTES keep, wherever files end. */
+  private firstBySize(): number {
+    const { bounds, view, store } = this.parts;
+    const byEntries = bounds.entries === null ? 0 : view.head - bounds.entries;
+    const byBytes = bounds.bytes === null ? 0 : view.outline.seqAt(store.indexKeeping(bounds.bytes));
+    return Math.min(Math.max(byEntries, byBytes), view.commit) + 1;
+  }
+
+  /** Seq of the first entry that RETENTION_AGE keeps. */
   private async firstYoung(): Promise<number> {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
@@ -109,4 +168,11 @@ export class Retention {
       .map(({ index, bytesAfter }) => ({ next: view.outline.seqAt(index) + 1, bytesAfter }))
       .filter(({ next }) => next <= view.commit + 1);
   }
+}
+
+function refusalIn(trim: Trim): string | null {
+  if (trim.outcome === 'not-known')
+    return `retention is blocked by ${trim.nodes.join(', ')}, which cannot follow a trimmed log (LOG_STORE=memory, or an older release)`;
+  if (trim.outcome === 'not-published') return 'retention waits for the committed stream, which lacks the entries';
+  return trim.outcome === 'without-quorum' ? 'retention is blocked by QUORUM_APPEND=false' : null;
 }

@@ -120,6 +120,7 @@ export const METRICS = {
     help: 'Duration of a sync of the log to the disk. None with LOG_STORE=memory.',
   },
   rlog_store_bytes: { type: 'gauge', help: 'Bytes of the log of this node.' },
+  rlog_store_full: { type: 'gauge', help: '1 while the disk is full, or below DISK_FREE_MIN.' },
   rlog_store_free_bytes: { type: 'gauge', help: 'Free bytes of the disk with the log.' },
   rlog_store_free_min_bytes: {
     type: 'gauge',
@@ -163,7 +164,7 @@ type SharedMetric =
   | 'rlog_http_requests_total'
   | 'rlog_build_info'
   | `rlog_consumer_lag_${'entries' | 'seconds'}`
-  | `rlog_store_${'bytes' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`;
+  | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`;
 
 /** The readings that a role gives. */
 export type RoleReadings = Omit<Readings, SharedMetric>;

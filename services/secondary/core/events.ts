@@ -2,6 +2,7 @@
  * Defines the events that a secondary's machine takes and the effects that it returns. Completion
  * is an event: the machine counts nothing as done until an event reports it.
  */
+import type { Dropped } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import type { FetchEffect, LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
@@ -44,8 +45,7 @@ export type SecondaryEvent =
       readonly random: number;
     }
   | { readonly type: 'promiseSaved'; readonly promised: Promised }
-  /** The store has dropped the records up to `baseIndex`. */
-  | { readonly type: 'dropped'; readonly baseIndex: number }
+  | Dropped
   /** A snapshot is here and intact. `outline`: of the records that it stands for. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
   /** Time passes. `inHand`: batches that the driver delays by fault injection. */

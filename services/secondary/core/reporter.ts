@@ -48,6 +48,11 @@ export class Reporter {
     return this.parts.inMemory ? this.ability : { knowsTrims: true, ...this.ability };
   }
 
+  /** The master has to learn something at the next tick. */
+  hurry(): void {
+    this.nextHeartbeatAt = 0;
+  }
+
   /** @returns true once an interval */
   isHeartbeatDue(now: number): boolean {
     if (now < this.nextHeartbeatAt) return false;
@@ -106,12 +111,10 @@ export class Reporter {
     const { log } = this.parts;
     const checksum = log.checksumAt(index);
     const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
-    const position = this.position(index);
-    out.push({
-      do: 'send',
-      to,
-      message: { type: 'heartbeat', ...position, buffered: 0, httpUrl: this.httpUrl, ...said, ...this.abilities },
-    });
+    const { purgedSeq: purged } = log.drops;
+    const disk = { ...(!this.hasRoom && { full: true as const }), ...(purged > 1 && { purged }) };
+    const facts = { buffered: 0, httpUrl: this.httpUrl, ...said, ...disk, ...this.abilities };
+    out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }
 
   /** @param index as for a heartbeat */

@@ -61,7 +61,11 @@ export class SecondaryMachine {
 
   /** Whether the store takes entries. */
   set hasRoom(hasRoom: boolean) {
-    this.parts.reporter.hasRoom = hasRoom;
+    const { reporter, gap } = this.parts;
+    if (hasRoom === reporter.hasRoom) return;
+    reporter.hasRoom = hasRoom;
+    reporter.hurry();
+    if (hasRoom) gap.resume();
   }
 
   /**
@@ -111,7 +115,8 @@ export class SecondaryMachine {
       case 'promiseSaved':
         return this.promiseSaved(now, event.promised, out);
       case 'dropped':
-        return this.parts.log.recordDropped(event.baseIndex);
+        if (event.exactIndex !== undefined) reporter.hurry();
+        return this.parts.log.recordDropped(event);
       case 'snapshotTaken':
         return this.installSnapshot(event.outline, out);
       case 'tick':
@@ -132,14 +137,15 @@ export class SecondaryMachine {
   }
 
   private tick(now: number, inHand: number, out: SecondaryEffect[]): void {
-    const { session, integrity, ballot, reporter, master } = this.parts;
+    const { session, integrity, ballot, reporter, master, log } = this.parts;
     this.replication.inHand = inHand;
     master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
-      this.parts.log.drop(() => true, out);
+      if (this.view.isSynced && integrity.agrees) log.followTrimPoint(out);
+      log.drop({ now, hasRoom: reporter.hasRoom, isHeld: () => true }, out);
     }
     if (!session.connected || session.lockedOut || !reporter.isHeartbeatDue(now)) return;
     if (!master.isKnown && ballot.isDurable) reporter.join(now, out);
@@ -310,7 +316,9 @@ export class SecondaryMachine {
     if (message.round !== undefined) this.parts.reporter.confirm(message.round, this.view.ackedIndex, out);
     foreign.clear();
     if (master.isSilent(now)) gap.endBackoff(now);
+    if (message.useReserve && !master.needsReserve) gap.resume();
     master.record(now, message);
+    log.drops.learnPurge(message.purge);
     this.checkRemoval(out);
     if (placement.isSynced) log.recordCommit(message.commit);
     if (log.trimPoint.learn(message.log, message.first)) ballot.saveCommit(out);

@@ -170,6 +170,11 @@ export class SecondaryView {
     return this.parts.master.hasRemoved(this.parts.self.node);
   }
 
+  /** As in `LogStore.append`. */
+  get mayUseReserve(): boolean {
+    return this.parts.master.needsReserve;
+  }
+
   /** As `standingOf`. */
   get standing(): Standing | null {
     return standingOf(this.parts);

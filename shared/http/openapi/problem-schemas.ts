@@ -40,6 +40,7 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
     firstVersion: WHOLE.optional().describe('Of a stream read: the first retained version.'),
   },
   notUpgradable: { nodes: z.array(z.string()) },
+  notPurged: { first: WHOLE, nodes: z.array(z.string()) },
   notTrimmable: { commit: WHOLE.optional(), nodes: z.array(z.string()).optional() },
   idConflict: { seq: WHOLE.optional(), lines: LINES },
   idsKnown: { lines: LINES },

@@ -236,6 +236,11 @@ export class LogOutline {
     return this.lastTrimAt(index)?.idsFrom ?? 1;
   }
 
+  /** Seq below which the trims up to `index` purge the entries; 1: none does. */
+  purgeAt(index: number): number {
+    return this.lastTrimAt(index)?.purge ?? 1;
+  }
+
   /** Epoch of the last reign that an operator forced; null: none. */
   get forcedEpoch(): number | null {
     const place = this.forcedPlaces().at(-1);

@@ -17,8 +17,8 @@
  * - The visible head and `commitIndex` lie between units (units.ts), or at the base: a trim may
  *   split a unit.
  * - Checksums are known at durable indexes only.
- * - `firstSeq` never falls, over restarts neither: a trim counts once the saved commit index says
- *   that it is committed.
+ * - `firstSeq` never falls, and within a branch `firstVisibleSeq` survives restarts: a trim counts once
+ *   the hard state has its point, or a commit index that covers its record.
  *
  * Sources: Raft §5.3 (log matching, commitIndex); KIP-595 (`diverged`, and the truncation that
  * answers it).
@@ -28,6 +28,7 @@ import type { LogRecord } from '../record';
 import { type Trace, trace } from '../trace';
 import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
 import { ChecksumTrail } from './checksum-trail';
+import { type DropEffect, type Dropped, Drops, type DropTerms } from './drops';
 import { type Group, GroupCommit } from './group-commit';
 import { isAtLeastAsUpToDate, type LogOutline, type OutlineView } from './outline';
 import { TrimPoint } from './trim-point';
@@ -39,8 +40,7 @@ export type LogEffect =
   | ({ readonly do: 'store' } & Group)
   /** Remove every record after `index`, before any later `store`. No event reports completion. */
   | { readonly do: 'truncate'; readonly index: number }
-  /** Drop the records up to `index`, as far as the store can free them; then report `dropped`. */
-  | { readonly do: 'drop'; readonly index: number }
+  | DropEffect
   /**
    * Take the snapshot of this base from the node behind the queue `to` (null: the master), unless it is
    * under way; then report `snapshotTaken`.
@@ -110,6 +110,7 @@ interface ReplicaLogStart {
 /** One node's copy of the log. */
 export class ReplicaLog {
   readonly trimPoint: TrimPoint;
+  readonly drops: Drops;
   private readonly shape: LogOutline;
   private readonly groups: GroupCommit;
   private readonly trail: ChecksumTrail;
@@ -124,8 +125,6 @@ export class ReplicaLog {
   private removed: SeqRange | null = null;
   private first: number;
   private base: number;
-  /** Last record that the store was asked to drop. */
-  private dropAsked: number;
   /** Commit index of the last promise that is durable. */
   private savedCommit: number;
   private readonly dropsRecords: boolean;
@@ -142,7 +141,7 @@ export class ReplicaLog {
     this.unalignedBase = outline.formatAt(baseIndex) === 3 ? baseIndex : 0;
     this.committed = Math.max(Math.min(commit, this.wholeIndex), baseIndex);
     this.base = baseIndex;
-    this.dropAsked = baseIndex;
+    this.drops = new Drops(outline, baseIndex);
     this.savedCommit = Math.min(commit, this.wholeIndex);
     this.dropsRecords = !isInMemory;
     this.first = Math.max(outline.firstSeqAt(this.committed), outline.seqAt(baseIndex) + 1);
@@ -196,7 +195,7 @@ export class ReplicaLog {
     return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
   }
 
-  /** Seq of the first entry that is retained by the base and the trim records of this copy. */
+  /** Seq of the first entry that this copy retains, by its base, its trim records and the trim point. */
   get firstSeq(): number {
     return this.first;
   }
@@ -205,6 +204,21 @@ export class ReplicaLog {
   get saidFirst(): { readonly first?: number } {
     const first = Math.max(this.first, this.shape.firstSeqAt(this.durableCommitIndex));
     return first > 1 ? { first } : {};
+  }
+
+  /** Seq of the first entry that is kept by the trim records which the hard state calls committed. */
+  get recordedFirstSeq(): number {
+    return this.shape.firstSeqAt(this.savedCommit);
+  }
+
+  /** Seq below which those records purge the entries. */
+  get recordedPurgeSeq(): number {
+    return this.shape.purgeAt(this.savedCommit);
+  }
+
+  /** Seq below which entries are to be purged; 1: none are. */
+  get purgeSeq(): number {
+    return this.drops.purgeSeq({ first: this.first, savedCommit: this.savedCommit });
   }
 
   /** Last record that the store has dropped from the beginning of the log; 0: none. */
@@ -312,29 +326,29 @@ export class ReplicaLog {
   /** The promise with this commit index is durable: the trims up to it count. */
   recordCommitSaved(index: number, out: LogEffects): void {
     this.savedCommit = Math.max(this.savedCommit, Math.min(index, this.durableCommitIndex));
-    const first = this.shape.firstSeqAt(this.savedCommit);
-    if (first <= this.first) return;
-    this.first = first;
-    out.push(trace('info', 'log.trimmed', { first }), { do: 'visible' });
+    this.beginAt(this.recordedFirstSeq, out);
   }
 
   /**
-   * Drops what was trimmed.
-   * @param isHeld whether every node that fetches from this one holds the record; the others would need
-   *   a snapshot
+   * Gives up the committed entries below the saved trim point. Only for a log that is known to be a
+   * prefix of the one that set the point: another may hold the only copy of its entries.
    */
-  drop(isHeld: (index: number) => boolean, out: LogEffects): void {
-    // With the control records before the first entry that is kept.
-    const kept = this.shape.indexOf(this.first) ?? Number.POSITIVE_INFINITY;
-    const index = Math.min(kept - 1, this.savedCommit);
-    if (!this.dropsRecords || this.first === 1 || index <= this.dropAsked || !isHeld(index)) return;
-    this.dropAsked = index;
-    out.push({ do: 'drop', index });
+  followTrimPoint(out: LogEffects): void {
+    const point = this.trimPoint.firstSeqOf(this.shape.identity);
+    this.beginAt(Math.min(point, this.shape.seqAt(this.savedCommit) + 1), out);
   }
 
-  /** The store has dropped the records up to `index`. */
-  recordDropped(index: number): void {
-    this.base = Math.max(this.base, index);
+  /** Drops what was trimmed, if that is due. */
+  drop(terms: DropTerms, out: LogEffects): void {
+    const effect = this.dropsRecords
+      ? this.drops.next({ first: this.first, savedCommit: this.savedCommit }, terms)
+      : null;
+    if (effect !== null) out.push(effect);
+  }
+
+  recordDropped(dropped: Dropped): void {
+    this.base = Math.max(this.base, dropped.baseIndex);
+    this.drops.recordDropped(dropped);
   }
 
   /**
@@ -427,6 +441,12 @@ export class ReplicaLog {
     const { shape, durableIndex: index } = this;
     const durable = { index, epoch: shape.epochAt(index) ?? 0, reign: shape.reignAt(index), log: shape.identity };
     return store === expected.store && isAtLeastAsUpToDate(durable, endOf(expected));
+  }
+
+  private beginAt(first: number, out: LogEffects): void {
+    if (first <= this.first) return;
+    this.first = first;
+    out.push(trace('info', 'log.trimmed', { first }), { do: 'visible' });
   }
 
   private extend(record: LogRecord): void {

@@ -1,12 +1,14 @@
 /**
- * Keeps the newest committed trim that a node knows of (Kafka: the leader's log start offset).
+ * Keeps the newest trim that a node knows of (Kafka: the leader's log start offset). Entries below
+ * the point are committed and given up. The master announces it, and each node saves it with its hard
+ * state.
  *
- * A trim record follows the entries that it trims, and stores free only whole segments. A node that
- * catches up therefore receives trimmed entries long before their trim. It learns the trim point
- * from its source instead, and saves it with its hard state before it fetches.
+ * A trim record follows the entries that it trims, so a node that lags, or whose disk is full, gets it
+ * late or never. The point reaches such a node at once: it hides the entries, and drops those that it
+ * holds. A master also moves the point without a record, for retention and while no majority has room
+ * for the record.
  *
- * The point only hides entries from readers; records are dropped by the trim record alone. It does
- * not apply to a later branch, because a force may have lost the trim and reused its seqs.
+ * The point does not apply to a later branch, because a force may have lost the trim and reused its seqs.
  */
 import { type Identity, isPrefixOf } from '../identity';
 import type { Promised } from '../promised';
@@ -33,8 +35,13 @@ export class TrimPoint {
     return this.saved !== undefined && isPrefixOf(identity, this.saved.log) ? this.saved.first : 1;
   }
 
+  /** Was the saved point set by a master of exactly this branch? */
+  isOf(identity: Identity | null): boolean {
+    return this.saved?.log === identity;
+  }
+
   /**
-   * The log has committed a trim of the entries below `first`.
+   * The log has given up the entries below `first`.
    * @returns true when that is news, which has to be saved
    */
   learn(log: Identity | null, first = 1): boolean {

@@ -58,12 +58,12 @@ const canLead = z.literal(true).optional();
 const knowsTrims = z.literal(true).optional();
 /** The sender can follow a log of format 3. Left out: it runs an older release. */
 const knowsStreams = z.literal(true).optional();
-/** Seq of the first entry after the sender's committed trims. Left out: 1, or an earlier release. */
+/** Seq of the first entry that the sender retains. Left out: 1, or an earlier release. */
 const first = position.optional();
 
 /**
- * The zod schema of each kind except `entries`. `head`, `applied`, `lastSeq` and `differsAt` are
- * seqs, `limit` is a number of records, the other positions indexes or epochs by their
+ * The zod schema of each kind except `entries`. `head`, `applied`, `lastSeq`, `differsAt`, `purge` and
+ * `purged` are seqs, `limit` is a number of records, the other positions indexes or epochs by their
  * name.
  */
 export const wireSchemas = {
@@ -100,6 +100,10 @@ export const wireSchemas = {
      * stopped applying.
      */
     differsAt: position.optional(),
+    /** The sender's disk takes no further entries. */
+    full: z.literal(true).optional(),
+    /** No entry below this seq is in the sender's folder. Left out: 1, or an earlier release. */
+    purged: position.optional(),
     canLead,
     knowsTrims,
     knowsStreams,
@@ -159,6 +163,13 @@ export const wireSchemas = {
     head: position,
     commit: position,
     first,
+    /** The entries below this seq are to be purged (log/drops.ts). Left out: none. */
+    purge: position.optional(),
+    /**
+     * Too few voters have room, so the master accepts no appends. The entries that it has accepted may
+     * be stored in the reserve of a full disk.
+     */
+    useReserve: z.literal(true).optional(),
     /** Nodes that an operator has removed; this message tells them. */
     removed: z.array(node).max(REMOVED_MAX),
     httpUrl,

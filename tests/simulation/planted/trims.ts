@@ -2,6 +2,8 @@
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Reign } from '#master/core/leadership/reign';
 import { MasterMachine } from '#master/core/master';
+import { MemberTable } from '#master/core/members/member-table';
+import { Membership } from '#master/core/members/membership';
 import type { MasterStart } from '#master/core/settings';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -48,8 +50,8 @@ function trustsOneClock(): () => void {
 function forgetsAtOnce(): () => void {
   const { trim } = Reign.prototype;
   return replace(Reign.prototype, 'trim', {
-    value(request: number, { first }: { readonly first: number }, out: MasterEffect[]) {
-      trim.call(this, request, { first, idsFrom: first }, out);
+    value(...[bounds, out]: Parameters<typeof trim>) {
+      trim.call(this, { ...bounds, idsFrom: bounds.first }, out);
     },
   });
 }
@@ -79,6 +81,23 @@ export const PLANTED_TRIM_BUGS: readonly PlantedBug[] = [
     name: 'ids are forgotten with their entries, whatever ID_RETENTION says',
     seeds: 60,
     plant: forgetsAtOnce,
+  },
+  {
+    name: 'full disks wait for a trim record that they have no room for',
+    seeds: 60,
+    rule: 'L4',
+    plant: () => replace(ReplicaLog.prototype, 'followTrimPoint', { value: () => undefined }),
+  },
+  {
+    name: 'a master that ignores full disks',
+    seeds: 60,
+    rule: 'L4',
+    plant: () => replace(Membership.prototype, 'lacksRoom', { get: () => false }),
+  },
+  {
+    name: 'a purge that is confirmed without the members',
+    seeds: 100,
+    plant: () => replace(MemberTable.prototype, 'purgedSeqOf', { value: () => Number.POSITIVE_INFINITY }),
   },
   {
     name: 'one clock trims',

@@ -12,7 +12,7 @@ import type {
   Section,
 } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
-import type { MemberChange, ReadIndex, Trim, Upgrade } from '#master/core/events';
+import type { MemberChange, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
 import type { WhatIf } from '#master/core/members/what-if';
 import type { Refused } from '#master/core/refusals';
@@ -218,13 +218,13 @@ export class FakeMaster implements MasterPort {
     return { outcome: 'done' };
   }
 
-  onTrim = async (before: number): Promise<Trim> => {
+  onTrim = async (before: number, _way?: TrimWay): Promise<Trim> => {
     this.reader.first = Math.max(this.reader.first, before);
     return { outcome: 'done', first: this.reader.first };
   };
 
-  trim(before: number): Promise<Trim> {
-    return this.onTrim(before);
+  trim(before: number, way?: TrimWay): Promise<Trim> {
+    return this.onTrim(before, way);
   }
 
   forcePlan(begin: 'best' | 'new'): ForcePlan {

@@ -6,7 +6,7 @@
 import { nodeCount } from '#protocol/write-concern';
 import type { LockOwner } from '../broker-link';
 import type { Quorum } from '../quorum-gate';
-import { noQuorum, type Refused, refused, type Situation, withoutVoters } from '../refusals';
+import { noQuorum, type Refused, refused, type Situation, withoutRoom, withoutVoters } from '../refusals';
 
 /** Clients that may wait at once. Each costs some hundred bytes here and a socket at the edge. */
 const WAITERS_MAX = 100_000;
@@ -35,6 +35,10 @@ export interface GateFacts {
   /** Could an entry that is appended now be committed? */
   readonly hasVoters: boolean;
   readonly voters: readonly string[];
+  /** Full disks keep new entries from being stored or committed. */
+  readonly isOutOfRoom: boolean;
+  /** The nodes whose disks are full. */
+  readonly fullNodes: readonly string[];
   readonly inFlightBytes: number;
   readonly inFlightBytesMax: number;
   /** Requests that wait for their write concern. */
@@ -70,6 +74,7 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
   if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now));
   if (master.isUnheard)
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
+  if (master.isOutOfRoom) return refuse('storage', withoutRoom(master.fullNodes));
   if (master.inFlightBytes >= master.inFlightBytesMax)
     return refuse('overloaded', `${master.inFlightBytes} bytes are in flight, which is the limit.`);
   if (master.waiting >= WAITERS_MAX)

@@ -27,6 +27,8 @@ interface AnnouncerParts {
     readonly members: readonly string[];
     readonly removed: readonly string[];
     readonly learners: readonly Voter[] | null;
+    /** No commit is possible without the reserve of a full disk. */
+    readonly lacksRoom: boolean;
   };
   /** Null: no other node stands for election while this one holds the lock. */
   readonly stalls: { readonly isStalled: boolean } | null;
@@ -100,13 +102,24 @@ export class Announcer {
     const { self, log, members, edge, stalls } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
-    const positions = { headIndex, head, commit, ...log.saidFirst };
+    const { purgeSeq: purge } = log;
+    const positions = { headIndex, head, commit, ...log.saidFirst, ...(purge > 1 && { purge }) };
+    const reserve = members.lacksRoom ? ({ useReserve: true } as const) : {};
     const { httpUrl } = edge;
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
     const heir = this.handedOver?.reign === reign ? { successor: this.handedOver.successor } : {};
-    const message = { type: 'announce', ...reign.sender, node, ...positions, ...nodes, ...heir, httpUrl } as const;
+    const message = {
+      type: 'announce',
+      ...reign.sender,
+      node,
+      ...positions,
+      ...reserve,
+      ...nodes,
+      ...heir,
+      httpUrl,
+    } as const;
     const checksum = log.checksumAt(headIndex);
     return { ...message, ...(checksum !== null && { checksum }), ...(stalls?.isStalled && { stalled: true }) };
   }

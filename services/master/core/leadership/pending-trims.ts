@@ -1,42 +1,50 @@
 /**
- * Keeps the requests to trim the log until readers of this master see the result: the record is
- * committed, and the disk says so.
+ * Keeps the requests to trim the log until their record is committed, and the hard state says so. A
+ * purge then waits for the nodes to confirm it.
  */
-import type { MasterEffect } from '../events';
+import type { MasterEffect, Trim } from '../events';
 import { refused } from '../refusals';
 
-interface PendingTrim {
+export interface PendingTrim {
   readonly request: number;
-  /** Index of the record. */
+  /** Index of a record at or after the trim's. */
   readonly index: number;
-  /** As `TrimControl.first`. */
+  /** Seq of the first entry that is kept. */
   readonly first: number;
+  readonly isPurge: boolean;
+  /** Time of the request, in milliseconds. */
+  readonly since: number;
 }
 
 /** The requests of one reign. */
 export class PendingTrims {
   private trims: PendingTrim[] = [];
 
+  get isEmpty(): boolean {
+    return this.trims.length === 0;
+  }
+
   add(trim: PendingTrim): void {
     this.trims.push(trim);
   }
 
-  /** Is there one whose record is committed? Then the commit index is to be saved now. */
-  isCommitted(commitIndex: number): boolean {
-    return this.trims.some(({ index }) => index <= commitIndex);
+  /** Is there one whose record is above the saved commit index, but committed? */
+  isCommitted(saved: number, commitIndex: number): boolean {
+    return this.trims.some(({ index }) => index > saved && index <= commitIndex);
   }
 
-  /** Readers see the log from `firstSeq` on. */
-  finish(firstSeq: number, out: MasterEffect[]): void {
-    if (this.trims.length === 0) return;
-    const done = this.trims.filter(({ first }) => first <= firstSeq);
-    this.trims = this.trims.filter((each) => !done.includes(each));
-    for (const { request } of done) out.push({ do: 'trimmed', request, trim: { outcome: 'done', first: firstSeq } });
+  /** Answers those for which `judge` has an outcome. */
+  finish(judge: (trim: PendingTrim) => Trim | null, out: MasterEffect[]): void {
+    this.trims = this.trims.filter((pending) => {
+      const trim = judge(pending);
+      if (trim !== null) out.push({ do: 'trimmed', request: pending.request, trim });
+      return trim === null;
+    });
   }
 
   /** The reign ends: the next reign decides whether a trim takes effect. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
-    const detail = 'This master stepped down before the trim was committed. Ask the next master for its first entry.';
+    const detail = 'This master stepped down before the trim was complete. Repeat it at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     for (const { request } of this.trims.splice(0))
       out.push({ do: 'trimmed', request, trim: refused(problem, detail, situation) });

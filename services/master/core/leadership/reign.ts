@@ -20,7 +20,8 @@ import {
   type LogFormat,
   type LogRecord,
   type MembersControl,
-  type TrimControl,
+  type TrimBounds,
+  trimControl,
   type Voter,
 } from '#protocol/record';
 import { trace } from '#protocol/trace';
@@ -133,6 +134,11 @@ export class Reign {
    */
   get isFounded(): boolean {
     return this.foundingIndex <= this.parts.log.durableIndex;
+  }
+
+  /** Are the reign's first records durable? */
+  get isBegun(): boolean {
+    return this.openingIndex > 0 && this.openingIndex <= this.parts.log.durableIndex && this.isFounded;
   }
 
   /** The epoch, the reign and the log, as every message of this reign names them. */
@@ -323,16 +329,9 @@ export class Reign {
     this.parts.log.flush(out);
   }
 
-  /**
-   * Appends a trim. Entries that this reign may still take back are not to be below `first`.
-   */
-  trim(
-    request: number,
-    { first, idsFrom }: Required<Pick<TrimControl, 'first' | 'idsFrom'>>,
-    out: MasterEffect[],
-  ): void {
-    const index = this.write({ control: 'trim', first, ...(idsFrom > 1 ? { idsFrom } : {}) });
-    this.trims.add({ request, index, first });
+  /** Appends a trim. Entries that this reign may still take back are not to be below `first`. */
+  trim(bounds: TrimBounds, out: MasterEffect[]): void {
+    this.write(trimControl(bounds));
     this.parts.log.flush(out);
   }
 

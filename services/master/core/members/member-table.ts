@@ -22,6 +22,8 @@ export interface MemberState extends MissingNode {
    * yet. Null: the logs agree, as far as is known.
    */
   readonly differsAt: number | null;
+  /** It is up, and its disk takes no further entries. */
+  readonly full?: true;
 }
 
 /** The members of this master. Times are milliseconds. */
@@ -36,6 +38,8 @@ export class MemberTable {
   private readonly trimmable = new Map<string, boolean>();
   /** Whether a member can follow a log of format 3. */
   private readonly upgradable = new Map<string, boolean>();
+  /** What the last heartbeat of a member said of its disk. */
+  private readonly disks = new Map<string, { readonly isFull: boolean; readonly purgedSeq: number }>();
   /** Members whose last message found them unable to follow the format of this log. */
   private readonly outdated = new Set<string>();
   /** Members whose last message named this log; the others are blank. */
@@ -59,6 +63,7 @@ export class MemberTable {
     for (const node of [...this.following]) if (!members.includes(node)) this.following.delete(node);
     for (const node of [...this.trimmable.keys()]) if (!members.includes(node)) this.trimmable.delete(node);
     for (const node of [...this.upgradable.keys()]) if (!members.includes(node)) this.upgradable.delete(node);
+    for (const node of [...this.disks.keys()]) if (!members.includes(node)) this.disks.delete(node);
     for (const node of [...this.outdated]) if (!members.includes(node)) this.outdated.delete(node);
     for (const node of [...this.promotable.keys()]) if (!members.includes(node)) this.promotable.delete(node);
     for (const node of [...this.rolledBack.keys()]) if (!members.includes(node)) this.rolledBack.delete(node);
@@ -68,6 +73,7 @@ export class MemberTable {
   recordHeard(now: number, message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { node, type } = message;
     this.recordAbility(message);
+    this.recordDisk(message, out);
     const canReplicate = this.checkFormat(node, out);
     const transition =
       type === 'leave' ? this.detector.recordLeft(now, node) : this.detector.recordHeard(now, node, canReplicate);
@@ -85,6 +91,28 @@ export class MemberTable {
     if (type === 'heartbeat' || type === 'join') this.trimmable.set(node, message.knowsTrims === true);
     const knowsStreams = senderKnowsStreams(message);
     if (knowsStreams !== null) this.upgradable.set(node, knowsStreams);
+  }
+
+  private recordDisk(message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
+    const { type, node } = message;
+    const wasFull = this.disks.get(node)?.isFull === true;
+    // The node may have come back with another folder.
+    if (type === 'join') this.disks.set(node, { isFull: wasFull, purgedSeq: 1 });
+    if (type !== 'heartbeat') return;
+    const isFull = message.full === true;
+    this.disks.set(node, { isFull, purgedSeq: message.purged ?? 1 });
+    if (isFull !== wasFull)
+      out.push(trace(isFull ? 'warn' : 'info', isFull ? 'member.full' : 'member.has-room', { peer: node }));
+  }
+
+  /** Is the member up, with a disk that takes no further entries? */
+  isFull(node: string): boolean {
+    return this.disks.get(node)?.isFull === true && this.isAlive(node);
+  }
+
+  /** No entry below this seq is in the member's folder, as far as it has said. */
+  purgedSeqOf(node: string): number {
+    return this.disks.get(node)?.purgedSeq ?? 1;
   }
 
   /** Can the member follow this log? An older node stops at the format record, but keeps sending heartbeats. */
@@ -105,6 +133,7 @@ export class MemberTable {
   recordForeign(now: number, message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { node } = message;
     this.following.delete(node);
+    this.disks.delete(node);
     if ('store' in message) this.tracker.recordJoin(message);
     this.tracker.forget(node);
     const transition = this.detector.recordGone(now, node);
@@ -236,6 +265,7 @@ export class MemberTable {
       acked: this.tracker.appliedOf(id),
       httpUrl: this.httpUrls.get(id) ?? null,
       differsAt: this.differing.get(id) ?? null,
+      ...(this.isFull(id) && { full: true }),
     };
   }
 

@@ -146,6 +146,19 @@ export class Membership {
     return isMajority(this.configuration.voters, (voter) => includesVoter(up, voter));
   }
 
+  /** The members that are up and have a full disk. */
+  get full(): readonly string[] {
+    return this.members.filter((node) => this.table.isFull(node));
+  }
+
+  /** Is a majority of the voters up, but only with members whose disks are full? */
+  get lacksRoom(): boolean {
+    const { table, settings } = this;
+    if (!settings.quorumAppend || !this.members.some((node) => table.isFull(node)) || !this.hasMajority) return false;
+    const able = this.votersAlive.filter(({ node }) => !table.isFull(node));
+    return !isMajority(this.configuration.voters, (voter) => includesVoter(able, voter));
+  }
+
   /** The latest time since which a majority of the voters, this node included, was heard. */
   majorityHeardAt(now: number): number {
     const { table, self } = this;

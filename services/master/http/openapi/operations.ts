@@ -22,6 +22,11 @@ import { FORCE_PLANS, FORCED, HISTORY, MASTER_HEALTH, MEMBER, REPLICATION, WHAT_
 
 const ID_PATH = z.strictObject({ id: z.string().describe('The name of the node.') });
 
+const TRIMMED = z.strictObject({
+  first: z.int().min(1),
+  purged: z.literal(true).exactOptional().describe('With `purge`: every member has removed the bytes.'),
+});
+
 /** The routes of the master of the log with this name. */
 export function masterOperations(logName: string): Operations {
   return {
@@ -72,10 +77,10 @@ const APPENDING: Operations = {
   'POST /log/trim': {
     summary: 'Trim the log',
     description:
-      'Deletes the entries below `before` on all nodes. Their ids are retained for deduplication, subject to ID_RETENTION. Answered once the trim is committed.',
+      'Deletes the entries below `before` on all nodes. Their ids are retained for deduplication, subject to ID_RETENTION. Answered once the trim is committed, and with `purge` once every member has removed the bytes.',
     body: { 'application/json': TRIM },
-    answers: { 200: answersJson('The first entry that is kept.', z.strictObject({ first: z.int().min(1) })) },
-    problems: [PROBLEM_KINDS.notTrimmable, ...BAD_BODY, ...REFUSALS],
+    answers: { 200: answersJson('The first entry that is kept.', TRIMMED) },
+    problems: [PROBLEM_KINDS.notTrimmable, PROBLEM_KINDS.notPurged, ...BAD_BODY, ...REFUSALS],
   },
   'POST /log/upgrade': {
     summary: 'Upgrade the log format',

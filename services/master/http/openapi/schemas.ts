@@ -38,6 +38,7 @@ const SECONDARY = z.strictObject({
     .exactOptional()
     .describe('Its queue at the broker, if MANAGEMENT_URL is set.'),
   differsAt: WHOLE.exactOptional().describe('Seq of its first divergent entry; 0: not located yet.'),
+  full: z.literal(true).exactOptional().describe('Its disk takes no further entries.'),
 });
 
 export const MEMBER = SECONDARY.extend({
@@ -98,6 +99,7 @@ export const MASTER_HEALTH = z
     exposure: EXPOSURE.exactOptional(),
     retention: RETENTION.exactOptional(),
     storage: SHORTAGE.exactOptional(),
+    full: z.array(z.string()).readonly().exactOptional().describe('The nodes whose disks take no further entries.'),
     young: z.array(z.string()).describe('Members that were never a voter.'),
     unsurvivable: z
       .strictObject({ disks: WHOLE, of: z.array(z.string()), detail: z.string() })

@@ -68,6 +68,11 @@ export class GapRepair {
     this.attempts = 0;
   }
 
+  /** The store may take records again: an open gap is fetched at once. */
+  resume(): void {
+    if (this.dueAt !== null) this.dueAt = 0;
+  }
+
   /** The store failed: no fetch is due before `at`. */
   postpone(at: number): void {
     this.dueAt = at;

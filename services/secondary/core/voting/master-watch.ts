@@ -13,6 +13,7 @@ interface Announcement {
   readonly head: number;
   readonly headIndex: number;
   readonly httpUrl: string;
+  readonly useReserve: boolean;
 }
 
 /** Announcements missed before the master counts as having been away. */
@@ -56,6 +57,11 @@ export class MasterWatch {
     return this.last?.httpUrl ?? null;
   }
 
+  /** Whether the master needs this node to store entries although its disk is full. */
+  get needsReserve(): boolean {
+    return this.last?.useReserve === true;
+  }
+
   /** The last master that announced itself; '' for none. It is kept when its epoch is over. */
   get lastLeader(): string {
     return this.leader;
@@ -88,8 +94,8 @@ export class MasterWatch {
   }
 
   /** An announcement in the epoch followed. */
-  record(at: number, { node, head, headIndex, httpUrl, removed, learners }: MessageOf<'announce'>): void {
-    this.last = { at, node, head, headIndex, httpUrl };
+  record(at: number, { node, head, headIndex, httpUrl, removed, learners, useReserve }: MessageOf<'announce'>): void {
+    this.last = { at, node, head, headIndex, httpUrl, useReserve: useReserve === true };
     this.leader = node;
     this.removed = removed;
     this.learners = learners ?? null;

@@ -30,6 +30,8 @@ function driverOf(effects: readonly Effect[], store: LogStore = new MemoryLogSto
   const driver = new Driver({
     machine: {
       httpUrl: '',
+      hasRoom: true,
+      view: { mayUseReserve: false },
       step: (_, event) => {
         if (event.type === 'go') return effects;
         told.push(event);
@@ -121,12 +123,12 @@ describe('while a backup is being sent, the files of trimmed records are kept', 
   afterEach(() => jest.useRealTimers());
 
   /** A node that is to drop records, and how many times its store was asked for it. */
-  function trimmedNode() {
+  function trimmedNode(way = {}) {
     const dropped = jest.fn(async () => undefined);
     const store: LogStore & { shortage: Shortage | null } = new MemoryLogStore();
     store.dropUpTo = dropped;
     const backups = { isReading: true };
-    driverOf([{ do: 'drop', index: 5 }], store, backups).driver.dispatch({ type: 'go' });
+    driverOf([{ do: 'drop', index: 5, ...way }], store, backups).driver.dispatch({ type: 'go' });
     return { backups, store, drops: () => dropped.mock.calls.length };
   }
 
@@ -145,6 +147,12 @@ describe('while a backup is being sent, the files of trimmed records are kept', 
     expect(drops()).toBe(0);
     store.shortage = { freeBytes: 1, freeBytesMin: 2 };
     await jest.advanceTimersByTimeAsync(1_000);
+    expect(drops()).toBe(1);
+  });
+
+  test('but not for an urgent drop', async () => {
+    const { drops } = trimmedNode({ isExact: true, isUrgent: true });
+    await settled();
     expect(drops()).toBe(1);
   });
 

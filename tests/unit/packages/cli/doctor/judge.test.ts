@@ -83,6 +83,16 @@ it.each<[string, Examined[], string]>([
     [node('master', {}, { disk: { freeBytes: 2 ** 20, freeBytesMin: GIBIBYTE } })],
     'disk fault: master has 1 MiB free: it refuses appends.',
   ],
+  [
+    'a full disk that only the master knows of',
+    [node('master', { full: ['secondary-1'] })],
+    'disk fault: secondary-1 has a full disk: it refuses appends. Free space with rlog trim',
+  ],
+  [
+    'an exceeded quota',
+    [node('master', { storage: { freeBytes: 9 * GIBIBYTE, freeBytesMin: 0 } })],
+    'disk fault: master has 9.0 GiB free: it refuses appends.',
+  ],
 ])('finds %s', (_, nodes, expected) => {
   expect(faultsOf(...nodes)).toEqual([expect.stringContaining(expected)]);
 });

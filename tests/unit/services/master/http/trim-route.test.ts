@@ -24,12 +24,17 @@ test('a trim answers the first entry that is kept', async () => {
   expect((await service.ask({ path: '/messages/3/replication' })).status).toBe(410);
 });
 
-test.each(['{}', '{"before":0}', '{"before":"7"}', '{"before":1.5}', '{"before":7,"after":1}', '[7]'])(
-  '%s is no request',
-  async (body) => {
-    expect((await trim(body)).status).toBe(400);
-  },
-);
+test.each([
+  '{}',
+  '{"before":0}',
+  '{"before":"7"}',
+  '{"before":1.5}',
+  '{"before":7,"after":1}',
+  '{"before":7,"purge":"yes"}',
+  '[7]',
+])('%s is no request', async (body) => {
+  expect((await trim(body)).status).toBe(400);
+});
 
 test('what cannot be trimmed is 409, and says why', async () => {
   master.onTrim = async () => ({ outcome: 'not-committed', commit: 5 });
@@ -40,6 +45,16 @@ test('what cannot be trimmed is 409, and says why', async () => {
   master.onTrim = async () => ({ outcome: 'not-known', nodes: ['secondary-1'] });
   const unknown = await trim('{"before":7}');
   expect(unknown.json()).toMatchObject({ type: '/problems/not-trimmable', nodes: ['secondary-1'] });
+});
+
+test('a purge succeeds only when every node has confirmed it, and otherwise names the others', async () => {
+  master.onTrim = jest.fn(async () => ({ outcome: 'done', first: 7 }) as const);
+  expect((await trim('{"before":7,"purge":true}')).json()).toEqual({ first: 7, purged: true });
+  expect(master.onTrim).toHaveBeenCalledWith(7, { purge: true });
+  master.onTrim = async () => ({ outcome: 'not-purged', first: 7, nodes: ['secondary-2'] });
+  const answer = await trim('{"before":7,"purge":true}');
+  expect(answer.status).toBe(504);
+  expect(answer.json()).toMatchObject({ type: '/problems/not-purged', first: 7, nodes: ['secondary-2'] });
 });
 
 test('a master that takes no appends takes no trim', async () => {

@@ -1,3 +1,4 @@
+import type { Trim, TrimWay } from '#master/core/events';
 import { Retention, type RetentionBounds } from '#master/retention/retention';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { LogOutline } from '#protocol/log/outline';
@@ -11,7 +12,8 @@ interface Change {
   /** Of the master; the entries have epoch 1. */
   readonly epoch?: number;
   readonly voters?: readonly string[];
-  readonly phaseName?: 'standby';
+  readonly canTrim?: false;
+  readonly fullNodes?: readonly string[];
   /** Ages of entries in hours; those of the others are 101 − seq. */
   readonly ages?: Readonly<Record<number, number>>;
   /** Hours since the log was restored from a backup. */
@@ -35,14 +37,15 @@ function logOf({ ages = {}, restored, epoch = 2, voters = ['m'], ...change }: Ch
   });
   const dropPoints = [20, 40, 60, 80].map((index) => ({ index, bytesAfter: (100 - index) * 10 }));
   const view = {
-    phaseName: 'reigning',
+    canTrim: true,
+    fullNodes: [],
     first: 1,
     head: 100,
     commit: 100,
     outline,
     epoch: { epoch, reign: 'r' },
     ...change,
-  } as const;
+  };
   const entry = (seq: number) => {
     const ts = agoOf(ages[seq] ?? 101 - seq);
     return entryRecord(seq + 1, { seq, epoch: 1, id: `i${seq}`, ts, message: '' }).bytes;
@@ -50,19 +53,31 @@ function logOf({ ages = {}, restored, epoch = 2, voters = ['m'], ...change }: Ch
   // Few at once, as the reader does it with long entries.
   const read = async ({ from, to }: { from: number; to: number }) =>
     Array.from({ length: Math.min(7, to - from + 1) }, (_, at) => entry(from + at));
-  return { node: 'm', store: { dropPoints }, reader: { read }, view };
+  return {
+    node: 'm',
+    store: { dropPoints, indexKeeping: (bytes: number) => 100 - bytes / 10 },
+    reader: { read },
+    view,
+  };
 }
 
 function retentionOf(bounds: Partial<RetentionBounds>, change: Change = {}) {
   const trims: number[] = [];
-  const trim = async (first: number) => {
-    trims.push(first);
-    return { outcome: 'done', first } as const;
-  };
+  const records: number[] = [];
+  const purges: number[] = [];
+  const log = logOf(change);
+  const trim = jest.fn(async (first: number, way?: TrimWay): Promise<Trim> => {
+    if (way?.purge) purges.push(first);
+    if (!way?.isUnrecorded) records.push(first);
+    else if (first > log.view.first) trims.push(first);
+    log.view.first = first;
+    return { outcome: 'done', first };
+  });
   const clocks = new VoterClocks();
   const all = { entries: null, bytes: null, ageMs: null, ids: null, ...bounds };
   const trace = jest.fn();
-  return { trace, retention: new Retention({ bounds: all, ...logOf(change), clocks, trim, trace }), trims, clocks };
+  const retention = new Retention({ bounds: all, ...log, clocks, trim, trace });
+  return { trace, retention, trim, trims, records, purges, clocks };
 }
 
 async function trimmed(bounds: Partial<RetentionBounds>, change?: Change): Promise<number | null> {
@@ -77,9 +92,9 @@ test.each([
   ['one more', { entries: 62 }, 20],
   ['more than there are', { entries: 1_000 }, null],
   ['as many bytes', { bytes: 400 }, 60],
-  ['an age', { ageMs: 50.5 * HOUR }, 40],
-  ['the age of the last entry of a file', { ageMs: 61.5 * HOUR }, 40],
-  ['a higher one', { ageMs: 62.5 * HOUR }, 20],
+  ['an age', { ageMs: 50.5 * HOUR }, 51],
+  ['an age that only the first entry has', { ageMs: 99.5 * HOUR }, 2],
+  ['an age that all have', { ageMs: 0.5 * HOUR }, 101],
   ['the smallest part', { bytes: 400, entries: 61, ageMs: 50 * HOUR }, 60],
   ['everything', {}, null],
 ])('with %s: %j the log begins at %j', async (_, bounds, before) => {
@@ -87,20 +102,35 @@ test.each([
 });
 
 test('nothing is trimmed that frees nothing, that is not committed, or that another master leads', async () => {
-  for (const bounds of [{ entries: 50 }, { ageMs: 50.5 * HOUR }]) {
-    expect(await trimmed(bounds, { first: 40 })).toBeNull();
-    expect(await trimmed(bounds, { commit: 30 })).toBe(20);
-    expect(await trimmed(bounds, { phaseName: 'standby' })).toBeNull();
-  }
+  expect(await trimmed({ entries: 50 }, { first: 40 })).toBeNull();
+  expect(await trimmed({ entries: 50 }, { commit: 30 })).toBe(20);
+  expect(await trimmed({ ageMs: 50.5 * HOUR }, { commit: 30 })).toBe(31);
+  expect(await trimmed({ entries: 50, ageMs: 50.5 * HOUR }, { canTrim: false })).toBeNull();
+});
+
+test('while any disk is full, entries and bytes are trimmed wherever the files of the master end', async () => {
+  const fullNodes = ['secondary-1'];
+  expect(await trimmed({ entries: 5 }, { fullNodes })).toBe(96);
+  expect(await trimmed({ bytes: 50 }, { fullNodes })).toBe(95);
+  expect(await trimmed({ entries: 5 }, { fullNodes, commit: 90 })).toBe(91);
+});
+
+test('a refusal is reported until a trim succeeds', async () => {
+  const { retention, trim } = retentionOf({ entries: 50 });
+  trim.mockResolvedValueOnce({ outcome: 'not-known', nodes: ['secondary-2'] });
+  await retention.look();
+  expect(retention.obstacles).toEqual([expect.stringContaining('blocked by secondary-2')]);
+  await retention.look();
+  expect(retention.obstacles).toEqual([]);
 });
 
 test.each([1, -1_000])('an entry among older ones that is %i hours old delays the trim', async (hours) => {
-  expect(await trimmed({ ageMs: 50.5 * HOUR }, { ages: { 30: hours } })).toBe(20);
+  expect(await trimmed({ ageMs: 50.5 * HOUR }, { ages: { 30: hours } })).toBe(30);
 });
 
 test('the entries of a restored log are as old as the restore', async () => {
   expect(await trimmed({ ageMs: 50.5 * HOUR }, { restored: 50 })).toBeNull();
-  expect(await trimmed({ ageMs: 50.5 * HOUR }, { restored: 51 })).toBe(40);
+  expect(await trimmed({ ageMs: 50.5 * HOUR }, { restored: 51 })).toBe(51);
   expect(await trimmed({ ageMs: 50.5 * HOUR, entries: 61 }, { restored: 1 })).toBe(40);
 });
 
@@ -116,16 +146,40 @@ test('clocks that were set trim nothing, and operators are told', async () => {
   expect(retention.warnings).toEqual([expect.stringMatching(/were set 36000\d\d s forward.*restart this node$/)]);
 });
 
-test('it looks once a minute until it is stopped', async () => {
+test('it looks every ten seconds until it is stopped, and records a trim that frees a file', async () => {
   jest.useFakeTimers();
-  const { retention, trims } = retentionOf({ entries: 50 });
+  const { retention, trims, records } = retentionOf({ entries: 50 });
   retention.start();
-  await jest.advanceTimersByTimeAsync(60_000);
-  expect(trims).toEqual([40]);
+  await jest.advanceTimersByTimeAsync(10_000);
+  expect([trims, records]).toEqual([[40], [40]]);
   retention.stop();
-  await jest.advanceTimersByTimeAsync(600_000);
-  expect(trims).toEqual([40]);
+  expect(jest.getTimerCount()).toBe(0);
   jest.useRealTimers();
+});
+
+describe('a quiet log', () => {
+  beforeEach(() => jest.useFakeTimers());
+  afterEach(() => jest.useRealTimers());
+
+  test('expires within a look, without a record, and is purged a tenth of the age later', async () => {
+    const { retention, trims, records, purges } = retentionOf({ ageMs: 600_000 }, { epoch: 1, first: 90 });
+    retention.start();
+    await jest.advanceTimersByTimeAsync(600_000);
+    expect([trims, purges]).toEqual([[], [90]]);
+    await jest.advanceTimersByTimeAsync(10_000);
+    expect([trims, purges]).toEqual([[101], [90]]);
+    await jest.advanceTimersByTimeAsync(60_000);
+    expect([trims, purges, records]).toEqual([[101], [90, 101], []]);
+  });
+
+  test('goes on expiring while a trim record waits for a quorum', async () => {
+    const { retention, trim, trims } = retentionOf({ entries: 50, ageMs: 60_000 }, { epoch: 1 });
+    const answer = trim.getMockImplementation();
+    trim.mockImplementation((first, way) => (way === undefined ? new Promise(() => undefined) : answer(first, way)));
+    retention.start();
+    await jest.advanceTimersByTimeAsync(70_000);
+    expect(trims).toEqual([40, 101]);
+  });
 });
 
 describe('wrong clocks', () => {
@@ -140,7 +194,7 @@ describe('wrong clocks', () => {
     await jest.advanceTimersByTimeAsync(HOUR);
     expect(trims).toEqual([]);
     await jest.advanceTimersByTimeAsync(60_000);
-    expect(trims).toEqual([80]);
+    expect(trims).toEqual([101]);
     expect(retention.warnings).toEqual([]);
   });
 
@@ -156,7 +210,7 @@ describe('wrong clocks', () => {
     expect(retention.warnings).toEqual([expect.stringMatching(warning)]);
     jest.advanceTimersByTime(HOUR + 1);
     await retention.look();
-    expect(trims).toEqual([80]);
+    expect(trims).toEqual([101]);
     expect(trace.mock.calls).toEqual([
       ['warn', 'retention.clock-fault', { reason: expect.stringMatching(warning) }],
       ['info', 'retention.clocks-ok', {}],
@@ -172,7 +226,7 @@ describe('wrong clocks', () => {
     clocks.record('a', Date.now(), performance.now());
     clocks.record('b', Date.now() + hours * HOUR, performance.now());
     await retention.look();
-    expect(trims).toEqual([40]);
+    expect(trims).toEqual([51]);
     expect(retention.warnings).toEqual([expect.stringContaining(`b is 525600 min ${direction} that of m`)]);
   });
 });

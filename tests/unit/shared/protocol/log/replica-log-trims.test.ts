@@ -31,7 +31,8 @@ function effectsOf(act: (out: LogEffect[]) => void): LogEffect[] {
   return out.filter((effect) => effect.do !== 'trace' && effect.do !== 'visible');
 }
 
-const dropped = (log: ReplicaLog, isHeld = true) => effectsOf((out) => log.drop(() => isHeld, out));
+const dropped = (log: ReplicaLog, isHeld = true, terms = {}) =>
+  effectsOf((out) => log.drop({ now: 0, hasRoom: true, isHeld: () => isHeld, ...terms }, out));
 
 describe('a trim', () => {
   test('counts once the saved commit index reaches it, and never less again', () => {
@@ -64,6 +65,43 @@ describe('a trim', () => {
   });
 });
 
+describe('an exact drop', () => {
+  const EXACT = { do: 'drop', index: 3, isExact: true };
+
+  test('follows when the disk fills after a trim, and waits for nobody', () => {
+    const log = logOf('e....3', { commit: 6 });
+    expect(dropped(log)).toEqual([{ do: 'drop', index: 3 }]);
+    expect(dropped(log, false, { hasRoom: false })).toEqual([{ ...EXACT, isUrgent: true }]);
+    expect(dropped(log, false, { hasRoom: false })).toEqual([]);
+  });
+
+  test('for an announced purge waits ten minutes at most, and never passes the first entry that is kept', () => {
+    const log = logOf('e....3', { commit: 6 });
+    log.drops.learnPurge(5);
+    expect(dropped(log, false, { now: 1 })).toEqual([]);
+    expect(dropped(log, false, { now: 600_001 })).toEqual([EXACT]);
+    log.recordDropped({ type: 'dropped', baseIndex: 3 });
+    expect(log.drops.purgedSeq).toBe(1);
+    log.recordDropped({ type: 'dropped', baseIndex: 3, exactIndex: 3 });
+    expect(log.drops.purgedSeq).toBe(3);
+  });
+
+  test('is repeated after a start, when the base has reached the purge already', () => {
+    const log = logOf('e....3', { commit: 6, baseIndex: 3 });
+    log.drops.learnPurge(3);
+    expect(dropped(log)).toEqual([EXACT]);
+  });
+});
+
+test('the trim point gives up only what is saved as committed, and not on a later branch', () => {
+  const firstBy = (log: string, commit: number) => {
+    const replica = new ReplicaLog({ outline: outlineOf('e....'), checksum: 1, commit, trimmed: { log, first: 4 } });
+    replica.followTrimPoint([]);
+    return replica.firstSeq;
+  };
+  expect([firstBy('r1', 5), firstBy('r1', 2), firstBy('other', 5)]).toEqual([4, 2, 1]);
+});
+
 describe('a fetch of what was dropped', () => {
   const fetch = (from: number, lastEpoch: number): MessageOf<'fetch'> => {
     return { type: 'fetch', ...SENDER, node: 's1', from, lastEpoch, lastReign: lastEpoch === 0 ? '' : 'r1', limit: 9 };
@@ -73,7 +111,7 @@ describe('a fetch of what was dropped', () => {
 
   test('is told where the log begins; what is after it is sent', () => {
     const log = logOf('e....3', { commit: 6 });
-    log.recordDropped(3);
+    log.recordDropped({ type: 'dropped', baseIndex: 3 });
     expect(answer(log, fetch(1, 0))).toMatchObject({ message: { type: 'trimmed', baseIndex: 3 } });
     expect(answer(log, fetch(3, 1))).toMatchObject({ message: { type: 'trimmed', baseIndex: 3 } });
     expect(answer(log, fetch(4, 1))).toMatchObject({ do: 'serve', header: { prevIndex: 3 } });
@@ -81,7 +119,7 @@ describe('a fetch of what was dropped', () => {
 
   test('is told first where the logs part', () => {
     const log = logOf('e..e..5', { commit: 7 });
-    log.recordDropped(5);
+    log.recordDropped({ type: 'dropped', baseIndex: 5 });
     expect(answer(log, fetch(5, 1))).toMatchObject({ message: { type: 'diverged', endIndex: 3 } });
   });
 });

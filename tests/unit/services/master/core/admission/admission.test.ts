@@ -513,7 +513,7 @@ describe('an append of several slices', () => {
 
   test('follows a control record that was appended meanwhile', () => {
     drafted();
-    desk.do((out) => desk.reign?.trim(99, { first: 1, idsFrom: 1 }, out));
+    desk.do((out) => desk.reign?.trim({ first: 1, idsFrom: 1, purge: 1 }, out));
     steps(1);
     desk.harness.store();
     expect(places()).toEqual(from(1));

@@ -1,0 +1,153 @@
+/**
+ * Decides how a master gives up the beginning of the log: whether it may, when the trim point moves,
+ * when a request is answered, and when its own store drops the records.
+ *
+ * A trim takes effect when its record is committed. Full disks may keep the record from a majority, so
+ * then the trim point moves first (shared/protocol/log/trim-point.ts): the nodes drop what they hold,
+ * and have room for the rest of the log. The request is still answered only after the commit.
+ */
+import type { Promised } from '#protocol/promised';
+import type { Elections } from './elections';
+import type { Step, Trim, TrimLog } from './events';
+import type { PendingTrim } from './leadership/pending-trims';
+import type { Reign } from './leadership/reign';
+import { refused } from './refusals';
+import type { MasterState } from './state';
+import type { MasterView } from './view';
+
+/** For how long a request waits for full disks to take its record, or for members to purge. */
+const WAIT_MS = 20_000;
+
+/** Every method adds its effects to `step.out`. */
+export class Trimming {
+  constructor(
+    private readonly state: MasterState,
+    private readonly view: MasterView,
+    private readonly elections: Pick<Elections, 'saveCommit' | 'learnTrim'>,
+  ) {}
+
+  trim(event: TrimLog, step: Step): void {
+    const { request, before, purge = false, isUnrecorded = false } = event;
+    const { reigning, log } = this.state;
+    const answer = (trim: Trim): void => void step.out.push({ do: 'trimmed', request, trim });
+    if (reigning === null || !this.view.canTrim)
+      return answer(
+        this.view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', this.view.situation(step.now)),
+      );
+    const obstacle = this.obstacleTo(event);
+    if (obstacle !== null) return answer(obstacle);
+    if (isUnrecorded) {
+      this.elections.learnTrim(before, step);
+      if (purge) log.drops.learnPurge(before);
+      return answer({ outcome: 'done', first: Math.max(before, log.firstSeq) });
+    }
+    this.record(before, purge, reigning, step);
+    reigning.trims.add({ request, index: log.outline.lastIndex, first: before, isPurge: purge, since: step.now });
+    return undefined;
+  }
+
+  /** After every event of a reign. */
+  proceed({ trims }: Reign, step: Step): void {
+    if (trims.isEmpty) return;
+    const { log, promised, membership } = this.state;
+    // A trim that somebody waits for takes effect at once.
+    if (trims.isCommitted(promised.commit, log.durableCommitIndex)) this.elections.saveCommit(step);
+    if (membership.lacksRoom) this.elections.learnTrim(log.outline.firstSeqAt(log.durableIndex), step);
+    trims.finish((pending) => this.outcomeOf(pending, step.now), step.out);
+  }
+
+  /** This hard state is durable. */
+  recordSaved(promised: Promised, { out }: Step): void {
+    const { log, reigning } = this.state;
+    const { firstSeq } = log;
+    log.recordCommitSaved(promised.commit, out);
+    if (log.trimPoint.recordSaved(promised)) out.push({ do: 'visible' });
+    if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(out);
+    if (log.firstSeq > firstSeq) reigning?.giveUpBelow(log.firstSeq, out);
+  }
+
+  /** Lets the store drop what was trimmed, if that is due. */
+  drop({ now, out }: Step): void {
+    const { log, hasRoom } = this.state;
+    log.drop({ now, hasRoom, isHeld: (index) => this.isHeldByFollowers(now, index) }, out);
+  }
+
+  private obstacleTo(event: TrimLog): Trim | null {
+    const { before, published } = event;
+    const { settings, log } = this.state;
+    const { firstSeq, commitSeq } = log;
+    if (!settings.quorumAppend) return { outcome: 'without-quorum' };
+    if (before === 1 || (before <= log.recordedFirstSeq && event.purge !== true))
+      return { outcome: 'done', first: firstSeq };
+    if (before > commitSeq + 1) return { outcome: 'not-committed', commit: commitSeq };
+    if (published !== undefined && before > firstSeq && before - 1 > published)
+      return { outcome: 'not-published', published: Math.max(published, firstSeq - 1) };
+    const nodes = this.unableNodes(event);
+    return nodes.length > 0 ? { outcome: 'not-known', nodes } : null;
+  }
+
+  /**
+   * A node that does not know trims would refuse every record from the first one on, and one in memory
+   * could never come back. So before the first trim record, every member must have said that it can follow.
+   * A silent member does not block retention, a purge or the remedy for a full disk, as long as the record
+   * cannot stop it: every member of a log of format 3 knows trims.
+   */
+  private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
+    const { log, membership, settings, self } = this.state;
+    const { outline } = log;
+    const isPressing = outline.format === 3 && (purge || this.view.fullNodes.length > 0);
+    const isProven = isUnrecorded || isPressing || outline.firstSeqAt(outline.lastIndex) > 1;
+    const unable = isProven ? membership.table.unableToTrim : membership.table.withoutTrims;
+    return settings.inMemory ? [self.node, ...unable] : unable;
+  }
+
+  /** Appends a trim record unless the log has one that says as much. No bound of a trim ever falls. */
+  private record(before: number, isPurge: boolean, reign: Reign, { out }: Step): void {
+    const { outline, commitSeq } = this.state.log;
+    const { lastIndex } = outline;
+    const [asked, purged] = [outline.firstSeqAt(lastIndex), outline.purgeAt(lastIndex)];
+    if (before <= (isPurge ? purged : asked)) return;
+    const first = Math.max(before, asked);
+    const { idRetention = null } = this.state.settings;
+    const forgotten = idRetention === null ? 1 : Math.min(first, commitSeq + 1 - idRetention);
+    const idsFrom = Math.max(forgotten, outline.idsFromAt(lastIndex));
+    reign.trim({ first, idsFrom, purge: isPurge ? before : purged }, out);
+  }
+
+  /** Null: the request goes on waiting. */
+  private outcomeOf({ first: before, isPurge, since }: PendingTrim, now: number): Trim | null {
+    const { log, membership, self } = this.state;
+    const { table } = membership;
+    const isLate = now - since >= WAIT_MS;
+    const first = log.firstSeq;
+    if (before > (isPurge ? log.recordedPurgeSeq : log.recordedFirstSeq))
+      return isLate && membership.lacksRoom ? this.stillFull(now) : null;
+    if (!isPurge) return { outcome: 'done', first };
+    const members = membership.members.filter((node) => table.purgedSeqOf(node) < before);
+    const nodes = log.drops.purgedSeq < before ? [self.node, ...members] : members;
+    if (nodes.length === 0) return { outcome: 'done', first };
+    const isAwaited = nodes.some((node) => node === self.node || table.isAlive(node));
+    return isAwaited && !isLate ? null : { outcome: 'not-purged', first, nodes };
+  }
+
+  private stillFull(now: number): Trim {
+    const detail =
+      `The trim is not committed yet: it has freed too little on ${this.state.membership.full.join(', ')} to store ` +
+      'the entries before its record. Trim more, or enlarge the disk.';
+    return refused('storage', detail, this.view.situation(now));
+  }
+
+  /**
+   * Do all members that are up and follow this log hold the record? One whose log differs or whose disk
+   * is full fetches nothing, and nobody fetches from a master that stands by. After a start it is false
+   * until every node that is up was heard: one may be in the middle of a fetch, or of a snapshot.
+   */
+  private isHeldByFollowers(now: number, index: number): boolean {
+    const { isLockedOut, reigning, listening, membership } = this.state;
+    const { table } = membership;
+    if (isLockedOut) return true;
+    if (reigning === null || !listening.isComplete(now)) return false;
+    const holders = table.tracker.holdersOf(index);
+    return table.followers.every((node) => holders.includes(node) || !table.agrees(node) || table.isFull(node));
+  }
+}
