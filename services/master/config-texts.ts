@@ -40,7 +40,7 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   },
   HISTORY_ENTRIES: { does: 'Number of recent entries whose timeline is kept; 0 for none.' },
   RETENTION_ENTRIES: {
-    does: 'Minimum number of entries to retain. Older segments are trimmed about once a minute.',
+    does: 'Minimum number of entries to retain. Older segments are trimmed.',
     unset: 'all are kept',
   },
   RETENTION_BYTES: {
@@ -49,7 +49,7 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
     unset: 'all are kept',
   },
   RETENTION_AGE: {
-    does: 'Retention by age: `30D`, `12h`. Tolerates [one wrong clock](../operations/backup-retention.md#wrong-clocks).',
+    does: 'Entries [expire](../operations/backup-retention.md#retention) at this age: `30D`, `12h`. Tolerates [one wrong clock](../operations/backup-retention.md#wrong-clocks).',
     unset: 'all are kept',
   },
   ID_RETENTION: {
