@@ -87,6 +87,16 @@ describe('full disks', () => {
     resumes(cluster);
   });
 
+  test('tell a standby that takes over how much of the log is committed', () => {
+    const cluster = ready();
+    fill(cluster, ['secondary-2']);
+    append(cluster, 2, 3);
+    cluster.kill('master');
+    cluster.start('standby');
+    cluster.runUntil('it can trim', () => cluster.masterOf('standby').view.commit === 10);
+    expect(trim(cluster, 11, {}, 'standby')).toEqual({ outcome: 'done', first: 11 });
+  });
+
   test('that a trim leaves full are named, and the trim is not called done', () => {
     const cluster = ready();
     for (const node of SECONDARIES) cluster.world.diskOf(node).size = { entries: 5, reserve: 0 };

@@ -83,7 +83,11 @@ export class Leading {
     const { membership, log } = this.state;
     if (report.type === 'ack' && report.round !== undefined) reign.reads.recordAnswer(report, report.round);
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
-    if (!membership.table.recordPosition(report, checksum, step.out, log.wholeIndexOf(report))) return;
+    const held = log.wholeIndexOf(report);
+    const hasMoved = membership.table.recordPosition(report, checksum, step.out, held);
+    const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
+    if (log.recordCommit(Math.min(commit, held))) step.out.push({ do: 'visible' });
+    if (!hasMoved) return;
     reign.advance(step.out);
     this.changeConfiguration(reign, step);
   }

@@ -112,7 +112,8 @@ export class Reporter {
     const checksum = log.checksumAt(index);
     const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
     const { purgedSeq: purged } = log.drops;
-    const disk = { ...(!this.hasRoom && { full: true as const }), ...(purged > 1 && { purged }) };
+    const full = this.hasRoom ? {} : ({ full: true, commit: log.advertisedCommit } as const);
+    const disk = { ...full, ...(purged > 1 && { purged }) };
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...said, ...disk, ...this.abilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }

@@ -102,6 +102,8 @@ export const wireSchemas = {
     differsAt: position.optional(),
     /** The sender's disk takes no further entries. */
     full: z.literal(true).optional(),
+    /** With `full`: the sender's commit index. A new master may not know it, and can trim only what is committed. */
+    commit: position.optional(),
     /** No entry below this seq is in the sender's folder. Left out: 1, or an earlier release. */
     purged: position.optional(),
     canLead,
