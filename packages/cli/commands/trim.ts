@@ -5,6 +5,8 @@ import { confirmChange, YES } from '../consent';
 import { EXIT } from '../outcome';
 import { Waits } from '../waits';
 
+const BYTES_STAY = 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
+
 export const TRIM = defineCommand(
   defineProgram({
     does: 'Deletes the entries before a seq.',
@@ -23,7 +25,7 @@ Examples:
   rlog trim 1000000 --purge`,
   }),
   async ({ operands, values }, context) => {
-    const { log, output } = context;
+    const { host, log, output } = context;
     const before = seqIn(operands[0]);
     if (!values['--yes'])
       await confirmChange(
@@ -34,10 +36,9 @@ Examples:
     const purge = values['--purge'];
     const trim = log.call<{ readonly first: number }>('POST', '/log/trim', { before, ...(purge && { purge }) });
     const trimmed = await new Waits(context).changed(trim);
-    const bytes = purge
-      ? `The entries before ${before} are purged from every member's disk.`
-      : 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
-    await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.\n${bytes}`);
+    const purged = purge ? ` The entries before ${before} are purged from every member's disk.` : '';
+    await output.row(trimmed, [trimmed.first], `The log begins with entry ${trimmed.first}.${purged}`);
+    if (!purge && !output.isJson) host.complain(BYTES_STAY);
     return EXIT.done;
   },
 );

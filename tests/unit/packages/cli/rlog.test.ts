@@ -375,7 +375,7 @@ it.each([
     back.dispatchEvent(new Event('majority'));
   };
   expect(await run(args, { complain })).toMatchObject({ code: 0, out });
-  expect(said).toBe(`rlog: still waiting: ${promise}1 of 3 is alive.`);
+  expect(said.split('The bytes')[0]).toBe(`rlog: still waiting: ${promise}1 of 3 is alive.`);
 });
 
 it('rlog trim gives up the beginning only for a person who types the seq, or with --yes', async () => {
