@@ -1,6 +1,6 @@
 /**
  * An operator who gives up the beginning of the log now and then, at whoever reigns. The files of a
- * chaos run are too short to be removed: what is tried are trims under readers, appends and elections.
+ * chaos run are too short to be removed whole, so some trims are purges, which split them.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation } from '#simulator/checks/violation';
@@ -11,6 +11,7 @@ import type { ChaosView } from './view';
 
 const REST_MS_MAX = 8_000;
 const ANSWER_MS = 5_000;
+const PURGE_SHARE = 0.3;
 
 export class Trimmer {
   /** Trims that took effect. */
@@ -57,7 +58,7 @@ export class Trimmer {
     const before = 1 + random.below(Math.min(observer.seenAt(node), this.consumed) + 1);
     this.firstMax = Math.max(this.firstMax, before);
     const headers = { 'Content-Type': 'application/json' };
-    const body = JSON.stringify({ before });
+    const body = JSON.stringify({ before, purge: random.chance(PURGE_SHARE) });
     const asked = { method: 'POST', path: '/log/trim', headers, body, withinMs: ANSWER_MS };
     const answer = await cluster.ask(node, asked).catch(() => null);
     if (answer?.status !== 200) return;
