@@ -70,10 +70,11 @@ export class FullDisks {
       const { master } = this;
       if (master !== null) {
         const trimmed = (): void => void Object.assign(seen, { isTrimmed: true });
-        trimmer.ask(master, master.machine.view.commit + 1, { purge }, trimmed);
+        const { commit, fullNodes } = master.machine.view;
+        // Needless purges would keep replacing the snapshot that a lagging node is taking.
+        if (!seen.isTrimmed || fullNodes.length > 0) trimmer.ask(master, commit + 1, { purge }, trimmed);
         // The only full node may be the one that is down.
-        const needsTrim = w === 'all' || master.machine.view.fullNodes.length > 0;
-        if (seen.isTrimmed || !needsTrim)
+        if (seen.isTrimmed || (w !== 'all' && fullNodes.length === 0))
           clients.appendOnce(master, w, () => Object.assign(seen, { isAcknowledged: true }));
       }
       yield world.now + TRIM_EVERY_MS;

@@ -84,7 +84,7 @@ export const PLANTED_TRIM_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'full disks wait for a trim record that they have no room for',
-    seeds: 60,
+    seeds: 400,
     rule: 'L4',
     plant: () => replace(ReplicaLog.prototype, 'followTrimPoint', { value: () => undefined }),
   },
