@@ -1,7 +1,8 @@
 /** Makes the data folder of a node from backups, for `rlog restore`. */
 import { RlogError } from '#client/errors';
 import { readBackups } from '#storage/backup/file';
-import { type Restored, RestoreRefused, restoreStore, type Until } from '#storage/backup/restore';
+import { type Restored, RestoreRefused, restoreStore } from '#storage/backup/restore';
+import type { Until } from '#storage/backup/restore-point';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import type { Host } from '../host';
 

@@ -9,10 +9,18 @@
  * None of these records is there. The former reigns stay, because an id that a master made is known by its
  * reign (../record-kind.ts), and the ids of clients keep their salt.
  */
+import { randomBytes } from 'node:crypto';
+import { REIGN_LENGTH } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
-import type { Control, EpochControl } from '#protocol/record';
+import type { Control, EpochControl, Voter } from '#protocol/record';
 import { type Places, withIndexes } from '../disk/ids/places';
 import type { Snapshot } from '../disk/snapshots/snapshot';
+
+/** The first record of a new log, which is restored now. */
+export function beginningBy(self: Voter): EpochControl {
+  const reign = randomBytes(REIGN_LENGTH / 2).toString('hex');
+  return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString() };
+}
 
 /** The snapshot for a log that begins with this record. */
 export function asNewLog({ base, idCount, ids, streamCount, streams }: Snapshot, beginning: EpochControl): Snapshot {

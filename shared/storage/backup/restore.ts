@@ -13,43 +13,26 @@
  * A log that was trimmed begins where its backup does, and knows the ids of the entries before
  * (new-log.ts). What a trim has hidden stays hidden.
  */
-import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { REIGN_LENGTH } from '#protocol/entry';
-import { type Identity, logIdOf } from '#protocol/identity';
+import { logIdOf } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
-import {
-  type Control,
-  controlRecord,
-  decodeRecord,
-  type EpochControl,
-  entryOf,
-  type LogRecord,
-  type MembersControl,
-  type Voter,
-} from '#protocol/record';
+import type { MembersControl } from '#protocol/record';
 import { nodeFileSystem } from '../disk/file-system';
 import { createStore, newStoreId } from '../disk/files';
 import { takeStoreLock } from '../disk/lock/lock';
-import { type Frame, FrameKind } from '../disk/segments/frame';
 import { beginWithSnapshot } from '../disk/snapshots/snapshot';
 import { giveToFolderOwner } from '../folder-owner';
-import { type LogStore, StorageError } from '../log-store';
+import { StorageError } from '../log-store';
 import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
 import { type BackupFile, scanBackup, withSnapshot } from './file';
-import type { BackupPlace } from './format';
-import { movedEntry } from './moved-entry';
-import { asNewLog } from './new-log';
+import { Filling, RestoreRefused } from './filling';
+import { asNewLog, beginningBy } from './new-log';
+import type { Until } from './restore-point';
 
-/**
- * The last entry that is wanted: by its seq, or the last one before the first that is later. A unit
- * that continues after it is left out.
- */
-export type Until = { readonly seq: number } | { readonly time: Date };
+export { RestoreRefused };
 
 interface RestoreOptions {
   /** As `readBackups` gives them; the first is no increment. */
@@ -80,9 +63,6 @@ export interface Restored {
   /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
   readonly formerMembers: readonly string[];
 }
-
-/** The folder is not empty, or the backups do not make a log. Nothing was changed. */
-export class RestoreRefused extends Error {}
 
 /** Folder in the folder, with the lock of the restore: the store's own is that of its node. */
 const WORK = 'restoring';
@@ -184,12 +164,6 @@ async function beginTrimmed(
   return former.newestConfiguration().members;
 }
 
-/** The first record of a new log, which is restored now. */
-function beginningBy(self: Voter): EpochControl {
-  const reign = randomBytes(REIGN_LENGTH / 2).toString('hex');
-  return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString() };
-}
-
 async function fill(
   options: RestoreOptions,
   logName: string,
@@ -232,140 +206,4 @@ async function fill(
   } finally {
     await store.close();
   }
-}
-
-/** Appends the records of backups to a store, whose outline it keeps. */
-class Filling {
-  private readonly self: Voter;
-  private records: LogRecord[] = [];
-  /** The last entry that is wanted has been taken. */
-  private isOver = false;
-  /** The vote of the last epoch: that of its master for itself. */
-  private votedFor: string | null = null;
-  /** The newest trim of the log in the backups; null: none that matters. */
-  private trim: Control | null = null;
-  private lastRecord: LogRecord | undefined;
-
-  constructor(
-    private readonly store: LogStore,
-    private readonly options: Pick<RestoreOptions, 'node' | 'until' | 'sameLog'>,
-    /** The newest one of the log in the backups. */
-    private configuration: MembersControl | null,
-  ) {
-    const { opened } = store;
-    this.self = { node: options.node, store: store.storeId };
-    for (const { control } of opened.factsUpTo(opened.lastIndex).controls) this.noteVote(control);
-  }
-
-  get formerMembers(): readonly string[] {
-    const list = this.options.sameLog ? this.store.opened.newestConfiguration().members : this.configuration;
-    return (list?.nodes ?? list?.members ?? []).filter((node) => node !== this.self.node);
-  }
-
-  /**
-   * Begins a new log, as a master does. One that was trimmed has begun with its snapshot, which lacks the
-   * last reign when that had no entry yet.
-   * @param after the place in the former log where its records begin
-   */
-  async begin({ epoch, reign }: BackupPlace): Promise<void> {
-    if (this.options.sameLog) return;
-    const { self } = this;
-    const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
-    if (lastIndex === 0)
-      await this.appendControls([beginningBy(self), { control: 'members', voters: [self], members: [] }]);
-    else if (lastEpoch <= epoch)
-      await this.append([
-        controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
-      ]);
-  }
-
-  /** Resolves with the number of entries that it removed from the end of the log. */
-  async truncateIncompleteUnit(): Promise<number> {
-    const { store } = this;
-    const { lastIndex, lastSeq } = store.opened;
-    const [number, count] = this.lastRecord?.part ?? [0, 0];
-    if (number === count) return 0;
-    const kept = lastIndex - number;
-    if (store.baseIndex > 0 && kept <= store.baseIndex) {
-      const unit = `the atomic append of entries ${lastSeq - number + 1} to ${lastSeq - number + count}`;
-      throw new RestoreRefused(`the restore would end inside ${unit}, and all earlier entries were trimmed`);
-    }
-    await store.truncateAfter(kept);
-    store.opened.truncateAfter(kept);
-    return number;
-  }
-
-  /**
-   * Ends a new log. Where any node may lead, the configuration names all nodes, so that whichever
-   * leads first replicates to this one.
-   */
-  async end(): Promise<void> {
-    if (this.options.sameLog) return;
-    const { self } = this;
-    if (this.configuration?.nodes !== undefined)
-      await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
-    if (this.trim !== null) await this.appendControls([this.trim]);
-  }
-
-  /** What a node with these records has promised: an epoch of its own log is never above it. */
-  promised(identity: Identity): Promised {
-    const { lastEpoch: epoch, lastReign: reign, lastIndex: commit } = this.store.opened;
-    return { epoch, reign, votedFor: this.votedFor, log: identity, identity, commit };
-  }
-
-  take(frame: Frame): void {
-    this.isOver ||= frame.kind !== FrameKind.control && isAfter(frame, this.options.until);
-    if (this.isOver) return;
-    if (this.options.sameLog) {
-      this.records.push(decodeRecord(frame.index, Buffer.from(frame.bytes)));
-      return;
-    }
-    const place = { index: this.store.opened.lastIndex + this.records.length + 1, epoch: frame.epoch + 1 };
-    if (frame.kind === FrameKind.control) this.takeControl({ ...place, seq: frame.seq }, frame);
-    else this.records.push(movedEntry(frame.bytes, frame, place));
-  }
-
-  private takeControl(place: Parameters<typeof controlRecord>[0], { index, bytes }: Frame): void {
-    const { control } = decodeRecord(index, bytes);
-    if (control?.control === 'epoch') {
-      const { reign } = control;
-      this.records.push(controlRecord(place, { control: 'epoch', reign, ...this.self }));
-    } else if (control?.control === 'members') this.configuration = control;
-    else if (control?.control === 'trim') this.trim = control;
-    else if (control !== null) this.records.push(controlRecord(place, control));
-  }
-
-  /** Makes durable what was taken. */
-  async flush(): Promise<void> {
-    const { records } = this;
-    this.records = [];
-    if (records.length > 0) await this.append(records);
-    await this.store.settled();
-  }
-
-  private async append(records: readonly LogRecord[]): Promise<void> {
-    await this.store.append(records);
-    this.lastRecord = records.at(-1);
-    for (const record of records) {
-      this.store.opened.append(record);
-      if (record.control !== null) this.noteVote(record.control);
-    }
-  }
-
-  private appendControls(controls: readonly Control[]): Promise<void> {
-    const { lastIndex, lastSeq: seq, lastEpoch } = this.store.opened;
-    const epoch = Math.max(lastEpoch, 1);
-    return this.append(
-      controls.map((control, at) => controlRecord({ index: lastIndex + 1 + at, epoch, seq }, control)),
-    );
-  }
-
-  private noteVote(control: Control): void {
-    if (control.control === 'epoch') this.votedFor = `${control.node}/${control.store}`;
-  }
-}
-
-function isAfter({ seq, bytes }: Frame, until: Until | null): boolean {
-  if (until === null) return false;
-  return 'seq' in until ? seq > until.seq : Date.parse(entryOf(bytes).ts) > until.time.getTime();
 }
