@@ -5,6 +5,7 @@ import { settingField } from '#process/settings';
 import { keptEntries } from '#protocol/entry';
 import { explained } from '../backup/explained';
 import { ALLOW_STALE } from '../backup/freshness';
+import { restoreWarnings } from '../backup/restore-warnings';
 import { checkReadOnce, withAllSeekable } from '../backup/spool';
 import { takeBackup } from '../backup/take';
 import { defineCommand, defineLocal, numberField } from '../command';
@@ -59,7 +60,9 @@ Examples:
       ...(stale && { stale }),
     };
     const from = after.seq === 0 ? '' : ` from entry ${saved.first}`;
-    const sentence = `${path} has the log ${log}${from} up to entry ${end.seq}, as ${node} holds it (${sizeOf(framesTo)}).`;
+    const isEmpty = after.seq > 0 && after.seq === end.seq;
+    const range = isEmpty ? ` with no entry after ${end.seq}` : `${from} up to entry ${end.seq}`;
+    const sentence = `${path} has the log ${log}${range}, as ${node} holds it (${sizeOf(framesTo)}).`;
     if (!isStandardOutput(path)) await context.output.row(saved, [path, end.seq, log, node, framesTo], sentence);
     return EXIT.done;
   },
@@ -91,7 +94,8 @@ export const RESTORE = defineLocal(
       '--same-log': flag('keep the log id; the restored log then needs rlog force'),
     },
     operands: { min: 1, max: Number.POSITIVE_INFINITY, rule: 'the name of a backup is needed' },
-    notes: `List the full backup first, then its incremental backups in order. --until never splits an atomic
+    notes: `List the full backup first, then its incremental backups in order. --until undoes later trims,
+upgrades and changes of members, and names what the backup no longer has. It never splits an atomic
 append: the restore stops before it. A backup from - (standard input) or a pipe is copied to TMPDIR.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
@@ -108,21 +112,30 @@ Examples:
     checkReadOnce(paths);
     // The store and its logger are loaded for this command alone.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
-    const { log, logName, first, last, omitted, formerMembers } = await explained(
+    const restored = await explained(
       directory,
       withAllSeekable(paths, host, (files) => restore({ files, directory, node, logName: name, until, sameLog }, host)),
     );
+    const { log, logName, first, last, omitted, deviations, formerMembers } = restored;
     const entries = last - first + 1;
     const sentence = `${directory} is the folder of ${node}: the log ${log}, ${keptEntries({ first, last })}.`;
     await output.row(
-      { directory, node, log, logName, entries, first, last, formerMembers, ...(omitted > 0 && { omitted }) },
+      {
+        directory,
+        node,
+        log,
+        logName,
+        entries,
+        first,
+        last,
+        formerMembers,
+        ...(omitted > 0 && { omitted }),
+        ...deviations,
+      },
       [directory, entries, log],
       sentence,
     );
-    if (omitted > 0 && !output.isJson)
-      host.complain(
-        `Entry ${last + omitted} is inside an atomic append, so the restore stops before entry ${last + 1}.`,
-      );
+    if (!output.isJson) for (const warning of restoreWarnings(restored)) host.complain(warning);
     const next = sameLog
       ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
       : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;

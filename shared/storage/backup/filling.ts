@@ -7,34 +7,34 @@ import {
   decodeRecord,
   type LogRecord,
   type MembersControl,
+  type TrimControl,
   type Voter,
 } from '#protocol/record';
-import { type Frame, FrameKind } from '../disk/segments/frame';
+import type { Frame } from '../disk/segments/frame';
 import type { LogStore } from '../log-store';
 import type { BackupPlace } from './format';
 import { movedEntry } from './moved-entry';
 import { beginningBy } from './new-log';
-import { isAfter, type Until } from './restore-point';
+import type { RecordSink } from './restore-point';
 
 /** The folder is not empty, or the backups do not make a log. Nothing was changed. */
 export class RestoreRefused extends Error {}
 
 interface FillingOptions {
   readonly node: string;
-  readonly until: Until | null;
   readonly sameLog: boolean;
 }
 
 /** Appends the records of backups to a store, whose outline it keeps. */
-export class Filling {
+export class Filling implements RecordSink {
   private readonly self: Voter;
   private records: LogRecord[] = [];
-  /** The last entry that is wanted has been taken. */
-  private isOver = false;
   /** The vote of the last epoch: that of its master for itself. */
   private votedFor: string | null = null;
-  /** The newest trim of the log in the backups; null: none that matters. */
-  private trim: Control | null = null;
+  /** The newest trim that was taken, or is in the snapshot; null: none. */
+  trim: TrimControl | null = null;
+  /** A new log has yet to get `trim`. */
+  private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
 
   constructor(
@@ -45,7 +45,10 @@ export class Filling {
   ) {
     const { opened } = store;
     this.self = { node: options.node, store: store.storeId };
-    for (const { control } of opened.factsUpTo(opened.lastIndex).controls) this.noteVote(control);
+    for (const { control } of opened.factsUpTo(opened.lastIndex).controls) {
+      this.noteVote(control);
+      if (control.control === 'trim') this.trim = control;
+    }
   }
 
   get formerMembers(): readonly string[] {
@@ -77,7 +80,7 @@ export class Filling {
     const [number, count] = this.lastRecord?.part ?? [0, 0];
     if (number === count) return 0;
     const kept = lastIndex - number;
-    if (store.baseIndex > 0 && kept <= store.baseIndex) {
+    if (store.baseIndex > 0 && kept < store.baseIndex) {
       const unit = `the atomic append of entries ${lastSeq - number + 1} to ${lastSeq - number + count}`;
       throw new RestoreRefused(`the restore would end inside ${unit}, and all earlier entries were trimmed`);
     }
@@ -89,13 +92,18 @@ export class Filling {
   /**
    * Ends a new log. Where any node may lead, the configuration names all nodes, so that whichever
    * leads first replicates to this one.
+   * @param idsFrom the snapshot lacks the ids below this seq, though `trim` does not say so
    */
-  async end(): Promise<void> {
+  async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
     const { self } = this;
     if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
-    if (this.trim !== null) await this.appendControls([this.trim]);
+    const { store, trim } = this;
+    if (idsFrom !== undefined) {
+      const first = Math.max(trim?.first ?? 1, store.opened.seqAt(store.baseIndex) + 1);
+      await this.appendControls([{ ...trim, control: 'trim', first, idsFrom }]);
+    } else if (trim !== null && this.isTrimDue) await this.appendControls([trim]);
   }
 
   /** What a node with these records has promised: an epoch of its own log is never above it. */
@@ -104,26 +112,29 @@ export class Filling {
     return { epoch, reign, votedFor: this.votedFor, log: identity, identity, commit };
   }
 
-  take(frame: Frame): void {
-    this.isOver ||= frame.kind !== FrameKind.control && isAfter(frame, this.options.until);
-    if (this.isOver) return;
-    if (this.options.sameLog) {
-      this.records.push(decodeRecord(frame.index, Buffer.from(frame.bytes)));
-      return;
-    }
-    const place = { index: this.store.opened.lastIndex + this.records.length + 1, epoch: frame.epoch + 1 };
-    if (frame.kind === FrameKind.control) this.takeControl({ ...place, seq: frame.seq }, frame);
-    else this.records.push(movedEntry(frame.bytes, frame, place));
+  takeEntry(frame: Frame): void {
+    this.records.push(
+      this.options.sameLog
+        ? decodeRecord(frame.index, Buffer.from(frame.bytes))
+        : movedEntry(frame.bytes, frame, this.nextPlace(frame.epoch)),
+    );
   }
 
-  private takeControl(place: Parameters<typeof controlRecord>[0], { index, bytes }: Frame): void {
-    const { control } = decodeRecord(index, bytes);
-    if (control?.control === 'epoch') {
-      const { reign } = control;
-      this.records.push(controlRecord(place, { control: 'epoch', reign, ...this.self }));
-    } else if (control?.control === 'members') this.configuration = control;
-    else if (control?.control === 'trim') this.trim = control;
+  takeControl(record: LogRecord): void {
+    const { control, epoch, seq } = record;
+    const place = { ...this.nextPlace(epoch), seq };
+    if (control?.control === 'trim') this.trim = control;
+    if (this.options.sameLog) this.records.push(record);
+    else if (control?.control === 'epoch')
+      this.records.push(controlRecord(place, { control: 'epoch', reign: control.reign, ...this.self }));
+    else if (control?.control === 'members') this.configuration = control;
+    else if (control?.control === 'trim') this.isTrimDue = true;
     else if (control !== null) this.records.push(controlRecord(place, control));
+  }
+
+  /** The place in a new log of the next record, which had this epoch. */
+  private nextPlace(epoch: number): { readonly index: number; readonly epoch: number } {
+    return { index: this.store.opened.lastIndex + this.records.length + 1, epoch: epoch + 1 };
   }
 
   /** Makes durable what was taken. */

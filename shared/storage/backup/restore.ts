@@ -27,10 +27,11 @@ import { giveToFolderOwner } from '../folder-owner';
 import { StorageError } from '../log-store';
 import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
+import { type Deviations, deviationsAt } from './deviations';
 import { type BackupFile, scanBackup, withSnapshot } from './file';
 import { Filling, RestoreRefused } from './filling';
 import { asNewLog, beginningBy } from './new-log';
-import type { Until } from './restore-point';
+import { RestorePoint, type Until } from './restore-point';
 
 export { RestoreRefused };
 
@@ -60,6 +61,8 @@ export interface Restored {
   readonly last: number;
   /** Entries after `last` that were left out because their unit is incomplete. */
   readonly omitted: number;
+  /** How it differs from the log at `until`. */
+  readonly deviations: Deviations;
   /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
   readonly formerMembers: readonly string[];
 }
@@ -174,12 +177,13 @@ async function fill(
   const { store } = await openLogStore({ kind: 'disk', dataDir: directory, logName, logId: null, isRestore: true });
   try {
     const filling = new Filling(store, options, configuration);
+    const point = new RestorePoint(until, backups);
     await filling.begin(first.header.after);
     for (const backup of backups) {
       await scanBackup(
         nodeFileSystem,
         backup,
-        (frame) => filling.take(frame),
+        (frame) => point.sort(frame, backup, filling),
         async () => {
           await filling.flush();
           onProgress(store.opened.lastSeq);
@@ -189,9 +193,9 @@ async function fill(
     const omitted = await filling.truncateIncompleteUnit();
     const { opened } = store;
     const before = opened.seqAt(store.baseIndex);
-    if (until !== null && before > 0 && opened.lastSeq === before)
-      throw new RestoreRefused(`the log was trimmed: its backup begins with entry ${before + 1}, after --until`);
-    await filling.end();
+    const state = { trim: filling.trim, last: opened.lastSeq };
+    const deviations = until === null ? {} : deviationsAt(point, backups, state);
+    await filling.end(deviations.idsFrom);
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     await store.savePromise(filling.promised(identity));
@@ -201,6 +205,7 @@ async function fill(
       first: Math.max(opened.firstSeqAt(lastIndex), before + 1),
       last,
       omitted,
+      deviations,
       formerMembers: filling.formerMembers,
     };
   } finally {

@@ -317,6 +317,23 @@ describe('rlog restore', () => {
     expect(again).toMatchObject({ code: 1, complaints: expect.stringContaining('is not empty') });
   });
 
+  it('says what the backup no longer has at --until', async () => {
+    const { backups, droppedSeq } = await TrimmedLog.make();
+    await writeFile(file, await backupBytes(backups));
+    const { code, complaints } = await run('restore', file, '--data', restored(), '--until', '80');
+    expect([code, complaints]).toEqual([0, expect.stringContaining(`no longer has entries 1 to ${droppedSeq}, which`)]);
+    const { out } = await run('restore', file, '--data', join(folder, 'other'), '--until', '80', '--json');
+    expect(JSON.parse(out)).toMatchObject({ last: 80, missing: { first: 1, last: droppedSeq } });
+  });
+
+  it.each([
+    ['81', /ends before --until: it was made at 2026-05-01T12.*last entry is 80/],
+    ['2026-02-01', /leaves out a trim after entry 80/],
+  ])('warns of --until %s', async (until, warning) => {
+    await writeFile(file, await backupBytes((await TrimmedLog.make()).backups));
+    expect((await run('restore', file, '--data', restored(), '--until', until)).complaints).toMatch(warning);
+  });
+
   it('says how the lost log itself goes on', async () => {
     await run('backup', file);
     const { out } = await run(
