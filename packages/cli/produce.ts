@@ -29,6 +29,8 @@ type Outcome = Receipt | BulkReceipt | Error;
 
 interface Job {
   readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
+  /** The entries come from an export. */
+  readonly importing?: boolean;
   /** Called in input order, for units of one entry. */
   readonly onStored?: (receipt: Receipt) => Promise<void>;
   /** How to continue. @param line the first one that is not stored; null: unknown */
@@ -97,7 +99,7 @@ class Producer {
   private async send(input: AsyncIterable<InputUnit>): Promise<void> {
     const { log, urls, connect, bulkRetryMs } = this.context;
     const options = { ...this.job.options, signal: this.interrupt };
-    const writer = connect(urls, bulkRetryMs).writer();
+    const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
     for await (const unit of input) {
       // The long retry budget is for failovers; a wrong address should fail quickly.
       if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });

@@ -23,6 +23,7 @@ export class AppendRequest {
     /** Position among the requests of its client, from 1. */
     readonly number: number,
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
+    private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { content }) => sum + content.body.length + 1, 0);
   }
@@ -74,7 +75,11 @@ export class AppendRequest {
       method: 'POST',
       path: '/messages',
       query: isBulk ? { w, expectedSeq } : { atomic: false, w },
-      headers: { 'Content-Type': 'application/x-ndjson', 'Rlog-Order': order },
+      headers: {
+        'Content-Type': 'application/x-ndjson',
+        'Rlog-Order': order,
+        ...(this.isImport && { 'Rlog-Import': 'true' }),
+      },
       isForMaster: true,
       isIdempotent: true,
       body: this.appends.map(hasOneDeadline ? ({ content }) => content.body : timed).join('\n'),

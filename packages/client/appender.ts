@@ -70,6 +70,8 @@ export class Appender {
     private readonly own: OwnEntries,
     /** No entry is stored after one that failed or was lost. Only bulk appends then overlap. */
     private readonly isFailStop: boolean = false,
+    /** The entries come from an export: `WriterOptions.importing`. */
+    private readonly isImport: boolean = false,
   ) {}
 
   append(message: string, options: AppendOptions): Promise<Receipt> {
@@ -200,7 +202,7 @@ export class Appender {
     });
     const [, ...others] = this.queue.splice(0, end < 0 ? this.queue.length : end);
     this.counts.requests += 1;
-    return new AppendRequest(this.counts.requests, [first, ...others]);
+    return new AppendRequest(this.counts.requests, [first, ...others], this.isImport);
   }
 
   /** Abandons these requests, and queues their open calls again. */

@@ -50,6 +50,12 @@ export interface Writer {
   appendMany(messages: readonly (string | NewEntry)[], options?: BulkOptions): Promise<BulkReceipt>;
 }
 
+export interface WriterOptions {
+  /** The entries come from an export, so what it adds to them does not count against MAX_BODY_BYTES. */
+  readonly importing?: boolean | undefined;
+}
+
+const WRITER: Names<WriterOptions> = { importing: true };
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
 const CALL: Names<CallOptions> = { signal: true, timeoutMs: true };
 const WAIT: Names<WaitOptions> = { ...CALL, w: true };
@@ -116,8 +122,9 @@ export class RlogClient {
    * A sequence of appends without holes, as for the lines of a file. After one is refused, given up or
    * lost in a failover, no later one is appended.
    */
-  writer(): Writer {
-    const appender = new Appender(this.nodes, this.own, true);
+  writer(writerOptions: WriterOptions = {}): Writer {
+    const { importing } = checked('writer', writerOptions, WRITER);
+    const appender = new Appender(this.nodes, this.own, true, importing);
     return {
       append: async (message, options = {}) => appender.append(message, checked('append', options, APPEND)),
       appendMany: async (messages, options = {}) =>

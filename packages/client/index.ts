@@ -11,7 +11,7 @@ export type {
   WriteConcern,
 } from './answers';
 export type { CallOptions } from './call';
-export { type ClientOptions, RlogClient, type Writer } from './client';
+export { type ClientOptions, RlogClient, type Writer, type WriterOptions } from './client';
 export type { ConsumeOptions, Consumer, Handler } from './consumer';
 export {
   AbortedError,

@@ -19,7 +19,7 @@ const EXPOSED =
   'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Position, Rlog-Stale, Rlog-Role, Location, Link, Retry-After, X-Request-Id, ETag';
 /** What a page may send, beside what every page may. */
 const ALLOWED =
-  'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Order, X-Request-Id, traceparent, tracestate';
+  'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Import, Rlog-Order, X-Request-Id, traceparent, tracestate';
 const METHODS = 'GET, HEAD, POST, PUT, DELETE';
 /** Browsers keep the answer to a preflight for two hours at most. */
 const PREFLIGHT_VALID_S = '7200';

@@ -43,6 +43,7 @@ Example:
     const units = unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
     const { code, entries, repeated, last } = await produce(withFormatCheck(units, context), context, {
       options: given({ w: values['--w'] }),
+      importing: true,
       advice: (_, error, unit) => adviceFor(error, unit),
     }).finally(() => ended.abort());
     if (code !== EXIT.done) return code;
@@ -56,7 +57,7 @@ function adviceFor(error: RlogError, unit: InputUnit | undefined): string {
   if (isRefusal(error, 'wrong-expected-version'))
     return 'The stream has other entries in this log, or the input lacks earlier ones. To accept new versions, run the import again with --renumber.';
   if (isRefusal(error, 'too-large') && unit !== undefined)
-    return `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: raise the limit, and run the import again.`;
+    return `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: give this log the limits of the source, check those of any proxy, and run the import again.`;
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   return 'Running the import again is safe: it skips the entries that are stored.';

@@ -31,9 +31,10 @@ export class BodyBudget {
 
   /**
    * Takes `bytes` from the budget. Returns false, and takes nothing, when there is not enough left.
+   * @param overdraftBytes by so much the total may exceed the budget
    */
-  take(bytes: number): boolean {
-    if (this.used + bytes > this.bytesMax) return false;
+  take(bytes: number, overdraftBytes = 0): boolean {
+    if (this.used + bytes > this.bytesMax + overdraftBytes) return false;
     this.used += bytes;
     return true;
   }
@@ -48,6 +49,8 @@ export class BodyBudget {
 export interface BodyBounds {
   readonly bytesMax: number;
   readonly budget?: BodyBudget | undefined;
+  /** The body may exceed the budget by so much, which is sized for ordinary bodies. Left out: 0. */
+  readonly overdraftBytes?: number | undefined;
   /** A body that makes no progress for so long is given up; left out: the default. */
   readonly stalledMs?: number | undefined;
 }
@@ -75,7 +78,7 @@ export function readRawBody(request: IncomingMessage, bounds: BodyBounds): Promi
  * body alive: the request's client may wait for an hour.
  */
 function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): Promise<RawBody> {
-  const { bytesMax, budget, stalledMs = CLIENT_LIMITS.stalledMs } = bounds;
+  const { bytesMax, budget, overdraftBytes, stalledMs = CLIENT_LIMITS.stalledMs } = bounds;
   return new Promise((resolve) => {
     let chunks: Buffer[] = [];
     let size = 0;
@@ -109,7 +112,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       size += chunk.length;
       if (settle === null) return;
       if (size > bytesMax) return end({ problem: tooLarge(bytesMax) });
-      if (budget?.take(chunk.length) === false) return end({ problem: NO_ROOM });
+      if (budget?.take(chunk.length, overdraftBytes) === false) return end({ problem: NO_ROOM });
       taken = size;
       chunks.push(chunk);
     });

@@ -16,6 +16,8 @@ export interface SlicedBody<Result> {
   readonly work: Sliced<Result>;
   /** Of the body, which has just left the budget. */
   readonly bytes: number;
+  /** As in `BodyBounds`. */
+  readonly overdraftBytes?: number | undefined;
   /** Bodies with the same key end in the order of their arrival. Undefined: any order will do. */
   readonly key: string | undefined;
   /** Resolves when the next stage has taken the result. No body is parsed until then. */
@@ -24,7 +26,7 @@ export interface SlicedBody<Result> {
 
 interface Budget {
   readonly turns: Pick<ParseTurns, 'holdUntil'>;
-  take(bytes: number): boolean;
+  take(bytes: number, overdraftBytes?: number): boolean;
   give(bytes: number): void;
 }
 
@@ -44,8 +46,8 @@ export class SlicedBodies {
     return this.enqueue(body);
   }
 
-  private enqueue<Result>({ work, bytes, key, handedOver }: SlicedBody<Result>): Promise<Result> {
-    const taken = this.budget.take(bytes) ? bytes : 0;
+  private enqueue<Result>({ work, bytes, overdraftBytes, key, handedOver }: SlicedBody<Result>): Promise<Result> {
+    const taken = this.budget.take(bytes, overdraftBytes) ? bytes : 0;
     this.count(key, 1);
     const result = this.last
       .then(() => finish(work))

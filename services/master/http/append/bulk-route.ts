@@ -5,7 +5,7 @@
  */
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
-import { readRawBody } from '#http/body/raw';
+import { readRawBody, tooLarge } from '#http/body/raw';
 import type { Sliced } from '#http/body/sliced';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
@@ -15,6 +15,7 @@ import type { AppendRequest, BulkOutcome } from '#master/core/append';
 import { type BulkQuery, parseBulkQuery } from '#node/append/wait-query';
 import { sendBulkOutcome } from './bulk-answer';
 import { BULK_LINES_MAX, type BulkBody, type BulkLines, type LineFault, NO_LINE, parseBulkBody } from './bulk-request';
+import { hasMoreContent, hasSeveralLines, importBoundsOf, isImport } from './import-size';
 import { FAULTS_EXPLAINED_MAX, formatFault } from './lines';
 import { type AppendOptions, boundsOf } from './options';
 import { readOrderHeader } from './order-header';
@@ -55,7 +56,8 @@ export async function answerBulk(ctx: Context, options: AppendOptions): Promise<
 
 /** Returns before the wait begins, so that a waiting request does not keep the messages alive. */
 async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
-  const body = await readRawBody(ctx.req, boundsOf(options));
+  const bounds = isImport(ctx.req) ? importBoundsOf(options) : boundsOf(options);
+  const body = await readRawBody(ctx.req, bounds);
   if ('problem' in body) return body;
   const wait = bulkQueryOf(ctx);
   const { order, faults: orderFaults } = readOrderHeader(ctx.req);
@@ -70,6 +72,7 @@ async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
   return budget.sliced.run({
     work,
     bytes: body.bytes.length,
+    overdraftBytes: bounds.overdraftBytes,
     key: order?.producer,
     handedOver: () => master.submitted(),
   });
@@ -92,6 +95,9 @@ function* beginAll(
   if ('faults' in parsed) return { problem: badLines([...faults, ...parsed.faults]) };
   if ('faults' in wait || faults.length > 0) return { problem: invalidRequest(faults) };
   if (!('entries' in parsed)) return { problem: problemOf(parsed, options) };
+  const { bodyBytesMax } = options;
+  if (body.length > bodyBytesMax && (yield* hasMoreContent(parsed.entries, bodyBytesMax)))
+    return { problem: tooLarge(bodyBytesMax) };
   const writeConcern = wait.writeConcern ?? options.defaultWriteConcern;
   const { timeoutMs, expectedSeq } = wait;
   const requestId = requestIdOf(ctx);
@@ -115,7 +121,8 @@ function* beginEach(
   options: AppendOptions,
 ): Sliced<Begun> {
   if (order?.isFailStop === true && order.after > 0) return { problem: invalidRequest([OVERLAPPING_FAIL_STOP]) };
-  const { defaultWriteConcern, messageBytesMax } = options;
+  const { defaultWriteConcern, messageBytesMax, bodyBytesMax } = options;
+  if (body.length > bodyBytesMax && hasSeveralLines(body)) return { problem: tooLarge(bodyBytesMax) };
   const requestId = requestIdOf(ctx);
   const defaults = { query, writeConcern, timeoutMs, order, defaultWriteConcern, messageBytesMax, requestId };
   const lines = yield* parseSeparateBody(body, defaults);
