@@ -30,6 +30,8 @@ export class RestorePoint {
   private hasTakenEntry = false;
   /** The ids of entries below this seq may be missing from the snapshot, because of any trim in its backup. */
   snapshotIdsFrom = 1;
+  /** The seq below which the newest trim in the backups purges the entries, whether it precedes the point or not. */
+  newestPurge = 1;
 
   constructor(
     /** Null: the end of the backups. */
@@ -43,6 +45,14 @@ export class RestorePoint {
     const [first] = this.backups;
     if (until === null || first === undefined || first.header.after.seq === 0) return true;
     return 'seq' in until ? until.seq > first.header.after.seq : this.hasTakenEntry || this.wasMadeBefore(first);
+  }
+
+  /** Whether the point is later than the first backup, which then lacks nothing that the log had there. */
+  get followsFirstBackup(): boolean {
+    const { until } = this;
+    const [first] = this.backups;
+    if (until === null || first === undefined) return true;
+    return 'seq' in until ? until.seq > first.end.seq : this.wasMadeBefore(first);
   }
 
   /** Whether the backups end before the point, so that the log may have had more records there. */
@@ -73,6 +83,7 @@ export class RestorePoint {
     const { until } = this;
     const record = decodeRecord(index, Buffer.from(bytes));
     const { control, seq } = record;
+    if (control?.control === 'trim') this.newestPurge = control.purge ?? 1;
     if (control?.control === 'trim' && backup === this.backups[0])
       this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
     this.isOver ||= until !== null && 'seq' in until && seq >= until.seq;

@@ -321,7 +321,7 @@ describe('rlog restore', () => {
     const { backups, droppedSeq } = await TrimmedLog.make();
     await writeFile(file, await backupBytes(backups));
     const { code, complaints } = await run('restore', file, '--data', restored(), '--until', '80');
-    expect([code, complaints]).toEqual([0, expect.stringContaining(`no longer has entries 1 to ${droppedSeq}, which`)]);
+    expect([code, complaints]).toEqual([0, expect.stringContaining(`no longer has entries 1 to ${droppedSeq}, so`)]);
     const { out } = await run('restore', file, '--data', join(folder, 'other'), '--until', '80', '--json');
     expect(JSON.parse(out)).toMatchObject({ last: 80, missing: { first: 1, last: droppedSeq } });
   });

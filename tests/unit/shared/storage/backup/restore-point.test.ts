@@ -3,7 +3,7 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NO_PROMISE } from '#protocol/promised';
-import { entryOf, entryRecord } from '#protocol/record';
+import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { type BackupFile, readBackup, readBackups } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
@@ -137,6 +137,23 @@ describe.each([false, true])('with sameLog %s', (sameLog) => {
       deviations: { missing: { first: 3, last: 6 } },
     });
     expect((await restored(null)).deviations).toEqual({});
+  });
+
+  it('names a purge that it undoes', async () => {
+    const whole = await backUp();
+    source.index += 1;
+    await log.append(controlRecord({ ...source }, { control: 'trim', first: 7, purge: 5 }));
+    const chain = [whole, await backUp(whole)];
+    expect((await restored({ seq: 10 }, chain)).deviations).toEqual({ undonePurge: 5 });
+    expect((await restored({ seq: 11 }, chain)).deviations.undonePurge).toBeUndefined();
+  });
+
+  it('entries that expired without a trim record are missing only before the backup', async () => {
+    await dropUpTo(source.index);
+    expect(await restored(AFTER_BACKUP)).toMatchObject({ first: 11, last: 10 });
+    await append(1);
+    expect((await restored({ seq: 11 })).deviations.missing).toEqual({ first: 1, last: 10 });
+    expect((await restored({ seq: 12 })).deviations.missing).toBeUndefined();
   });
 
   it('names the ids that a later trim has expired', async () => {
