@@ -107,7 +107,7 @@ export class Update<State> {
         const receipt = await this.log.appendMany(this.conditional(lines), { ...this.call, w: 'majority' });
         return { receipt, repeated: receipt.repeated, conflicts };
       } catch (error) {
-        if (isRefusal(error, 'id-conflict') || isRefusal(error, 'ids-known')) await this.read();
+        if (['id-conflict', 'ids-known', 'ids-expired'].some((kind) => isRefusal(error, kind))) await this.read();
         if (this.isFound) return { receipt: null, repeated: true, conflicts };
         if (!(error instanceof ConflictError) || conflicts + 1 === attempts) throw error;
         this.mayBeStored ||= error.stored !== false;

@@ -59,7 +59,6 @@ export function bulkOf(answer: Told, count: number): BulkOutcome {
     case 'id-reserved':
       return { outcome: 'ids-conflict', lines: answer.lines };
     case 'ids-known':
-      return { outcome: 'ids-known', lines: answer.lines };
     case 'unsatisfiable':
     case 'refused':
     case 'too-many-streams':

@@ -142,6 +142,16 @@ export const PROBLEM_KINDS = {
     stored: 'This request stores nothing; the lines in "lines" were stored before.',
     remedy: 'Send the other lines alone.',
   },
+  idsExpired: {
+    name: 'ids-expired',
+    status: 409,
+    title: 'Some ids were appended before, and others may have expired',
+    meaning:
+      'The lines in "lines" are in the log. The ids of earlier lines are unknown, but ID_RETENTION may have expired them.',
+    stored: 'This request stores nothing; an earlier one may have stored every line.',
+    remedy:
+      'If the same lines were sent as one atomic append before, all were appended. Sending the others again could duplicate them.',
+  },
   predecessorLost: {
     name: 'predecessor-lost',
     status: 409,

@@ -77,6 +77,22 @@ test('with a bound, older ids are forgotten by every master alike, and never mor
   expect(appended(cluster, 'm2', 'i2')).toMatchObject({ outcome: 'acknowledged', repeated: true, seq: 6 });
 });
 
+test('a retried unit of which some ids have expired is not told that those lines are new', () => {
+  const cluster = ready({ idRetention: 3 });
+  const bulk = (...numbers: number[]) => {
+    const entries = numbers.map((at) => ({ message: `m${at}`, id: `i${at}` }));
+    const request = cluster.appendAll(entries, 'all');
+    cluster.runUntil('it is answered', () => cluster.answers.has(request));
+    return cluster.answers.get(request);
+  };
+  bulk(6, 7, 8, 9, 10);
+  expect(bulk(11, 10)).toEqual({ outcome: 'ids-known', lines: [2] });
+  trim(cluster, 10);
+  expect(bulk(6, 7, 8, 9, 10)).toEqual({ outcome: 'ids-known', lines: [3, 4, 5], idsFrom: 8 });
+  expect(bulk(9, 10, 11)).toEqual({ outcome: 'ids-known', lines: [1, 2] });
+  expect(cluster.masterMachine.view.head).toBe(10);
+});
+
 test('ids that were forgotten stay so under a master without a bound', () => {
   const cluster = ready({ idRetention: 3 });
   trim(cluster, 5);

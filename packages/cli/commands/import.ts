@@ -60,6 +60,8 @@ function adviceFor(error: RlogError, unit: InputUnit | undefined): string {
     return `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: give this log the limits of the source, check those of any proxy, and run the import again.`;
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
+  if (isRefusal(error, 'ids-expired'))
+    return 'If an earlier import stored that atomic append, remove its lines and all before them from the input.';
   return 'Running the import again is safe: it skips the entries that are stored.';
 }
 

@@ -177,6 +177,15 @@ export interface Encoded {
   readonly byId: Map<string, LogRecord>;
 }
 
+/** Some ids of a bulk append are known and some are not: nothing was appended. */
+export interface IdsKnown {
+  readonly outcome: 'ids-known';
+  /** Of the known ones, from 1. */
+  readonly lines: readonly number[];
+  /** Other lines may have been appended too, below this seq, where ids have expired. Left out: they are new. */
+  readonly idsFrom?: number;
+}
+
 /** How a bulk append ends. */
 export type BulkOutcome =
   | Extract<AppendOutcome, { outcome: 'unsatisfiable' | 'refused' }>
@@ -204,8 +213,7 @@ export type BulkOutcome =
     }
   /** As for a single entry; lines, from 1, of those that are too large. */
   | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
-  /** Some ids are known and some are not: lines, from 1, of the known ones. */
-  | { readonly outcome: 'ids-known'; readonly lines: readonly number[] }
+  | IdsKnown
   /** Ids that are known with another message: their lines, from 1. */
   | { readonly outcome: 'ids-conflict'; readonly lines: readonly number[] }
   | {

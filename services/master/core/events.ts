@@ -11,7 +11,7 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { AppendOutcome, RequestOrder, UnmetCondition } from './append';
+import type { AppendOutcome, IdsKnown, RequestOrder, UnmetCondition } from './append';
 import type { ForcePlan } from './election/force';
 import type { Publish } from './leadership/publish-window';
 
@@ -201,7 +201,8 @@ export type Answer =
   | (Extract<AppendOutcome, { outcome: 'unresolved' }> & Awaited)
   /** Nothing was appended: see idempotency.ts. Lines count the append's entries from 1. */
   | { readonly outcome: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
-  | { readonly outcome: 'id-reserved' | 'ids-known'; readonly lines: readonly number[] }
+  | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
+  | IdsKnown
   /** Nothing was appended: the broker takes no message with these entries. */
   | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
   /**

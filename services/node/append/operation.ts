@@ -69,6 +69,7 @@ export const APPEND_OPERATION = {
   query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape }),
   headers: {
     'Idempotency-Key': 'Another way to give the `id`.',
+    'Rlog-Import': '`true`: the NDJSON lines come from an export, whose additions do not count against the body limit.',
     'Rlog-Order': 'Keeps the overlapping requests of a producer in order: `producer=NAME, request=7, after=6`.',
   },
   body: { 'application/json': APPEND_BODY, 'application/x-ndjson': z.union([APPEND_BODY, z.string()]) },
@@ -92,6 +93,7 @@ export const APPEND_OPERATION = {
     PROBLEM_KINDS.unsatisfiable,
     PROBLEM_KINDS.idConflict,
     PROBLEM_KINDS.idsKnown,
+    PROBLEM_KINDS.idsExpired,
     PROBLEM_KINDS.outOfOrder,
     PROBLEM_KINDS.predecessorLost,
     PROBLEM_KINDS.wrongExpectedSeq,

@@ -44,6 +44,7 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
   notTrimmable: { commit: WHOLE.optional(), nodes: z.array(z.string()).optional() },
   idConflict: { seq: WHOLE.optional(), lines: LINES },
   idsKnown: { lines: LINES },
+  idsExpired: { lines: LINES, idsFrom: WHOLE.describe('The first entry whose client-supplied id is retained.') },
   wrongExpectedSeq: { head: WHOLE },
   wrongExpectedVersion: {
     stream: z.string(),

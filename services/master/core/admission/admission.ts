@@ -35,7 +35,7 @@ import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
 import { type Admitted, Conditions, type HeadOf, hasTooManyStreams, type LogEnd } from './conditions';
 import { Draft } from './draft';
-import { type Clash, judge, type KnownIds, type Verdict } from './idempotency';
+import { type Clash, judge, type KnownIds, mayHaveExpired, type Verdict } from './idempotency';
 import { Producers } from './producers';
 import { sliceEnd } from './slices';
 
@@ -208,7 +208,7 @@ export class Admission {
       case 'id-conflict':
       case 'id-reserved':
       case 'ids-known':
-        return answer(request, this.answerToClash(verdict, moment.now), moment);
+        return answer(request, this.answerToClash(event, verdict, moment.now), moment);
     }
   }
 
@@ -237,14 +237,17 @@ export class Admission {
   }
 
   /** A client acts on these answers for good, so they come only from a log that will not be replaced. */
-  private answerToClash(clash: Clash, now: number): Answer {
+  private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
     const { master } = this;
     const isCommitted = clash.is !== 'id-reserved' && clash.seq <= master.commit;
     const canKnow = master.isAuthoritative || (clash.is === 'id-conflict' && isCommitted);
     const refusal = canKnow ? null : master.refusal(now);
     if (refusal !== null) return { ...refusal, stored: 'unknown' };
     if (clash.is === 'id-conflict') return { outcome: clash.is, lines: clash.lines, seq: clash.seq };
-    if (clash.is === 'id-reserved' || isCommitted) return { outcome: clash.is, lines: clash.lines };
+    const { lines } = clash;
+    if (clash.is === 'id-reserved') return { outcome: clash.is, lines };
+    const idsFrom = master.outline.idsFromAt(master.outline.lastIndex);
+    if (isCommitted) return { outcome: clash.is, lines, ...(mayHaveExpired(entries, lines, idsFrom) && { idsFrom }) };
     const detail = 'Some of the lines are in the log but not committed yet. Retry the whole request.';
     return { ...refused('recovering', detail, master.situation(now)), stored: 'unknown' };
   }

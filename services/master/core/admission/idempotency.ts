@@ -16,7 +16,8 @@
  * If all entries are new, the append is new. If all are known with the same texts, the append is a
  * repeat: it waits for these entries and appends nothing. If only some are known, nothing is
  * appended, because an append is done as a whole or not at all. If an id belongs to another text
- * or is reserved, the answer is a conflict; the other ids do not matter.
+ * or is reserved, the answer is a conflict; the other ids do not matter. Ids expire oldest first, so an
+ * unknown line before a known one may have been appended too (`mayHaveExpired`).
  *
  * Records are read asynchronously, and the log may change meanwhile. So once the records are read,
  * their ids are looked up again. A large append is judged one slice per step; draft.ts says how long
@@ -122,6 +123,17 @@ export function judge(
   if (indexes.length > 0) return { is: 'unread', indexes };
   for (const [at, asked] of slice.entries()) findings.add(asked, knownAt(places[at] as Place, asked, read));
   return findings.count < entries.length ? { is: 'unfinished' } : findings.verdict(ids.firstSeq);
+}
+
+/**
+ * Whether lines of a partly known append may only look new, because their ids have expired.
+ * @param knownLines ascending, from 1
+ * @param idsFrom seq of the first entry whose id is known
+ */
+export function mayHaveExpired(entries: readonly NewEntry[], knownLines: readonly number[], idsFrom: number): boolean {
+  if (idsFrom === 1) return false;
+  const known = new Set(knownLines);
+  return entries.slice(0, knownLines.at(-1)).some(({ id }, at) => id !== null && !known.has(at + 1));
 }
 
 function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {

@@ -4,6 +4,7 @@
  */
 import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
+import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { answerText } from '#http/text-answer';
 import {
   committedAt,
@@ -70,7 +71,9 @@ function problemOfOutcome(
     case 'ids-conflict':
       return notStored(conflict(linesOf(outcome.lines, lines)));
     case 'ids-known':
-      return notStored(known(linesOf(outcome.lines, lines)));
+      return outcome.idsFrom === undefined
+        ? notStored(known(linesOf(outcome.lines, lines)))
+        : expired(linesOf(outcome.lines, lines), outcome.idsFrom);
     case 'unresolved':
       return unresolved(outcome, isCommitted(outcome.last));
   }
@@ -100,6 +103,11 @@ function tooLarge(lines: readonly number[], bytesMax: number): Problem {
 function known(lines: readonly number[]): Problem {
   const detail = `${lines.length} lines were appended before and the others were not; nothing was appended, send the others alone`;
   return { kind: PROBLEM_KINDS.idsKnown, detail, members: { lines } };
+}
+
+function expired(lines: readonly number[], idsFrom: number): Problem {
+  const detail = `${lines.length} lines were appended before, and the others may have been too: the ids of the entries before ${idsFrom} have expired (ID_RETENTION); this request added nothing`;
+  return { kind: PROBLEM_KINDS.idsExpired, detail, members: { lines, idsFrom, ...MAYBE_STORED_BEFORE } };
 }
 
 function unresolved({ first, last, count, ...outcome }: OutcomeOf<'unresolved'>, committed: boolean): Problem {

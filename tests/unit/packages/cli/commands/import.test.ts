@@ -10,14 +10,15 @@ const BYTES_MAX = 8_192;
 
 class UpgradedMaster extends FakeMaster {
   readonly bulks: BulkRequest[] = [];
+  outcome: BulkOutcome | null = null;
 
   override health(): ReturnType<FakeMaster['health']> {
     return { ...super.health(), format: 3 };
   }
 
-  override appendAll(request: BulkRequest): Promise<BulkOutcome> {
+  override async appendAll(request: BulkRequest): Promise<BulkOutcome> {
     this.bulks.push(request);
-    return super.appendAll(request);
+    return this.outcome ?? super.appendAll(request);
   }
 }
 
@@ -82,6 +83,12 @@ it('a unit with more content than the limit is refused', async () => {
   const { code, complaints } = await imported(exported(['x'.repeat(BYTES_MAX / 2), 'x'.repeat(BYTES_MAX / 2)]));
   expect([code, master.bulks]).toEqual([1, []]);
   expect(complaints).toMatch(/larger than 8192 bytes.*MAX_BODY_BYTES/);
+});
+
+it('lines whose ids may have expired are reported as being in doubt', async () => {
+  master.outcome = { outcome: 'ids-known', lines: [2], idsFrom: 8 };
+  const { code, complaints } = await imported(exported(['a', 'b']));
+  expect([code, complaints]).toEqual([3, expect.stringMatching(/lines 1 to 2 may be in the log.*remove its lines/)]);
 });
 
 it.each([

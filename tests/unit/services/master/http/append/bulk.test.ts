@@ -211,6 +211,12 @@ describe('the answer to a bulk append', () => {
     expect(answer.json()).toMatchObject({ type: `/problems/${name}`, lines: [4], stored: false });
   });
 
+  it('does not call lines new whose ids may have expired', async () => {
+    const answer = await answerTo({ outcome: 'ids-known', lines: [2], idsFrom: 8 });
+    const members = { lines: [4], idsFrom: 8, stored: 'unknown', appended: false };
+    expect(answer.json()).toMatchObject({ type: '/problems/ids-expired', status: 409, ...members });
+  });
+
   it('is 400 with n when more nodes were asked for than there are', async () => {
     const answer = await answerTo({ outcome: 'unsatisfiable', w: 5, nodes: 3 });
     expect(answer.status).toBe(400);
