@@ -3,7 +3,7 @@
  * `replicated-log/testing`, and this file an example of how to use it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -100,6 +100,25 @@ it('the accounts keep their total, and the statement has each payment', async ()
   const said = await outputOf('accounts.mjs');
   expect(said).toMatch(/\ntotal: 600\n$/);
   expect(said.match(/^statement line/gm)).toHaveLength(said.split(' paid, ').length - 1);
+});
+
+it('an erased person returns without the old events, and a lost key store is no erasure', async () => {
+  const keys = join(folder, 'keys');
+  const profiles = (command: string) => outputOf('erasure/profiles.mjs', [keys, ...command.split(' ')]);
+  mkdirSync(keys);
+  await Promise.all([profiles('set ann@example phone 555-0100'), profiles('set ann@example phone 555-0100')]);
+  await profiles('set bob city Rome');
+  const bob = 'bob: {"city":"Rome"}\n';
+  expect(await profiles('rebuild')).toBe(`ann@example: {"phone":"555-0100"}\n${bob}erased events: 0\n`);
+  expect(await profiles('erase ann@example')).toBe('erased\n');
+  await profiles('set ann@example city Oslo');
+  expect(await profiles('rebuild')).toBe(`${bob}ann@example: {"city":"Oslo"}\nerased events: 2\n`);
+  for await (const entry of log.client.read()) expect(JSON.stringify(entry)).not.toMatch(/ann@example|"555-0100/);
+
+  renameSync(keys, join(folder, 'unmounted'));
+  expect(await profiles('erase bob')).toMatch(/^ENOENT/);
+  mkdirSync(keys);
+  expect(await profiles('rebuild')).toMatch(/^the key store cannot provide key \S+: ENOENT\n$/);
 });
 
 it('the chat serves its page, and the log to the client in it', async () => {
