@@ -28,6 +28,7 @@ import { oneClient } from './rows/one-client';
 import { overload } from './rows/overload';
 import { catchUp, events, wholeLog } from './rows/reading';
 import { retention } from './rows/retention';
+import { sizing } from './rows/sizing';
 import { soak } from './rows/soak';
 import { conditionalAppends, manyStreams } from './rows/streams';
 import { longestTurn } from './rows/turns';
@@ -58,6 +59,7 @@ const NAMED_ROWS: readonly Row[] = [
   moreSecondaries,
   soak,
   retention,
+  sizing,
   backup,
   consolePage,
   consoleMessages,
