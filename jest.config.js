@@ -18,7 +18,7 @@ const PURE_SYSTEM = [
   'unit/ops/',
   'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
   'unit/bench/former-build',
-  'unit/shared/storage/backup/restore-killed',
+  'unit/shared/storage/backup/restore-(killed|point)',
   'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash)',
 ];
 /** Integration tests are system tests, except these. */

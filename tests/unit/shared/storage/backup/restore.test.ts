@@ -142,6 +142,11 @@ test('a backup and its increments are one log, up to a seq or a time', async () 
   expect(await restoredUntil({ time: new Date('2026-01-15') })).toBe(6);
 });
 
+test('a trim directly after the seq is undone', async () => {
+  await backups.append(source.trimRecord(5));
+  expect(await restore([await keep('all')], { until: { seq: 4 } })).toMatchObject({ first: 1, last: 4 });
+});
+
 test('a folder that is not empty is left as it is', async () => {
   const file = await keep('all');
   await restore([file]);
