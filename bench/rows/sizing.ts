@@ -1,12 +1,13 @@
 /** What a planner needs: the disk that an entry takes, kept and purged, and the memory of a node. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BenchCluster } from '../cluster';
+import { BenchCluster } from '../cluster';
 import { type AppendShape, EVENT } from '../load/events';
 import { appendLines } from '../load/fill';
 import type { BenchContext, Row, RowResult } from '../row';
 
 const MIB = 2 ** 20;
+const ENTRIES = 250_000;
 const STREAMS = 1_000;
 
 /** Bytes on one node: the largest of the three. */
@@ -14,6 +15,8 @@ interface Sizes {
   readonly disk: number;
   readonly memory: number;
 }
+
+type Stages = { readonly entries: number } & Readonly<Record<'empty' | 'loaded' | 'kept' | 'purged', Sizes>>;
 
 function shapes(): readonly (readonly [id: string, what: string, shape: AppendShape])[] {
   let count = 0;
@@ -40,15 +43,11 @@ async function rowsOf(
   { id, what }: { readonly id: string; readonly what: string },
   shape: AppendShape,
 ): Promise<readonly RowResult[]> {
-  const cluster = await context.newCluster(2);
-  const empty = sizesOf(cluster);
-  await appendLines(cluster, context.isQuick ? 100_000 : 1_000_000, shape);
-  const entries = await cluster.agreed();
-  const loaded = sizesOf(cluster);
-  const kept = await restarted(cluster);
-  await purge(cluster, entries + 1);
-  const purged = await restarted(cluster);
-  await cluster.stop();
+  // `newCluster` would warm it up with entries of another shape.
+  const { amqpUrl, dist } = context;
+  const logName = `sizing-${id}-${process.pid}`;
+  const cluster = new BenchCluster({ amqpUrl, dist, directory: context.directory(logName), logName, secondaries: 2 });
+  const { empty, entries, loaded, kept, purged } = await measured(cluster, shape).finally(() => cluster.stop());
   const notes = [
     `${entries} entries in units; the message has ${Buffer.byteLength(JSON.stringify(EVENT))} bytes as JSON`,
   ];
@@ -66,6 +65,16 @@ async function rowsOf(
     row('loaded', 'resident memory after the load', Math.round(loaded.memory / MIB), 'MiB'),
     row('idle', 'resident memory after a restart', Math.round(kept.memory / MIB), 'MiB'),
   ];
+}
+
+async function measured(cluster: BenchCluster, shape: AppendShape): Promise<Stages> {
+  const empty = sizesOf(await cluster.start());
+  await appendLines(cluster, ENTRIES, shape);
+  const entries = await cluster.agreed();
+  const loaded = sizesOf(cluster);
+  const kept = await restarted(cluster);
+  await purge(cluster, entries + 1);
+  return { entries, empty, loaded, kept, purged: await restarted(cluster) };
 }
 
 /** A graceful shutdown completes the indexes' files. */
