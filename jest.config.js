@@ -19,7 +19,7 @@ const PURE_SYSTEM = [
   'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
   'unit/bench/former-build',
   'unit/shared/storage/backup/restore-(killed|point)',
-  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash)',
+  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/carry-out)',
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];

@@ -1,7 +1,7 @@
 /**
  * Reports what the folder of a disk store holds without changing it: it takes no lock, cuts no torn
  * tail and makes no file. So it works on the folder of a running node, on a read-only one and on a
- * damaged one; everything up to the damage is reported.
+ * damaged one; everything up to the damage is reported, and the intact entries beyond it are read too.
  *
  * It calls damage what an open would call damage (disk/segments/recovery.ts): both scan the frames with
  * frame-scan.ts and judge the tail with tail-verdict.ts (log-walk.ts). The files of a running node are
@@ -19,11 +19,17 @@ import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
 import type { FileSystem } from './disk/file-system';
 import { BASE, isRenewalAsked, MANIFEST, MARKER, readManifest, readPromise, type StorePlace } from './disk/files';
+import { readMarks } from './disk/ids/damage-marks';
 import { IDS, idsUpTo, STREAMS } from './disk/ids/runs';
 import { runningHolderOf } from './disk/lock/lock-holder';
-import { readSalvage, type Salvage, setAsideAmong } from './disk/salvage';
+import { readRepair } from './disk/repair/plan';
+import { readSalvage, type Salvage } from './disk/salvage';
 import { firstIndexOf } from './disk/segments/segment';
+import { readSplit } from './disk/segments/split';
 import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/segments/sync-marker';
+import { setAsideAmong } from './disk/set-aside/folder';
+import { segmentsAmong } from './disk/set-aside/parts';
+import { inspectUnreached } from './inspect-set-aside';
 import { StorageError } from './log-store';
 import { type DamageFound, type EpochInspection, type ListInspection, LogWalk, type TakeEntries } from './log-walk';
 import { readRestoreNote } from './restore-note';
@@ -74,15 +80,17 @@ export interface Inspection {
    */
   readonly checkpoint: number | null;
   /**
-   * Set while a store is being replaced by the good part of another one; the next open continues.
+   * Set during a repair or the installation of a snapshot; the next open continues.
    */
   readonly salvage: Pick<Salvage, 'phase' | 'why' | 'what' | 'folder'> | null;
   readonly hasBeginPermission: boolean;
   readonly isRenewalAsked: boolean;
   /** Pid of the process that has the folder open, if it is visible from here; null for none. */
   readonly runningPid: number | null;
-  /** Names of the folders with the files of replaced stores, the oldest first. */
+  /** Names of the folders with what repairs could not keep, the oldest first. */
   readonly setAside: readonly string[];
+  /** What those folders stand for and the log has not regained, as sentences. */
+  readonly losses: readonly string[];
 }
 
 /**
@@ -114,11 +122,11 @@ class Inspector {
     const baseIndex = base.outline.lastIndex;
     // What a crash has left of dropped segments is removed by the next open.
     const segments = names.filter((name) => (firstIndexOf(name) ?? 0) > baseIndex).sort();
-    const salvage = await this.unlessDamaged(readSalvage(this.place), 'salvage.json');
+    const salvage = (await this.unlessDamaged(readSalvage(this.place), 'salvage.json')) ?? (await this.repair());
     const manifest = await this.unlessDamaged(readManifest(this.place), MANIFEST);
     if ((await readRestoreNote(this.place))?.log === null)
       this.damage({ file: directory, what: 'a restore into it has not finished' });
-    const isStore = names.includes(MANIFEST) || segments.length > 0 || names.includes('salvage.json');
+    const isStore = names.includes(MANIFEST) || segmentsAmong(names).length > 0 || names.includes('salvage.json');
     if (!isStore) return null;
     if (!names.includes(MANIFEST) && salvage === null) this.damage({ file: MANIFEST, what: 'it is missing' });
     const promised = await this.unlessDamaged(readPromise(this.place), 'promise.json');
@@ -128,6 +136,7 @@ class Inspector {
       storeId: manifest?.storeId ?? null,
       synced,
       base,
+      split: await readSplit(this.place),
       takeEntries: this.takeEntries,
       damage: (found) => this.damage(found),
     });
@@ -139,6 +148,8 @@ class Inspector {
     const identity = isForeign(identityOfRecords(outline), log) ? log : longerOf(identityOfRecords(outline), log);
     const storeId = manifest?.storeId ?? walked.storeId;
     const baseSeq = outline.seqAt(baseIndex);
+    const unreached = { own: { outline, commit }, isDamaged: this.damages.length > 0, takeEntries: this.takeEntries };
+    const losses = await inspectUnreached(this.place, unreached);
     if (baseIndex > 0) await this.checkIndex(IDS, baseIndex, storeId);
     if (outline.formatAt(baseIndex) === 3) await this.checkIndex(STREAMS, baseIndex, storeId);
     return {
@@ -170,7 +181,15 @@ class Inspector {
       isRenewalAsked: await isRenewalAsked(this.place),
       runningPid: await this.runningPid(),
       setAside: setAsideAmong(names),
+      losses,
     };
+  }
+
+  private async repair(): Promise<Salvage | null> {
+    const plan = await readRepair(this.place);
+    if (plan === null) return null;
+    const { why, note, folder, manifest, promised } = plan;
+    return { phase: 'moving', why, what: note.what, folder, kept: { ...manifest, promised } };
   }
 
   /**
@@ -199,6 +218,9 @@ class Inspector {
     const { fileSystem, directory } = this.place;
     const known =
       (await idsUpTo({ fileSystem, directory: join(directory, folder) }, storeId).catch(nullIfMissing)) ?? 0;
+    for (const { from, block } of await readMarks({ fileSystem, directory: join(directory, folder) }))
+      if (from <= baseIndex)
+        this.damage({ file: folder, what: `block ${block} of the run from record ${from} is damaged` });
     if (known >= baseIndex) return;
     this.damage({
       file: folder,

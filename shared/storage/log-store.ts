@@ -10,6 +10,7 @@
 import type { Distribution } from '#process/distribution';
 import { EXIT } from '#process/exit-codes';
 import type { EntryContent } from '#protocol/entry';
+import type { Identity } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
@@ -54,6 +55,14 @@ export interface DropPoint {
   readonly index: number;
   /** Bytes of the log after it. */
   readonly bytesAfter: number;
+}
+
+/** The end of the log of another node, from which this one catches up. */
+export interface PeerLog {
+  readonly log: Identity;
+  /** Epoch of its last record. */
+  readonly epoch: number;
+  readonly lastSeq: number;
 }
 
 /** A part of a snapshot (disk/snapshots/snapshot.ts). */
@@ -105,6 +114,8 @@ export interface LogStore extends StreamLookups {
   readonly mayBegin: boolean;
   /** Null while there is room. Only entries are refused; promises and control records are taken. */
   readonly shortage: Shortage | null;
+  /** What corruption has taken from this store and no repair has brought back, as sentences for the operator. */
+  readonly losses: readonly string[];
   /** Highest index that is durable here. */
   readonly durableIndex: number;
   /** Last record that was dropped from the beginning of the log: reads begin after it. 0 for none. */
@@ -142,8 +153,7 @@ export interface LogStore extends StreamLookups {
   savePromise(promised: Promised): Promise<void>;
 
   /**
-   * Makes the next open replace this store by a new one, with a new id, that holds the same
-   * records. Resolves when the request is durable.
+   * Makes the next open give this store a new id. It keeps its records. Resolves when the request is durable.
    */
   renew(): Promise<void>;
 
@@ -159,11 +169,19 @@ export interface LogStore extends StreamLookups {
 
   /**
    * Drops records from the beginning of the log up to `index`. Unless `isExact`, it may drop fewer,
-   * because it only removes whole files. The log keeps its outline, its checksums and the ids of all entries. Resolves when it is
+   * because it only removes whole files. An exact drop also erases those entries from what repairs have set aside,
+   * even if `index` is not above the base.
+   * The log keeps its outline, its checksums and the ids of all entries. Resolves when it is
    * durable. Rejects with a `StorageError`, or with a plain `Error` when the saved promise does not
    * say that `index` is committed.
    */
   dropUpTo(index: number, isExact?: boolean): Promise<void>;
+
+  /**
+   * Removes what repairs have set aside and this store holds again. During a `shortage` it also removes
+   * what `peer` holds. To be called about once a second. Rejects with a `StorageError`.
+   */
+  tendSetAside(peer: PeerLog | null): Promise<void>;
 
   /** A record after which the log has at least `bytes`, and not much more; at least `baseIndex`. */
   indexKeeping(bytes: number): number;
@@ -200,7 +218,7 @@ export interface LogStore extends StreamLookups {
    * that its id is forgotten (`TrimControl.idsFrom`). A generated id is never forgotten. It is not looked
    * up but computed: when its reign wrote the entry at its seq, that seq is the answer, and the
    * caller compares the entry's id. Throws a `StorageError` `damaged` when the id index does not
-   * match its checksums.
+   * match its checksums, or `lost` when that cannot be repaired.
    */
   seqOfId(id: string): number | null;
 
@@ -262,6 +280,7 @@ export class TrimmedError extends Error {
  *   `failed`: a file operation failed.
  * - `locked`: another process has the folder. `closed`: this store is closed.
  * - `damaged`: a file does not match its checksums. `rolled-back`: the log ends below its commit.
+ * - `lost`: the answer depends on index entries of trimmed records that corruption has destroyed.
  * - `unknown-format`: a later version wrote the store. `unfinished`: a restore into the folder was
  *   interrupted.
  */
@@ -270,6 +289,7 @@ type StorageErrorCode =
   | 'failed'
   | 'locked'
   | 'damaged'
+  | 'lost'
   | 'rolled-back'
   | 'unknown-format'
   | 'unfinished'

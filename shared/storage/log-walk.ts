@@ -12,6 +12,7 @@ import type { StorePlace } from './disk/files';
 import { type Frame, FrameKind } from './disk/segments/frame';
 import { type ScanEnd, scanFile } from './disk/segments/frame-scan';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, startFault } from './disk/segments/segment';
+import type { Split } from './disk/segments/split';
 import type { SyncedUpTo } from './disk/segments/sync-marker';
 import { hasUnwrittenSector, judgeTail } from './disk/segments/tail-verdict';
 
@@ -64,6 +65,8 @@ interface WalkOptions {
   readonly storeId: string | null;
   readonly synced: SyncedUpTo;
   readonly base: LogBase;
+  /** An interrupted split: the end of its segment is also in the next one. */
+  readonly split: Split | null;
   readonly takeEntries: TakeEntries | null;
   readonly damage: (found: Partial<DamageFound> & { file: string; what: string }) => void;
 }
@@ -97,7 +100,8 @@ export class LogWalk {
     let isGood = true;
     for (const name of names) {
       await this.withFile(name, async (file) => {
-        const size = await file.size();
+        const { split } = this.options;
+        const size = Math.min(await file.size(), split?.name === name ? split.size : Number.POSITIVE_INFINITY);
         this.bytes += size;
         if (isGood) isGood = await this.walk(file, { name, size, isLast: name === names.at(-1) });
       });

@@ -56,6 +56,7 @@ export class MemoryLogStore implements LogStore {
   /** The permission is a file in a folder, and this store has none. */
   readonly mayBegin = false;
   readonly shortage = null;
+  readonly losses = [];
   readonly syncs = null;
   readonly dropPoints = [];
   promised: Promised;
@@ -173,6 +174,11 @@ export class MemoryLogStore implements LogStore {
     this.streams.dropUpTo(index);
     this.records.splice(0, count);
     this.running.splice(0, count);
+  }
+
+  /** Nothing is ever set aside. */
+  tendSetAside(): Promise<void> {
+    return Promise.resolve();
   }
 
   /** A log in memory is never trimmed. */

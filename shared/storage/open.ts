@@ -3,8 +3,6 @@
  * what was found, for the process's log.
  */
 
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
@@ -16,7 +14,7 @@ import type { KeptLock } from './disk/lock/kept-lock';
 import { type LockOptions, takeStoreLock } from './disk/lock/lock';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
 import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/room';
-import { type SalvageReason, setAsideAmong } from './disk/salvage';
+import type { SalvageReason } from './disk/salvage';
 import type { RecoveryProgress } from './disk/segments/recovery';
 import { DiskLogStore } from './disk/store';
 import type { LogStore, Shortage } from './log-store';
@@ -35,6 +33,8 @@ interface LogStoreOptions {
    * LOG_NAME of the node. A store keeps that of its first open, and is refused under another one.
    */
   readonly logName: string;
+  /** NODE_ID of the node, by which a repair knows whether another voter has the log. */
+  readonly nodeId?: string;
   /** The log id that the store must have, once it has one; null for any. */
   readonly logId: string | null;
   /** A restore makes the store: no node opens the folder before it has finished (restore-note.ts). */
@@ -43,7 +43,7 @@ interface LogStoreOptions {
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /** Called when the part of the log that a checkpoint covered has been verified. */
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
-  /** Called when that part is damaged or cannot be read. */
+  /** Called when that part is damaged or cannot be read, and when a merge or a snapshot meets corruption. */
   readonly onDamage?: (error: unknown) => void;
   /** Free bytes of the disk below which no entry is taken; 0 for no such bound. Left out: no ballast either. */
   readonly freeBytesMin?: number;
@@ -73,7 +73,7 @@ interface OpenReport {
   readonly unreadBytes: number;
   /** Pid of the process whose abandoned lock was taken over; null for none. */
   readonly lockTakenFrom: number | null;
-  /** The store is a new one with the good prefix of the old; null when it is not. */
+  /** Null unless the store was repaired, or a snapshot was installed. */
   readonly replaced: Replaced | null;
   readonly elapsedMs: number;
 }
@@ -123,9 +123,6 @@ const VERIFY_SHARE = 10;
 /** A verification for which no descriptor was free is tried again after this time. */
 const VERIFY_RETRY_MS = 10_000;
 
-/** Number of replaced stores that are kept for a later examination. */
-const KEPT_MAX = 2;
-
 const REPLACED_BECAUSE = {
   damaged: 'store.damaged',
   'rolled-back': 'store.replaced-after-rollback',
@@ -133,17 +130,18 @@ const REPLACED_BECAUSE = {
   snapshot: 'store.snapshot-installed',
 } as const satisfies Record<SalvageReason, LogEvent>;
 
-/** Logs what an open has found: at error level that the store was replaced, at info the open. */
+/** Logs what an open has found: at error level a repair and each loss, at info the open. */
 export function logOpened(logger: Logger, store: LogStore, report: OpenReport): void {
   const { replaced } = report;
   const level = replaced?.why === 'snapshot' ? 'info' : 'error';
   if (replaced !== null) logEvent(logger, level, REPLACED_BECAUSE[replaced.why], replaced);
+  for (const loss of store.losses) logEvent(logger, 'error', 'store.loss', { loss });
   logEvent(logger, 'info', 'log.opened', { ...report, kind: store.kind, store: store.storeId, log: `${store.opened}` });
 }
 
 /**
- * Opens the store. A store that is damaged or was rolled back is set aside, and a new store begins
- * with its good prefix. Rejects with a `StorageError`: `locked`, `full`, `failed`,
+ * Opens the store. A store that is damaged or was rolled back keeps its intact prefix, and the rest
+ * is set aside. Rejects with a `StorageError`: `locked`, `full`, `failed`,
  * `unknown-format`, `unfinished`; or with a `ForeignStoreError`.
  */
 export async function openLogStore(options: LogStoreOptions): Promise<{ store: LogStore; report: OpenReport }> {
@@ -196,18 +194,17 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       directory,
       logName: options.logName,
       logId: options.logId,
+      nodeId: options.nodeId,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       aheadBytes: AHEAD_BYTES,
       cacheBytes: options.cacheBytes ?? CACHE_BYTES,
       checkpointBytes: options.checkpointBytes ?? CHECKPOINT_BYTES,
       onProgress: options.onProgress ?? (() => undefined),
+      onDamage: options.onDamage,
       room,
       lock,
       now: Date.now(),
     });
-    // The old log was trimmed everywhere: nobody will examine it.
-    if (replaced?.why === 'snapshot') await rm(replaced.setAsideIn, { recursive: true, force: true });
-    if (replaced !== null) await removeOldSetAside(directory);
     const { store, segments, tornBytes, unreadBytes } = opened;
     if (unreadBytes > 0) void verify(store, unreadBytes, options);
     const { takenFrom: lockTakenFrom } = lock;
@@ -241,9 +238,4 @@ async function verify(store: DiskLogStore, bytes: number, options: LogStoreOptio
 /** Waits without keeping the process alive. */
 async function idle(ms: number): Promise<void> {
   await delay(ms, undefined, { ref: false });
-}
-
-async function removeOldSetAside(directory: string): Promise<void> {
-  const folders = setAsideAmong(await nodeFileSystem.list(directory));
-  for (const name of folders.slice(0, -KEPT_MAX)) await rm(join(directory, name), { recursive: true });
 }

@@ -64,6 +64,28 @@ export function isDamage(fault: unknown): boolean {
   return fault instanceof StorageError && fault.code === 'damaged';
 }
 
+/** Null instead of a `StorageError` `damaged`. */
+export function unlessDamaged<T>(reading: Promise<T>): Promise<T | null> {
+  return reading.catch((error: unknown) => {
+    if (isDamage(error)) return null;
+    throw error;
+  });
+}
+
+/** A `StorageError` `lost`: corruption has destroyed what the answer depends on, and no repair brings it back. */
+export function lostFault(what: string): StorageError {
+  return new StorageError(what, { code: 'lost', fatal: false });
+}
+
+export function isLost(fault: unknown): fault is StorageError {
+  return fault instanceof StorageError && fault.code === 'lost';
+}
+
+/** A sync may fail with ENOSPC too, and is never retried. */
+export function isFailedSync(cause: unknown): boolean {
+  return (cause as NodeJS.ErrnoException | undefined)?.syscall?.endsWith('sync') === true;
+}
+
 /** Any thrown value as a `StorageError`: `full` for a full disk, otherwise `failed`. */
 export function storageFault(what: string, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause;

@@ -29,6 +29,7 @@ export function summaryOf(found: Inspection): string {
       : [line('torn tail', `${counted(found.tornBytes, 'byte')}, which the next start truncates`)]),
     ...found.damages.map((damage) => line('DAMAGE', damageOf(damage))),
     ...found.setAside.map((folder) => line('set aside', folder)),
+    ...found.losses.map((loss) => line('LOSS', loss)),
   ].join('\n');
 }
 
@@ -50,7 +51,7 @@ function stateLines({ runningPid, salvage, isRenewalAsked, hasBeginPermission }:
       line('being replaced', `since ${salvage.what} (${salvage.phase}); the old files are in ${salvage.folder}`),
     );
   }
-  if (isRenewalAsked) lines.push(line('renewal', 'the next start rebuilds this store under a new store id'));
+  if (isRenewalAsked) lines.push(line('renewal', 'the next start gives this store a new id'));
   if (hasBeginPermission) lines.push(line('permission', 'its node may bootstrap a new log, once'));
   return lines;
 }

@@ -6,7 +6,7 @@ import { type NodeSettings, namedLogId } from '#process/node-settings';
 import { KeptLock } from '#storage/disk/lock/kept-lock';
 import type { LogStore } from '#storage/log-store';
 import { logOpened, openLogStore } from '#storage/open';
-import { closedFault, isPassing } from '#storage/storage-fault';
+import { closedFault, isFailedSync, isPassing } from '#storage/storage-fault';
 
 /** Pauses between attempts to reopen without free space or descriptors: half a minute in total. */
 const RETRY_DELAYS_MS = [100, 1_000, 4_000, 10_000, 15_000];
@@ -42,6 +42,7 @@ export class StoreOpener {
       former: this.former,
       dataDir: settings.store.directory,
       logName: settings.logName,
+      nodeId: settings.nodeId,
       logId: namedLogId(settings),
       onProgress: (progress) => {
         this.lock.check();
@@ -59,9 +60,4 @@ export class StoreOpener {
     this.former = store;
     return store;
   }
-}
-
-/** A sync may fail with ENOSPC too, and is never retried (see storage-fault.ts). */
-function isFailedSync(cause: unknown): boolean {
-  return (cause as NodeJS.ErrnoException | undefined)?.syscall?.endsWith('sync') === true;
 }

@@ -1,16 +1,17 @@
 /**
  * Drops records from the beginning of a disk store's log. Whole segments go first, because that needs
  * next to no room. An exact drop then splits the segment in which the kept records begin
- * (segments/split.ts), and drops its first part.
+ * (segments/split.ts), and drops its first part. It also erases the entries from set-aside folders.
  */
 import type { LogOutline } from '#protocol/log/outline';
 import { isOutOfSpace } from '../storage-fault';
-import { writeBase } from './base';
+import { keepSpare, writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
-import type { StoreIndexes } from './indexes';
+import { forgottenIndexOf, type StoreIndexes } from './indexes';
 import { POINT_SPACING_BYTES } from './segments/frame';
 import type { SegmentedLog } from './segments/segmented-log';
+import type { SetAsideKeeper } from './set-aside/keeper';
 
 /** Appends wait while a piece is copied, so it is no larger than a large group. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -22,6 +23,7 @@ interface DroppingParts {
   readonly log: SegmentedLog;
   readonly indexes: StoreIndexes;
   readonly checkpoints: CheckpointKeeper;
+  readonly setAside: SetAsideKeeper;
   /** Replaces `PIECE_BYTES`; for tests. */
   readonly splitBytes: number | undefined;
   /** Index up to which the indexes may be flushed. */
@@ -54,8 +56,9 @@ export class Dropping {
   }
 
   private async dropExactly(index: number): Promise<void> {
-    const { log, checkpoints, makeCheckpoint } = this.parts;
+    const { log, outline, setAside, checkpoints, makeCheckpoint } = this.parts;
     await this.dropSegments(index);
+    await setAside.purge(outline.seqAt(index));
     if (log.base.index >= index) return;
     await checkpoints.watch(() => this.split(index));
     await this.dropSegments(index);
@@ -87,15 +90,16 @@ export class Dropping {
     if (base.index <= log.base.index) return;
     // Merges of many ids take their time, and promises should not wait for them.
     await indexes.flushTo(base.index, flushableIndex);
-    const idsFrom = outline.idsFromAt(files.promised.commit);
-    await indexes.ids.forgetTo((outline.indexOf(idsFrom) ?? 1) - 1);
+    await indexes.ids.forgetTo(forgottenIndexOf(outline, files.promised.commit));
     await keep('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);
       const facts = outline.factsUpTo(base.index);
-      await writeBase(place, { running: base.running, outline: facts, salt: indexes.ids.salt });
+      const next = { running: base.running, outline: facts, salt: indexes.ids.salt };
+      await writeBase(place, next);
       indexes.beginAfter(base.index);
       invalidateReads();
       await log.beginAfter(base);
+      await keepSpare(place, next);
     });
   }
 }

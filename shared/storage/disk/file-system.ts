@@ -52,6 +52,8 @@ export interface FileSystem {
   readAll(path: string): Promise<Buffer | null>;
   rename(from: string, to: string): Promise<void>;
   remove(path: string): Promise<void>;
+  /** Removes an empty folder. */
+  removeDirectory(path: string): Promise<void>;
   openDirectory(path: string): Promise<OpenDirectory>;
   /** Opens the folder, syncs it and closes it. */
   syncDirectory(path: string): Promise<void>;
@@ -193,6 +195,8 @@ export const nodeFileSystem: FileSystem = {
 
   remove: (path) => fs.promises.unlink(path),
 
+  removeDirectory: (path) => fs.promises.rmdir(path),
+
   /**
    * Opens nothing on Windows, which can neither open a folder nor needs to: NTFS journals its
    * renames.
@@ -216,6 +220,13 @@ export const nodeFileSystem: FileSystem = {
     }
   },
 };
+
+/** `length` bytes of a file, with zeros beyond its end. */
+export async function readRange(file: OpenFile, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(length);
+  await file.read(bytes, position);
+  return bytes;
+}
 
 /** The system's name of an error, such as `ENOSPC`; '' when the error has none. */
 export function errorCode(error: unknown): string {

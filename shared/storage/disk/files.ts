@@ -6,7 +6,7 @@
  *     base.json      where the log begins, if it has lost its first records (base.ts)
  *     promise.json   the promise, without the identity
  *     begin          the one-time permission to begin a log (../begin-permission.ts)
- *     renew          the next open makes a new store of this one (salvage.ts)
+ *     renew          the next open gives this store a new id (repair/)
  *
  * store.json is the authority on the identity: records can be truncated, an identity cannot. When a
  * promise brings a longer identity, store.json is written first, so that no crash leaves a promise
@@ -16,7 +16,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { extendsLog, type Identity } from '#protocol/identity';
-import type { OutlineFacts } from '#protocol/log/outline';
+import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { removeBeginPermission } from '../begin-permission';
 import { damagedFault, laterVersionFault } from '../storage-fault';
@@ -39,7 +39,8 @@ export const BASE = 'base.json';
 const PROMISE = 'promise.json';
 /** File name of the synced marker (segments/sync-marker.ts). */
 export const MARKER = 'synced';
-const RENEW = 'renew';
+/** File name of the request for a new store id. */
+export const RENEW = 'renew';
 
 /** The folder of a store, and the file system that it is on. */
 export interface StorePlace {
@@ -139,6 +140,13 @@ export function isUpgraded({ outline }: Outlined): boolean {
   return outline.controls.some(({ control }) => control.control === 'format');
 }
 
+/** The format of a store that holds this log from this base on. */
+export function formatOfRecords(log: OutlineView, base: Outlined): Manifest['format'] {
+  if (log.formatIndex !== null) return STREAMS_FORMAT;
+  const hasTrim = log.factsUpTo(log.lastIndex).controls.some(({ control }) => control.control === 'trim');
+  return hasTrim || base.outline.lastIndex > 0 ? TRIMMED_FORMAT : WHOLE_FORMAT;
+}
+
 function formatFor(base: Outlined | null): Manifest['format'] {
   if (base === null) return WHOLE_FORMAT;
   return isUpgraded(base) ? STREAMS_FORMAT : TRIMMED_FORMAT;
@@ -190,7 +198,7 @@ export class StoreFiles {
     if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
   }
 
-  /** Makes the next open replace this store (open-or-salvage.ts). */
+  /** Makes the next open give this store a new id (open-or-salvage.ts). */
   askRenewal(): Promise<void> {
     const { fileSystem, directory } = this.place;
     return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId });
@@ -207,10 +215,12 @@ export class StoreFiles {
   }
 }
 
-function writeManifest({ fileSystem, directory }: StorePlace, manifest: Manifest): Promise<void> {
+/** Replaces store.json durably. */
+export function writeManifest({ fileSystem, directory }: StorePlace, manifest: Manifest): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: MANIFEST }, manifest);
 }
 
-function writePromise({ fileSystem, directory }: StorePlace, { identity: _, ...kept }: Promised): Promise<void> {
+/** Replaces promise.json durably. */
+export function writePromise({ fileSystem, directory }: StorePlace, { identity: _, ...kept }: Promised): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: PROMISE }, kept);
 }

@@ -13,7 +13,9 @@ import type { OutlineView } from '#protocol/log/outline';
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamLookups, StreamRange } from '#protocol/stream-index';
-import { damagedFault } from '../storage-fault';
+import { isLost, lostFault } from '../storage-fault';
+import type { LogBase } from './base';
+import { isUpgraded } from './files';
 import type { KeyHash } from './ids/hash';
 import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './ids/place-index';
 import type { Found } from './ids/places';
@@ -25,6 +27,7 @@ import { type Frame, FrameKind } from './segments/frame';
 const POSITION_PREFIX = '#';
 /** About 6 MB. The cache is cleared when it is full. */
 const HEADS_MAX = 32_768;
+const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as const;
 
 /** The part of a checkpoint that restores the indexes. */
 export interface SavedIndexes {
@@ -46,12 +49,14 @@ export class StoreIndexes implements StreamLookups {
   ) {}
 
   /** `options.directory` is the store's folder; the store keeps `outline` current. */
-  static async open(options: PlaceIndexOptions, outline: OutlineView): Promise<StoreIndexes> {
+  static async open(options: PlaceIndexOptions, outline: OutlineView, base: LogBase): Promise<StoreIndexes> {
     const { fileSystem, directory } = options;
+    const { lastIndex } = base.outline;
     await fileSystem.makeDirectory(join(directory, IDS));
-    const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS) });
+    const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex });
     try {
-      const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS) });
+      const neededTo = isUpgraded(base) ? lastIndex : 0;
+      const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS), neededTo });
       return new StoreIndexes(directory, outline, ids, streams);
     } catch (error) {
       await ids.close();
@@ -59,20 +64,28 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
-  /**
-   * Notes the log's durable base. Throws a `StorageError` `damaged` when an index ends before it,
-   * because dropped records cannot be indexed again.
-   */
+  /** Notes the log's durable base, which the runs reach. */
   beginAfter(baseIndex: number): void {
-    const check = (name: string, { completeTo }: PlaceIndex) => {
-      if (completeTo >= baseIndex) return;
-      throw damagedFault(
-        `${join(this.directory, name)} has the ${name} up to record ${completeTo}, and the log begins after record ${baseIndex}`,
-      );
-    };
-    check(IDS, this.ids);
-    if (this.outline.formatAt(baseIndex) === 3) check(STREAMS, this.streams);
     this.streams.compactTo = baseIndex;
+  }
+
+  /** As `LogStore.losses`. */
+  get losses(): readonly string[] {
+    return ([IDS, STREAMS] as const).flatMap((name) =>
+      this[name].lossyRuns.map(({ name: file, from, visibleTo }) => {
+        const entries = `entries ${this.outline.seqAt(from - 1) + 1} to ${this.outline.seqAt(visibleTo)}`;
+        return `this node lost ${KEYS[name]} of the trimmed ${entries} (${join(this.directory, name, file)} is damaged). Requests that depend on them are refused, as are full backups and snapshots`;
+      }),
+    );
+  }
+
+  /** The entry with this id. Throws like `PlaceIndex.find`. */
+  findId(id: string): Found | null {
+    try {
+      return this.ids.find(id);
+    } catch (error) {
+      throw unknown(error, `whether the id ${JSON.stringify(id)} was used`);
+    }
   }
 
   /** Indexes appended records; `kinds` has the `FrameKind` of each. */
@@ -96,7 +109,7 @@ export class StoreIndexes implements StreamLookups {
   streamAt(stream: string, upToIndex: number): StreamPlace | null {
     const head = this.heads.get(stream);
     if (head !== undefined && head.index <= upToIndex) return { index: head.index, version: head.version };
-    const found = this.streams.find(stream, upToIndex);
+    const found = this.findVersion(stream, upToIndex);
     if (found === null) return null;
     if (this.heads.size >= HEADS_MAX) this.heads.clear();
     if (upToIndex >= this.outline.lastIndex)
@@ -105,7 +118,11 @@ export class StoreIndexes implements StreamLookups {
   }
 
   positionAt(stream: string, upToIndex: number): number | null {
-    return this.streams.find(POSITION_PREFIX + stream, upToIndex)?.value ?? null;
+    try {
+      return this.streams.find(POSITION_PREFIX + stream, upToIndex)?.value ?? null;
+    } catch (error) {
+      throw unknown(error, `the position of the stream ${JSON.stringify(stream)}`);
+    }
   }
 
   streamPlaces(stream: string, range: StreamRange): StreamPlace[] {
@@ -158,6 +175,19 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
+  /** Versions have no gaps, so a later entry tells a lost one. Its index is then the highest that it can have. */
+  private findVersion(stream: string, upToIndex: number): Found | null {
+    const { streams } = this;
+    try {
+      return streams.find(stream, upToIndex);
+    } catch (error) {
+      const later = { from: streams.compactTo + 1, to: this.outline.lastIndex, limit: 1, order: 'asc' } as const;
+      const [next] = isLost(error) ? streams.range(stream, later) : [];
+      if (next === undefined) throw unknown(error, `the version of the stream ${JSON.stringify(stream)}`);
+      return next.value === 1 ? null : { index: streams.compactTo, value: next.value - 1 };
+    }
+  }
+
   private addId({ id, index, bytes }: LogRecord): void {
     if (id !== null) this.ids.add(id, { index, value: textHashOf(bytes) });
   }
@@ -171,6 +201,19 @@ export class StoreIndexes implements StreamLookups {
     head.index = index;
     head.version = version;
   }
+}
+
+/** Index up to which the committed trims have expired the ids. */
+export function forgottenIndexOf(outline: OutlineView, commit: number): number {
+  return (outline.indexOf(outline.idsFromAt(commit)) ?? 1) - 1;
+}
+
+/** Adds to a `lost` fault what cannot be answered; any other error stays as it is. */
+function unknown(error: unknown, what: string): unknown {
+  if (!isLost(error)) return error;
+  return lostFault(
+    `this node cannot tell ${what}: corruption destroyed that part of the index of trimmed entries (${error.message})`,
+  );
 }
 
 function streamPlaceOf({ index, value }: Found): StreamPlace {

@@ -1,32 +1,30 @@
 /**
- * Opens the store of a folder in any state: continues a salvage that was interrupted; replaces a
- * store that is damaged, rolled back or to be renewed by a new one; and refuses, before anything is
- * changed, a store that holds another log than the node is configured for.
+ * Opens the store of a folder in any state. It continues an interrupted repair or installation, and
+ * repairs a store that is damaged, rolled back or to be renewed (repair/). A store that holds another
+ * log than the node is configured for is refused before anything is changed.
  */
 import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
 import { decodeRecord, RecordError } from '#protocol/record';
 import { StorageError } from '../log-store';
+import { damagedFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
 import { NO_BASE, readBase } from './base';
 import type { FileSystem } from './file-system';
-import { isRenewalAsked, type Manifest, readManifest, type StorePlace } from './files';
-import { type DiskOptions, type OpenedDiskStore, openDiskLogStore } from './open';
-import { UNLIMITED } from './room';
-import {
-  beginSalvage,
-  carryOut,
-  endSalvage,
-  readSalvage,
-  type Salvage,
-  type SalvageReason,
-  unlessDamaged,
-} from './salvage';
+import { isRenewalAsked, readManifest, type StorePlace } from './files';
+import { type DiskOptions, LossyIndexError, type OpenedDiskStore, openDiskLogStore } from './open';
+import { carryOut } from './repair/carry-out';
+import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
+import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
 import { scanFile } from './segments/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from './segments/segment';
+import { finishSplit } from './segments/split';
 import { removeSnapshots } from './snapshots/snapshot';
 
-/** The reason why the store is a new one, and how much of the old one it holds. */
+/** One for the damage, and one more if that leaves a lossy index. Beyond that the disk is failing. */
+const REPAIRS_MAX = 2;
+
+/** Why the store was repaired or replaced, and how much of its log it still holds. */
 export interface Replaced {
   readonly why: SalvageReason;
   /** For damage: which record is damaged, where, and how. */
@@ -34,70 +32,102 @@ export interface Replaced {
   /** Last record that was kept, and the seq of the last entry up to it. */
   readonly keptIndex: number;
   readonly keptSeq: number;
-  /** Path of the folder with the files of the old store. */
+  /** Path of the folder with what was not kept. */
   readonly setAsideIn: string;
 }
 
 interface OpenedOrSalvaged {
   readonly opened: OpenedDiskStore;
-  /** Null when the store existed, or the folder was empty. */
+  /** Null when the store needed no repair, or the folder was empty. */
   readonly replaced: Replaced | null;
 }
+
+type Change = Pick<Salvage, 'why' | 'what' | 'folder'>;
 
 /** Options of `openOrSalvage`. */
 export interface BelongingOptions extends DiskOptions {
   /** Log id that the node is configured for; null for any. */
   readonly logId: string | null;
-  /** Milliseconds since 1970; part of the name of the folder with the old store. */
+  /** Milliseconds since 1970; part of the name of the set-aside folder. */
   readonly now: number;
 }
 
 /**
- * Opens the store and says whether it was replaced. Rejects with a `StorageError`, or with a
+ * Opens the store and says whether it was repaired. Rejects with a `StorageError`, or with a
  * `ForeignStoreError` when the folder holds another log; nothing has been changed then.
  */
 export async function openOrSalvage(options: BelongingOptions): Promise<OpenedOrSalvaged> {
-  const begun = await readSalvage(options);
-  await checkBelongs(options, begun?.kept ?? (await manifestIfReadable(options)));
-  const { now } = options;
-  if (begun !== null) return salvaged(options, begun);
+  const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
+  await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
+  await finishSplit(options);
+  let change = await withBallast(options, () => resume(options));
+  for (let repairs = 0; ; repairs += 1) {
+    const found = await openOrFind(options);
+    if ('store' in found)
+      return { opened: found, replaced: change === null ? null : replacedBy(change, options, found) };
+    if (repairs === REPAIRS_MAX) throw damagedFault(found.what);
+    const finding = { ...found, mustRenew: repairs > 0 };
+    change = await withBallast(options, async () =>
+      repair(options, (await readRepair(options)) ?? (await planRepair(options, finding))),
+    );
+  }
+}
+
+/** Finishes what an earlier open or an installation has begun; null when there is nothing. */
+async function resume(options: BelongingOptions): Promise<Change | null> {
+  const salvage = await readSalvage(options);
+  let plan = await readRepair(options);
+  const isInstalled = salvage !== null && plan === null && (await install(options, salvage));
+  if (salvage !== null && plan === null && !isInstalled) {
+    await undo(options, salvage);
+    const { why, what, kept } = salvage;
+    const reason =
+      why === 'snapshot'
+        ? ({ why: 'damaged', what: 'a snapshot was damaged before its installation' } as const)
+        : { why, what };
+    plan = await planRepair(options, { ...reason, kept, mustRenew: true });
+  }
+  if (salvage !== null) await endSalvage(options);
   await removeSnapshots(options);
+  if (plan !== null) return repair(options, plan);
+  await endRepair(options);
+  return salvage;
+}
+
+async function repair(place: StorePlace, plan: RepairPlan): Promise<Change> {
+  await carryOut(place, plan);
+  return { why: plan.why, what: plan.note.what, folder: plan.folder };
+}
+
+/** The open store, or the reason for a repair. */
+async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
     const what = `${options.directory}: other nodes hold more of the log than this store, which had acknowledged it`;
-    return salvaged(options, await beginSalvage(options, { why: 'renewal-asked', what, now }));
+    return { why: 'renewal-asked', what };
   }
   try {
-    return { opened: await openDiskLogStore(options), replaced: null };
+    return await openDiskLogStore(options);
   } catch (error) {
-    const why = reasonOf(error);
-    if (why === null || !(error instanceof Error)) throw error;
-    return salvaged(options, await beginSalvage(options, { why, what: error.message, now }));
+    if (!(error instanceof StorageError) || (error.code !== 'damaged' && error.code !== 'rolled-back')) throw error;
+    return { why: error.code, what: error.message, keepsNothing: error instanceof LossyIndexError };
   }
 }
 
-async function salvaged(options: BelongingOptions, salvage: Salvage): Promise<OpenedOrSalvaged> {
-  const lock = { check: () => options.lock.check(), release: async () => undefined };
-  const keptIndex = await carryOut(
-    options,
-    salvage,
-    async (storeId) => (await openDiskLogStore({ ...options, storeId, lock, room: UNLIMITED })).store,
-  );
-  await endSalvage(options);
-  await removeSnapshots(options);
-  const opened = await openDiskLogStore(options);
-  const { why, what, folder } = salvage;
-  const setAsideIn = join(options.directory, folder);
-  return { opened, replaced: { why, what, keptIndex, keptSeq: opened.store.opened.lastSeq, setAsideIn } };
+/** If the disk refuses a write, `work` is repeated with the room of the ballast. */
+async function withBallast<T>({ room }: DiskOptions, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    const fault = storageFault('the store could not be repaired', cause);
+    if (!isOutOfSpace(fault) || isFailedSync(fault.cause)) throw cause;
+    await room.recordFault(fault);
+    return work();
+  }
 }
 
-function reasonOf(error: unknown): SalvageReason | null {
-  if (!(error instanceof StorageError)) return null;
-  return error.code === 'damaged' || error.code === 'rolled-back' ? error.code : null;
-}
-
-/** Null when there is none, or when it is damaged, which the open will report. */
-async function manifestIfReadable(place: StorePlace): Promise<Manifest | null> {
-  return unlessDamaged(readManifest(place));
+function replacedBy({ why, what, folder }: Change, { directory }: StorePlace, { store }: OpenedDiskStore): Replaced {
+  const { lastIndex: keptIndex, lastSeq: keptSeq } = store.opened;
+  return { why, what, keptIndex, keptSeq, setAsideIn: join(directory, folder) };
 }
 
 async function checkBelongs(

@@ -13,17 +13,19 @@ import { hasBeginPermission } from '../begin-permission';
 import { StorageError } from '../log-store';
 import { damagedFault } from '../storage-fault';
 import { identityOfRecords } from '../store-identity';
-import { type LogBase, type LogPoint, NO_BASE, pointOf, readBase } from './base';
+import { keepSpare, type LogBase, type LogPoint, NO_BASE, pointOf, readBase } from './base';
 import { CheckpointKeeper, readCheckpoint } from './checkpoint';
 import type { FileSystem } from './file-system';
 import { createStore, MANIFEST, MARKER, type Manifest, readManifest, readPromise, StoreFiles } from './files';
-import { StoreIndexes } from './indexes';
+import { IDS, STREAMS } from './ids/runs';
+import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import type { Room } from './room';
 import { type RecoveryProgress, recoverLog } from './segments/recovery';
 import { SegmentedLog } from './segments/segmented-log';
 import { finishSplit } from './segments/split';
 import { SyncMarker } from './segments/sync-marker';
+import { SetAsideKeeper } from './set-aside/keeper';
 import { DiskLogStore } from './store';
 
 /** The settings of a disk store. Sizes are in bytes. */
@@ -32,6 +34,8 @@ export interface DiskOptions {
   readonly directory: string;
   /** LOG_NAME of the node; taken by a new store, and by one that does not record its own yet. */
   readonly logName: string;
+  /** NODE_ID of the node. Left out: if the log has one voter, it is this node. */
+  readonly nodeId?: string | undefined;
   /** Of a store that is to be made; left out: a random one. */
   readonly storeId?: string;
   /** A segment of this size or more takes no further group. */
@@ -50,6 +54,8 @@ export interface DiskOptions {
   readonly splitBytes?: number;
   /** Called between chunks of some MiB while the log is verified. */
   readonly onProgress: (progress: RecoveryProgress) => void;
+  /** Called when work that no reader waits for, or a snapshot, meets corruption. */
+  readonly onDamage?: ((error: unknown) => void) | undefined;
   /** Free space of the disk; closed by the store's `close`. */
   readonly room: Room;
   /** The folder's lock; checked before each write, and released last by the store's `close`. */
@@ -64,6 +70,13 @@ export interface OpenedDiskStore {
   readonly unreadBytes: number;
   /** Bytes of a torn write that were cut from the end of the log; 0 for none. */
   readonly tornBytes: number;
+}
+
+/** The indexes have lost places of trimmed records, and other voters have them. */
+export class LossyIndexError extends StorageError {
+  constructor(message: string) {
+    super(message, { code: 'damaged', fatal: true });
+  }
 }
 
 /**
@@ -81,7 +94,7 @@ export async function openDiskLogStore(options: DiskOptions): Promise<OpenedDisk
     const base = await readBase(options);
     const outline = new LogOutline();
     const salt = () => (base === NO_BASE ? outline.reignAt(1) : base.salt);
-    const indexes = await StoreIndexes.open({ ...options, storeId, salt }, outline);
+    const indexes = await StoreIndexes.open({ ...options, storeId, salt }, outline, base);
     try {
       return await recoverStore(options, { manifest, files, marker, base, outline, indexes });
     } catch (error) {
@@ -133,10 +146,13 @@ async function recoverStore(
     onChunk: () => indexes.flushIfLarge(() => outline.lastIndex),
   });
   checkLog(options, { outline, manifest, commit: files.promised.commit });
+  indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
+  if (hasOtherVoter(outline, { nodeId: options.nodeId, storeId })) checkIndexes(directory, indexes);
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
+  await keepSpare(options, parts.base);
   const log = new SegmentedLog({ fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base }, [
     ...segments,
   ]);
@@ -145,6 +161,8 @@ async function recoverStore(
     files,
     indexes,
     checkpoints: new CheckpointKeeper(options, checkpointBytes, readBytes, coveredIndex),
+    setAside: await SetAsideKeeper.open({ fileSystem, directory }, () => ({ outline, commit: files.promised.commit })),
+    onDamage: options.onDamage ?? (() => undefined),
     mayBegin: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
     outline,
     opened,
@@ -186,6 +204,26 @@ function checkLog(
         'its tail is lost, for example because older files were restored over it',
       { code: 'rolled-back', fatal: true },
     );
+  }
+}
+
+/** The name counts as well as the id, because a sole voter may have been renewed. */
+function hasOtherVoter(
+  outline: LogOutline,
+  self: { readonly nodeId: string | undefined; readonly storeId: string },
+): boolean {
+  const voters = outline.newestConfiguration().members?.voters ?? [];
+  return (
+    voters.length > 1 || voters.some(({ node, store }) => node !== (self.nodeId ?? node) && store !== self.storeId)
+  );
+}
+
+/** Only a sole voter continues with a lossy index, because no other node can replace it. */
+function checkIndexes(directory: string, indexes: StoreIndexes): void {
+  for (const name of [IDS, STREAMS] as const) {
+    const [run] = indexes[name].lossyRuns;
+    if (run !== undefined)
+      throw new LossyIndexError(`${join(directory, name, run.name)} is damaged, and the log has trimmed its records`);
   }
 }
 

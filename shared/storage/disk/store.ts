@@ -11,7 +11,8 @@
  * Files in the folder: `store.json`, `promise.json`, `begin`, `renew` (files.ts), `base.json` (where
  * the log begins, if not at record 1), `synced` (the
  * marker), `0000000000000001.log` … (segments), `ids/` and `streams/` (indexes.ts),
- * `checkpoint.json`, `lock`, `ballast` (ballast.ts), and `salvage.json` while a store is being replaced (salvage.ts).
+ * `checkpoint.json`, `lock`, `ballast` (ballast.ts), set-aside folders (set-aside/),
+ * `repair.json` during a repair (repair/) and `salvage.json` while a snapshot is installed (salvage.ts).
  */
 
 import type { Distribution } from '#process/distribution';
@@ -26,13 +27,14 @@ import type {
   EntryBytes,
   FrameBytes,
   LogStore,
+  PeerLog,
   ReadLimits,
   Shortage,
   SnapshotPiece,
   SnapshotProgress,
 } from '../log-store';
 import { seqOfGeneratedId, seqOfNamed, takeRecords } from '../record-kind';
-import { closedFault, fatalFault, isPassing, storageFault } from '../storage-fault';
+import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, lostFault, storageFault } from '../storage-fault';
 import { checkExtends } from '../store-identity';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { Dropping } from './dropping';
@@ -44,6 +46,8 @@ import type { StoreLock } from './lock/lock';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
 import type { SegmentedLog } from './segments/segmented-log';
+import type { SetAsideKeeper } from './set-aside/keeper';
+import { checkRoomToUnpack } from './snapshots/snapshot';
 import { Snapshots } from './snapshots/snapshots';
 import { StoreReads } from './store-reads';
 import { TailCache } from './tail-cache';
@@ -61,6 +65,8 @@ interface DiskLogStoreParts {
   readonly log: SegmentedLog;
   readonly indexes: StoreIndexes;
   readonly checkpoints: CheckpointKeeper;
+  readonly setAside: SetAsideKeeper;
+  readonly onDamage: (error: unknown) => void;
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
   readonly splitBytes: number | undefined;
@@ -88,6 +94,8 @@ export class DiskLogStore implements LogStore {
   private closing: Promise<void> | null = null;
   /** Everything that was asked for before `close` is done. */
   private isClosed = false;
+  /** A snapshot or a drop has found the disk full since the last `tendSetAside`. */
+  private wasRefusedRoom = false;
 
   constructor(private readonly parts: DiskLogStoreParts) {
     this.storeId = parts.files.storeId;
@@ -136,6 +144,10 @@ export class DiskLogStore implements LogStore {
 
   get shortage(): Shortage | null {
     return this.parts.room.shortage;
+  }
+
+  get losses(): readonly string[] {
+    return [...this.parts.indexes.losses, ...this.parts.setAside.losses];
   }
 
   get durableIndex(): number {
@@ -200,6 +212,14 @@ export class DiskLogStore implements LogStore {
     await this.orFault('the beginning of the log could not be removed', () => this.dropping.dropUpTo(index, isExact));
   }
 
+  async tendSetAside(peer: PeerLog | null): Promise<void> {
+    if (this.closing !== null) throw closedFault();
+    this.parts.lock.check();
+    const needsRoom = this.shortage !== null || this.wasRefusedRoom;
+    this.wasRefusedRoom = false;
+    await this.orFault('a set-aside folder could not be removed', () => this.parts.setAside.tend(needsRoom, peer));
+  }
+
   indexKeeping(bytes: number): number {
     return this.parts.log.indexKeeping(bytes);
   }
@@ -223,7 +243,9 @@ export class DiskLogStore implements LogStore {
   async readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     if (this.closing !== null) throw closedFault();
     if (baseIndex === 0 || baseIndex !== this.baseIndex) return null;
-    return this.orFault('the snapshot could not be read', () => this.snapshots.read(baseIndex, offset));
+    const [loss] = this.parts.indexes.losses;
+    if (loss !== undefined) throw lostFault(loss);
+    return this.reporting(this.orFault('the snapshot could not be read', () => this.snapshots.read(baseIndex, offset)));
   }
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
@@ -231,8 +253,11 @@ export class DiskLogStore implements LogStore {
     return this.orFault('the snapshot could not be stored', () => this.snapshots.take(piece));
   }
 
-  installSnapshot(): Promise<void> {
-    const { place } = this.parts;
+  async installSnapshot(): Promise<void> {
+    const { place, setAside } = this.parts;
+    // Only a running node can tell what it may delete of them, so it has to wait for the room.
+    if (!setAside.isEmpty)
+      await this.orFault('the snapshot cannot be unpacked', () => checkRoomToUnpack(place, this.bytes));
     return this.keep('the snapshot could not be installed', () => beginInstallation(place, Date.now()));
   }
 
@@ -240,7 +265,7 @@ export class DiskLogStore implements LogStore {
     if (this.closing !== null) throw closedFault();
     if (index === this.durableIndex) return this.checksum;
     if (index === 0) return 0;
-    return this.reads.runningAt(index);
+    return this.reporting(this.reads.runningAt(index));
   }
 
   /**
@@ -266,7 +291,7 @@ export class DiskLogStore implements LogStore {
     if (this.isClosed) throw closedFault();
     const seq = seqOfGeneratedId(this.outline, id);
     if (seq !== null) return seq;
-    const found = this.parts.indexes.ids.find(id);
+    const found = this.parts.indexes.findId(id);
     return found === null ? null : seqOfNamed(this.outline, found.index, this.promised.commit);
   }
 
@@ -288,7 +313,7 @@ export class DiskLogStore implements LogStore {
   hadText(id: string, content: EntryContent): boolean | null {
     if (this.isClosed) throw closedFault();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
-    const found = this.parts.indexes.ids.find(id);
+    const found = this.parts.indexes.findId(id);
     return found === null ? null : found.value === messageHashOf(content);
   }
 
@@ -354,9 +379,16 @@ export class DiskLogStore implements LogStore {
     const { indexes, checkpoints } = this.parts;
     checkpoints.saveIfDue(() => this.makeCheckpoint());
     this.cache.evict(this.writer.stableIndex);
-    indexes
-      .flushIfLarge(this.flushableIndex)
-      .catch((cause: unknown) => this.writer.fail(storageFault('an index could not be written', cause)));
+    this.reporting(indexes.flushIfLarge(this.flushableIndex)).catch((cause: unknown) =>
+      this.writer.fail(storageFault('an index could not be written', cause)),
+    );
+  }
+
+  private reporting<T>(work: Promise<T>): Promise<T> {
+    return work.catch((error: unknown) => {
+      if (isDamage(error)) this.parts.onDamage(error);
+      throw error;
+    });
   }
 
   private async orFault<T>(what: string, work: () => Promise<T>): Promise<T> {
@@ -364,6 +396,7 @@ export class DiskLogStore implements LogStore {
       return await work();
     } catch (cause) {
       const fault = storageFault(what, cause);
+      this.wasRefusedRoom ||= isOutOfSpace(fault);
       await this.parts.room.recordFault(fault);
       throw fault;
     }
@@ -380,6 +413,7 @@ export class DiskLogStore implements LogStore {
 
   private async closeAll(): Promise<void> {
     await this.dropping.settled();
+    await this.parts.setAside.settled();
     await this.writer.drain();
     await this.keeping;
     this.isClosed = true;

@@ -6,7 +6,8 @@
  *
  * The log is the authority while it has the entry: at open a run that is damaged or of another store
  * is removed with every run after it, and the scan of the log adds its places again. Of entries that
- * were dropped from the log only the runs have the places: a store that has lost them is damaged. Runs
+ * were dropped from the log only the runs have the places, so those runs are never removed. One with
+ * a damaged block is *lossy*: it takes part in no merge, and lookups that need the block fail. Runs
  * follow one another without a gap from record 1 on and hold only durable records;
  * `completeTo` is where the last one ends. An embedded B-tree (lmdb) was rejected: it has no
  * checksums, a flipped bit can crash the process at every start, and the crash tests cannot
@@ -16,12 +17,13 @@
  * truncated, so a run never answers for records that were replaced. File operations run in one
  * queue; no caller waits for them.
  */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { StreamRange } from '#protocol/stream-index';
-import { isOutOfRoom, storageFault } from '#storage/storage-fault';
+import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
 import type { FileSystem } from '../file-system';
 import { openDirectory } from '../small-file';
+import { applyMarks, markDamaged } from './damage-marks';
 import { hashKey, type KeyHash } from './hash';
 import { type Found, PLACE_BYTES, type Places, sorted } from './places';
 import { RecentPlaces } from './recent-places';
@@ -35,6 +37,8 @@ export interface PlaceIndexOptions {
   readonly storeId: string;
   /** Of the hashes, as `LogBase` says it; asked for when the log has a record. */
   readonly salt: () => string;
+  /** The log has dropped the records up to this index, so the runs must reach it. Left out: 0. */
+  readonly neededTo?: number;
   /** Replaces `RUN_IDS`; for tests. */
   readonly runIds?: number;
 }
@@ -57,6 +61,8 @@ const BACKLOG_RUNS = 4;
 export class PlaceIndex {
   /** Merges keep only each key's newest place up to this index, so no lookup may end below it. */
   compactTo = 0;
+  /** The keys of entries up to this index have expired, so it is no loss if they are damaged. */
+  forgottenTo = 0;
   private readonly recent: RecentPlaces;
   private last: { readonly salt: string; readonly key: string; readonly hash: KeyHash } | null = null;
   /** Where the flush in progress ends; a truncation lowers it. */
@@ -82,16 +88,34 @@ export class PlaceIndex {
 
   /**
    * Opens the runs in the folder and removes those that cannot be used. Rejects with the system
-   * error of a file operation.
+   * error of a file operation, or with a `StorageError` `damaged` before it removes a needed run.
    */
   static async open(options: PlaceIndexOptions): Promise<PlaceIndex> {
-    const { fileSystem, directory, storeId } = options;
+    const { fileSystem, directory, storeId, neededTo = 0 } = options;
     const { runs, unusable } = await openRuns(options, storeId);
+    const index = new PlaceIndex(options, runs);
+    if (index.completeTo < neededTo) {
+      await index.close();
+      throw damagedFault(
+        `${directory} has the ${basename(directory)} up to record ${index.completeTo}, and the log begins after record ${neededTo}`,
+      );
+    }
     for (const name of unusable) await fileSystem.remove(join(directory, name));
     // The removals must be durable: a run must not reappear after a crash in which the log has been
     // truncated and rewritten.
     await fileSystem.syncDirectory(directory).catch(nullIfMissing);
-    return new PlaceIndex(options, runs);
+    await applyMarks(options, runs);
+    const rebuilt = runs.find(({ isLossy, visibleTo }) => isLossy && visibleTo > neededTo);
+    if (rebuilt === undefined) return index;
+    index.cutAfter(Math.max(neededTo, rebuilt.from - 1));
+    await index.saveCut();
+    await applyMarks(options, runs);
+    return index;
+  }
+
+  /** The lossy runs whose keys still matter. */
+  get lossyRuns(): readonly Run[] {
+    return this.runs.filter((run) => run.isLossy && this.matters(run));
   }
 
   /** Of the hashes in all runs. */
@@ -133,13 +157,16 @@ export class PlaceIndex {
 
   /**
    * The key's newest place at or below the index; null when there is none. Throws a `StorageError`
-   * `damaged` when a block of a run does not match its checksum.
+   * `damaged` when a block of a run does not match its checksum, or `lost` if that run is lossy.
    */
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
     const { runs } = this;
     const hash = this.hashOf(key);
     let found = this.recent.find(hash, upTo);
-    for (let at = runs.length - 1; found === null && at >= 0; at -= 1) found = (runs[at] as Run).find(hash, upTo);
+    for (let at = runs.length - 1; found === null && at >= 0; at -= 1) {
+      const run = runs[at] as Run;
+      if (this.matters(run)) found = run.find(hash, upTo);
+    }
     return found;
   }
 
@@ -208,7 +235,9 @@ export class PlaceIndex {
         if (this.completeTo >= index) return;
         await this.flush(index);
         // A merge can wait for the room that the drop is about to free.
-        await this.mergeAll(stableIndex).catch((error: unknown) => (isOutOfRoom(error) ? null : Promise.reject(error)));
+        await this.mergeAll(stableIndex).catch((error: unknown) => {
+          if (!isOutOfRoom(error)) throw error;
+        });
       });
     } catch (cause) {
       throw storageFault('the index of the entries to be dropped could not be written', cause);
@@ -220,6 +249,7 @@ export class PlaceIndex {
    * have nothing else. Rejects with a `StorageError`.
    */
   async forgetTo(index: number): Promise<void> {
+    this.forgottenTo = index;
     try {
       await this.enqueue(async () => {
         const old = this.runs.filter(({ visibleTo }) => visibleTo <= index);
@@ -237,7 +267,7 @@ export class PlaceIndex {
    */
   readUpTo<T>(index: number, read: (places: Places) => Promise<T>): Promise<T> {
     const done = this.queue.then(() => {
-      const runs = this.runs.filter(({ from }) => from <= index);
+      const runs = this.runs.filter((run) => run.from <= index && this.matters(run));
       return read(mergedPlaces(runs, index, index));
     });
     this.queue = done.then(
@@ -247,15 +277,18 @@ export class PlaceIndex {
     return done;
   }
 
-  /**
-   * Closes the files. A run of which a damaged block was read is removed with those after it, so that
-   * the next open knows.
-   */
+  /** Closes the files. A run of which a damaged block was read is marked, so that the next open knows. */
   async close(): Promise<void> {
     await this.queue;
-    const damagedAt = this.runs.findIndex(({ isDamaged }) => isDamaged);
-    if (damagedAt >= 0) for (const run of this.runs.splice(damagedAt).reverse()) await this.discard(run);
+    for (const { from, damagedBlock, isLossy } of this.runs) {
+      // Without the mark, the damage is found again after the next open.
+      if (damagedBlock !== null && !isLossy) await markDamaged(this.options, from, damagedBlock).catch(() => undefined);
+    }
     await Promise.all(this.runs.map((run) => run.close()));
+  }
+
+  private matters({ isLossy, visibleTo }: Run): boolean {
+    return !isLossy || visibleTo > this.forgottenTo;
   }
 
   private enqueue(task: () => Promise<void>): Promise<void> {
@@ -285,7 +318,8 @@ export class PlaceIndex {
     const { runs } = this;
     const beginsMerge = ({ trailer: { level } }: Run, at: number) =>
       level < levelEnd &&
-      runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level).length === MERGE_RUNS;
+      runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level && !run.isLossy).length ===
+        MERGE_RUNS;
     for (let at = runs.findIndex(beginsMerge); at >= 0; at = runs.findIndex(beginsMerge))
       await this.merge(runs.slice(at, at + MERGE_RUNS), stableIndex);
   }

@@ -17,8 +17,8 @@
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
 import type { StreamRange } from '#protocol/stream-index';
-import { damagedFault } from '#storage/storage-fault';
-import type { OpenFile } from '../file-system';
+import { damagedFault, lostFault } from '#storage/storage-fault';
+import { type OpenFile, readRange } from '../file-system';
 import { BloomFilter } from './filter';
 import type { KeyHash } from './hash';
 import { type Found, highAt, indexAt, lowAt, PLACE_BYTES, readFound } from './places';
@@ -29,7 +29,7 @@ export const BLOCK_BYTES = 4096;
 export const ENTRIES_PER_BLOCK = Math.floor((BLOCK_BYTES - 4) / PLACE_BYTES);
 /** Offset of the CRC-32 in a block. */
 export const BLOCK_CRC_AT = BLOCK_BYTES - 4;
-const TRAILER_BYTES = 96;
+export const TRAILER_BYTES = 96;
 const TRAILER_CRC_AT = TRAILER_BYTES - 4;
 const NUMBERS_AT = 40;
 const LEVEL_AT = 64;
@@ -91,7 +91,8 @@ export function encodeTrailer(trailer: RunTrailer): Buffer {
   return bytes;
 }
 
-function decodeTrailer(bytes: Buffer): RunTrailer | null {
+/** Null when it is not an intact trailer. */
+export function decodeTrailer(bytes: Buffer): RunTrailer | null {
   if (bytes.length < TRAILER_BYTES || bytes.toString('latin1', 0, 8) !== MAGIC) return null;
   if (crc32(bytes.subarray(0, TRAILER_CRC_AT)) !== bytes.readUInt32BE(TRAILER_CRC_AT)) return null;
   const [from = 0, to = 0, count = 0, filterBytes = 0] = [0, 6, 12, 18].map((at) =>
@@ -112,6 +113,10 @@ export function encodeFences(fences: readonly number[]): Buffer {
   return bytes;
 }
 
+export function isBlockIntact(block: Buffer): boolean {
+  return crc32(block.subarray(0, BLOCK_CRC_AT)) === block.readUInt32BE(BLOCK_CRC_AT);
+}
+
 /** An open run. `close` must be called once. */
 export class Run {
   /**
@@ -119,8 +124,10 @@ export class Run {
    * `savedTo` until a truncation is saved.
    */
   visibleTo: number;
-  /** A block was read that does not match its CRC. */
-  isDamaged = false;
+  /** Number of a block that was read and does not match its CRC; null: none. */
+  damagedBlock: number | null = null;
+  /** It was known at open to have damaged blocks, which no repair can bring back. */
+  isLossy = false;
   /** The block that a lookup read last, and its number; −1: none. */
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
@@ -152,6 +159,10 @@ export class Run {
     return this.fences.length;
   }
 
+  get trailerOffset(): number {
+    return this.blockCount * (BLOCK_BYTES + FENCE_BYTES) + this.trailer.filterBytes;
+  }
+
   /**
    * Checks all but the blocks. Resolves with null, and closes the file, when it is not an intact run
    * of this store; `storeId` null: of any.
@@ -164,7 +175,7 @@ export class Run {
 
   /**
    * The newest visible place of the hash at or below the index; null when there is none. Throws a
-   * `StorageError` `damaged` when a block does not match its CRC.
+   * `StorageError` `damaged` when a block does not match its CRC, or `lost` if the run is lossy.
    */
   find(hash: KeyHash, upTo: number): Found | null {
     const last = Math.min(upTo, this.visibleTo);
@@ -201,14 +212,24 @@ export class Run {
     return entries;
   }
 
+  async isBlockDamaged(at: number): Promise<boolean> {
+    return at < this.blockCount && !isBlockIntact(await readRange(this.file, at * BLOCK_BYTES, BLOCK_BYTES));
+  }
+
+  /** Null when all blocks are intact. */
+  async firstDamagedBlock(): Promise<number | null> {
+    for (let at = 0; at < this.blockCount; at += 1) if (await this.isBlockDamaged(at)) return at;
+    return null;
+  }
+
   close(): Promise<void> {
     return this.file.close();
   }
 
   private checkBlock(block: Buffer, at: number): void {
-    if (crc32(block.subarray(0, BLOCK_CRC_AT)) === block.readUInt32BE(BLOCK_CRC_AT)) return;
-    this.isDamaged = true;
-    throw damagedFault(`${this.name}: block ${at} of the index is damaged`);
+    if (isBlockIntact(block)) return;
+    this.damagedBlock = at;
+    throw (this.isLossy ? lostFault : damagedFault)(`${this.name}: block ${at} of the index is damaged`);
   }
 
   private static async check(file: OpenFile, name: string, storeId: string | null): Promise<Run | null> {

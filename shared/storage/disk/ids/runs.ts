@@ -1,12 +1,9 @@
-/**
- * Finds the runs of a folder that can be used, and makes those of a store that begins with the ids
- * of another one.
- */
+/** Finds the runs of a folder that can be used. */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { FileSystem } from '../file-system';
 import { Run, stretchOf } from './run';
-import { mergedPlaces, TEMPORARY_RUN, writeRun } from './run-writer';
+import { TEMPORARY_RUN } from './run-writer';
 
 /** The folders of the indexes, in that of their store. */
 export const IDS = 'ids';
@@ -66,34 +63,6 @@ export async function idsUpTo(place: IdsPlace, storeId: string | null): Promise<
 /** First index of the run's stretch; −1 for a leftover file. */
 function fromOf(name: string): number {
   return stretchOf(name)?.from ?? -1;
-}
-
-/**
- * Makes an index of a store that has no files yet, with the places of all entries up to `index`, from
- * the folder of another store of the log. Resolves with false, and leaves no run, when that folder
- * does not have them all. Rejects with the system error of a file operation.
- */
-export async function copyIndex(
-  from: IdsPlace,
-  to: IdsPlace & { readonly storeId: string },
-  index: number,
-): Promise<boolean> {
-  const { runs } = await openRuns(from, null);
-  try {
-    const [first] = runs;
-    if (first === undefined || (runs.at(-1)?.visibleTo ?? 0) < index) return false;
-    const needed = runs.filter((run) => run.from <= index);
-    const idsMax = needed.reduce((sum, { trailer }) => sum + trailer.count, 0);
-    const plan = { storeId: to.storeId, salt: first.trailer.salt, from: 1, to: index, level: levelOf(idsMax), idsMax };
-    const run = await writeRun(to.fileSystem, to.directory, plan, mergedPlaces(needed, index));
-    await run.close();
-    return true;
-  } catch (error) {
-    if (runs.some(({ isDamaged }) => isDamaged)) return false;
-    throw error;
-  } finally {
-    for (const run of runs) await run.close();
-  }
 }
 
 /** The level that a run of so many ids has by merges. */

@@ -13,10 +13,12 @@
  * travels in pieces, from any offset on: a piece that is lost is asked for again. A backup of a log that
  * was trimmed begins with a snapshot (../backup/format.ts).
  */
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
+import { nullIfMissing } from '#process/system-error';
 import { LogOutline } from '#protocol/log/outline';
-import { damagedFault } from '#storage/storage-fault';
+import { damagedFault, unlessDamaged } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../base';
 import { parseMetadata } from '../checked-line';
 import type { OpenFile } from '../file-system';
@@ -28,6 +30,11 @@ import { IDS, levelOf, STREAMS } from '../ids/runs';
 /** The snapshot that this node sends, and the one that it takes. */
 export const SNAPSHOT_OUT = 'snapshot-out';
 export const SNAPSHOT_IN = 'snapshot-in';
+
+const ROOM_PROBE = 'snapshot-room';
+/** Runs are larger than their places by the filter, the fences and the padding. */
+const UNPACKED_SHARE = 1.125;
+const UNPACKED_BYTES_MIN = 32 * 1024;
 
 const MAGIC = 'RLOGSNP1';
 const STREAMS_MAGIC = 'RLOGSNP2';
@@ -126,6 +133,28 @@ export async function unpackSnapshot(place: StorePlace, storeId: string): Promis
   });
 }
 
+/**
+ * Rejects with the system error unless the disk can take the unpacked snapshot, once `freedBytes` are
+ * deleted. It writes as much, because only that also tests a quota.
+ */
+export async function checkRoomToUnpack(place: StorePlace, freedBytes: number): Promise<void> {
+  const { fileSystem, directory } = place;
+  const bytes = await withSnapshot(place, async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes);
+  const file = await fileSystem.open(join(directory, ROOM_PROBE), 'create');
+  try {
+    const chunk = randomBytes(CHUNK_BYTES);
+    for (let at = 0; at < bytes; at += chunk.length) await file.write(chunk, at);
+  } finally {
+    await file.close();
+    await fileSystem.remove(join(directory, ROOM_PROBE));
+  }
+}
+
+/** Whether the snapshot that this node sends is still intact. */
+export async function isSentIntact(place: StorePlace): Promise<boolean> {
+  return (await unlessDamaged(withSnapshot(place, verifySnapshot, SNAPSHOT_OUT)).catch(nullIfMissing)) !== null;
+}
+
 /** Checks every byte of a snapshot. Rejects with a `StorageError` `damaged` when it is not intact. */
 export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
   const { file, from, size } = place;
@@ -192,16 +221,17 @@ export async function beginWithSnapshot(
 /** Removes what is left of snapshots, while none is being installed. Rejects with the system error. */
 export async function removeSnapshots({ fileSystem, directory }: StorePlace): Promise<void> {
   const names = await fileSystem.list(directory);
-  for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT])
+  for (const name of [SNAPSHOT_IN, SNAPSHOT_OUT, ROOM_PROBE])
     if (names.includes(name)) await fileSystem.remove(join(directory, name));
 }
 
-/** Reads the snapshot that was taken. */
+/** Reads the snapshot that was taken, or the named one. */
 async function withSnapshot<T>(
   { fileSystem, directory }: StorePlace,
   use: (snapshot: SnapshotPlace) => Promise<T>,
+  name = SNAPSHOT_IN,
 ): Promise<T> {
-  const file = await fileSystem.open(join(directory, SNAPSHOT_IN), 'read');
+  const file = await fileSystem.open(join(directory, name), 'read');
   try {
     return await use({ file, from: 0, size: await file.size() });
   } finally {

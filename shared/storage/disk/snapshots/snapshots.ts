@@ -9,14 +9,14 @@ import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
 import { type LogBase, readBase } from '../base';
 import type { StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
-import { checkSnapshot, SNAPSHOT_IN, SNAPSHOT_OUT, writeSnapshot } from './snapshot';
+import { checkSnapshot, isSentIntact, SNAPSHOT_IN, SNAPSHOT_OUT, writeSnapshot } from './snapshot';
 
 /** Bytes of a piece: some milliseconds of a broker's time. */
 const PIECE_BYTES = 256 * 1024;
 
 export class Snapshots {
   /** The one that is sent, and its size once it is written; null: the log got another base meanwhile. */
-  private sent: { readonly baseIndex: number; readonly size: Promise<number | null> } | null = null;
+  private sent: { readonly baseIndex: number; size: Promise<number | null> } | null = null;
   /** How much has come of the one that is taken. */
   private taken: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
 
@@ -29,6 +29,7 @@ export class Snapshots {
   /** A piece of the snapshot of this base, which must be that of the store. */
   async read(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     if (this.sent?.baseIndex !== baseIndex) this.sent = { baseIndex, size: this.write(baseIndex) };
+    else if (offset === 0) this.sent.size = this.sent.size.then((size) => this.rewriteIfDamaged(baseIndex, size));
     const { sent } = this;
     let size: number | null = null;
     try {
@@ -73,6 +74,11 @@ export class Snapshots {
     const outline = await checkSnapshot(this.place);
     await this.place.fileSystem.syncDirectory(this.place.directory);
     return outline;
+  }
+
+  /** A receiver of a corrupt snapshot starts again, and must not get the same file. */
+  private async rewriteIfDamaged(baseIndex: number, size: number | null): Promise<number | null> {
+    return size === null || (await isSentIntact(this.place)) ? size : this.write(baseIndex);
   }
 
   private async write(baseIndex: number): Promise<number | null> {

@@ -47,6 +47,7 @@ function readOnly(fileSystem: CrashingFileSystem): FileSystem {
     makeDirectory: refuse,
     rename: refuse,
     remove: refuse,
+    removeDirectory: refuse,
     syncDirectory: refuse,
     openDirectory: refuse,
     list: (path) => fileSystem.list(path),
@@ -119,6 +120,7 @@ test('a store that is whole is told as it is, and its entries are the records', 
     isRenewalAsked: false,
     runningPid: null,
     setAside: [],
+    losses: [],
   } satisfies Inspection);
 });
 
@@ -155,7 +157,7 @@ test('a blank store and a folder without one', async () => {
   expect(found.promised).toEqual({ epoch: 0, reign: '', votedFor: null, log: null, commit: 0 });
 });
 
-test('whatever byte is flipped, it says damage where an open does, and gives what is good before', async () => {
+test('whatever byte is flipped, it says damage where an open does, and gives every intact entry', async () => {
   const { fileSystem, lines: expected } = await written();
   const random = randomOf(1);
   let damaged = 0;
@@ -169,9 +171,12 @@ test('whatever byte is flipped, it says damage where an open does, and gives wha
       const [damage] = found.damages;
       expect(path.endsWith(damage?.file ?? '-')).toBe(true);
       if (damage?.offset) expect(fault?.message).toContain(`at byte ${damage.offset}: record ${damage.record} `);
-      expect(lines).toEqual(expected.slice(0, lines.length));
+      expect(lines).toEqual(expected.filter((line) => lines.includes(line)));
+      expect(lines.length).toBeGreaterThanOrEqual(expected.length - 1);
       const { opened } = await openOrSalvage(belongingOptions(flipped));
-      expect([found.records, found.lastSeq]).toEqual([opened.store.opened.lastIndex, opened.store.opened.lastSeq]);
+      // A segment's header is derived again.
+      expect(opened.store.opened.lastSeq).toBe(damage?.offset === 0 ? expected.length : found.lastSeq);
+      expect((await inspected(flipped)).lines).toEqual(lines);
       damaged += 1;
     }
   }
@@ -217,8 +222,8 @@ test('a store that is being replaced says so, and keeps its identity', async () 
   await store.savePromise({ ...NO_PROMISE, identity: `${BRANCH}/cc` });
   await store.renew();
   await store.close();
-  fileSystem.room = 500;
-  await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toMatchObject({ code: 'full' });
+  fileSystem.crashAt = fileSystem.operations + 10;
+  await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toThrow('crashed');
   const { found } = await inspected(fileSystem);
   expect(found).toMatchObject({
     identity: `${BRANCH}/cc`,

@@ -131,6 +131,11 @@ export class CrashingFileSystem implements FileSystem {
     this.changeNames(path, (names) => names.delete(path));
   }
 
+  async removeDirectory(path: string): Promise<void> {
+    await this.syncDirectory(path);
+    if ((await this.list(path)).length > 0) throw systemError('ENOTEMPTY', path);
+  }
+
   async syncDirectory(path: string): Promise<void> {
     this.step('syncDirectory');
     for (const { change } of this.nameChanges.filter(({ directory }) => directory === path)) change(this.syncedNames);

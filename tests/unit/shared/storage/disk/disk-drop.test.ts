@@ -223,17 +223,4 @@ describe('a store with a base that is damaged', () => {
     expect(plain(await readAll(store, baseIndex + 1))).toEqual(plain(records.slice(baseIndex, -1)));
     expect([store.seqOfId('id-0-1'), store.hadText('id-0-1', { message: '0' })]).toEqual([2, true]);
   });
-
-  test.each([
-    ['the base', (path: string) => path === BASE],
-    ['the ids before it', (path: string) => path.includes('/ids/')],
-  ])('is a blank one of the same log when %s cannot be read', async (_what, isIt) => {
-    const { store, replaced } = await salvaged((fileSystem) => {
-      const path = fileSystem.paths().find(isIt) ?? '';
-      fileSystem.flipBit(path, fileSystem.sizeOf(path) - 1, 1);
-    });
-    expect(replaced).toMatchObject({ why: 'damaged', keptIndex: 0 });
-    expect([store.baseIndex, store.durableIndex]).toEqual([0, 0]);
-    expect(store.promised).toMatchObject({ identity: LOG, commit: 0 });
-  });
 });

@@ -153,22 +153,17 @@ test('a salvaged store keeps the heads below its base', async () => {
   checkStreams(opened.store, log);
 });
 
-test.each([
-  ['is rebuilt from the log', 0],
-  ['below the base empties the store, which then needs a snapshot', 60],
-])('a corrupt block is reported, and %s', async (_, dropped) => {
+test('a corrupt block is reported, and is rebuilt from the log', async () => {
   const { fileSystem, store, log } = await written();
-  await drop(store, dropped);
   await store.close();
-  // Below the base, lookups read only the runs that have a head.
-  for (const path of runsOf(fileSystem).slice(0, dropped === 0 ? 1 : undefined)) fileSystem.flipBit(path, 3, 1);
+  fileSystem.flipBit(runsOf(fileSystem)[0] ?? '', 3, 1);
   // No flush at startup, so that a lookup meets the block before a merge does.
   const damaged = await storeOn(fileSystem, { runIds: 100 });
   expect(() => checkStreams(damaged, log)).toThrow(expect.objectContaining({ code: 'damaged' }));
   await damaged.close();
   const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
-  expect(replaced?.keptIndex).toBe(dropped === 0 ? undefined : 0);
-  checkStreams(opened.store, dropped === 0 ? log : []);
+  expect(replaced).toBeNull();
+  checkStreams(opened.store, log);
 });
 
 test('a scattered read opens the file once for each read point, and verifies its records', async () => {

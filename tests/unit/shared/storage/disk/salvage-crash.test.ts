@@ -100,7 +100,7 @@ describe.each([
     const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
     expect(replaced).toMatchObject({ why, keptIndex: kept.length, keptSeq: kept.length - 1 });
     expect(replaced?.setAsideIn).toMatch(why === 'damaged' ? /\/damaged-1000$/ : /\/replaced-1000$/);
-    expect(fileSystem.paths()).toContain(`${replaced?.setAsideIn}/store.json`);
+    expect(fileSystem.paths()).toContain(`${replaced?.setAsideIn}/set-aside.json`);
     expect(opened.store.storeId).not.toBe(storeId);
     expect(opened.store.promised).toEqual(promised);
     await expectKept(opened.store, kept);
@@ -166,9 +166,13 @@ test('a store whose records are of another log than store.json says keeps that i
 
 test('a salvage that has no room goes on at the next start', async () => {
   const { fileSystem, kept, promised } = await toRenew();
-  fileSystem.room = 3_000;
+  const { room } = fileSystem;
+  // Also what it frees is taken at once.
+  const remove = jest.spyOn(fileSystem, 'remove').mockResolvedValue();
+  fileSystem.room = 100;
   await expect(openOrSalvage(belongingOptions(fileSystem))).rejects.toMatchObject({ code: 'full' });
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  remove.mockRestore();
+  fileSystem.room = room;
   const { opened, replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), now: 2_000 });
   expect(replaced).toMatchObject({ why: 'renewal-asked', keptIndex: kept.length });
   expect(opened.store.promised).toEqual(promised);

@@ -106,19 +106,6 @@ test.each([
   await again.store.close();
 });
 
-test('the damaged files stay as they were found, of the last two times', async () => {
-  for (let time = 0; time < 3; time += 1) {
-    await make();
-    await flip('"message":"m42"');
-    const { store, report } = await open();
-    expect(await readdir(report.replaced?.setAsideIn ?? '')).toContain('0000000000000001.log');
-    await store.savePromise({ ...store.promised, commit: 0 });
-    await store.truncateAfter(0);
-    await store.close();
-  }
-  expect((await readdir(dataDir)).filter((name) => name.startsWith('damaged-'))).toHaveLength(2);
-});
-
 test('a lost promise makes another voter of the store, and loses no entry', async () => {
   const former = await make();
   await rm(join(dataDir, 'promise.json'));
@@ -169,7 +156,8 @@ test('older files put in the place of its own are noticed: the store is another 
   });
   expect(store.storeId).not.toBe(former);
   expect(store.promised).toEqual({ ...PROMISED, commit: 100 });
-  expect(await readdir(report.replaced?.setAsideIn ?? '')).toContain('0000000000000001.log');
+  expect(await readdir(report.replaced?.setAsideIn ?? '')).toEqual(['set-aside.json']);
+  expect(store.losses).toEqual([expect.stringContaining('entries 100 to 101')]);
   expect(await readdir(dataDir)).toContain('notes.txt');
   await store.close();
   const again = await open();

@@ -98,6 +98,13 @@ test('a snapshot that is damaged before it is installed leaves the log as it was
   }
 });
 
+test('a snapshot that is damaged on the disk of its sender is written again', async () => {
+  const { store: master, fileSystem, records } = await trimmed();
+  await master.readSnapshot(master.baseIndex, 0);
+  fileSystem.flipBit(`${DIRECTORY}/snapshot-out`, 400, 1);
+  expect((await transfer(master, (await behind(records)).store)).lastIndex).toBe(master.baseIndex);
+});
+
 test('a snapshot that finds no room leaves what there is to the log', async () => {
   const { store: master, fileSystem } = await trimmed();
   fileSystem.room = 500;
