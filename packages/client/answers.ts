@@ -108,5 +108,7 @@ export interface Health {
   readonly format?: number | null;
   /** Of the master: the members whose release cannot read the format. */
   readonly outdated?: readonly string[];
+  /** What corruption has taken from the node, as sentences. */
+  readonly losses?: readonly string[];
   readonly [more: string]: unknown;
 }

@@ -13,6 +13,7 @@ import { WAIT_MS_MAX, type WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
+import { isLost } from '#storage/storage-fault';
 import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
 import type { HeadOf } from './core/admission/conditions';
 import type { HadText, SeqOfId } from './core/admission/idempotency';
@@ -28,6 +29,7 @@ import type {
   Section,
 } from './core/append';
 import type { Answer, Append, Await, MasterEffect, MasterEvent } from './core/events';
+import { type Refused, refused, type Situation } from './core/refusals';
 import { entryMessageBytes } from './core/size-limit';
 import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
 import { RecordBatcher } from './record-batcher';
@@ -87,6 +89,7 @@ interface AppendRequestsOptions {
     isKnown(bytes: number): boolean;
     learn(bytes: number): Promise<void>;
   };
+  readonly situation: () => Situation;
   /** A record that a request depends on is damaged. */
   readonly onDamage: (error: StorageError) => void;
 }
@@ -97,6 +100,8 @@ export class AppendRequests {
   private isFlushDue = false;
   /** Why the store could not be read; whoever is told `unreadable` gets it. */
   private failure: unknown = null;
+  /** That failure was met by the lookup of an id, so an earlier attempt may have been stored. */
+  private isIdUnknown = false;
   /** The last timestamp, and the reading of this node's clock when it was made. */
   private stamp = { ms: 0, text: '' };
   private readonly records: RecordBatcher;
@@ -159,7 +164,8 @@ export class AppendRequests {
   }
 
   /** The core's answer to a request. */
-  answer(request: number, answer: Answer): void {
+  answer(request: number, given: Answer): void {
+    const answer = given.outcome === 'unreadable' ? (this.refusalOfLoss() ?? given) : given;
     const waiting = this.waiting.get(request);
     if (waiting === undefined) return;
     this.waiting.delete(request);
@@ -176,17 +182,25 @@ export class AppendRequests {
 
   /** As `seqOfId`, for the newest entry of a stream. */
   readonly headOf: HeadOf = (stream) =>
-    this.orUnreadable(() => this.options.store.streamAt(stream, Number.MAX_SAFE_INTEGER));
+    this.orUnreadable(() => this.options.store.streamAt(stream, Number.MAX_SAFE_INTEGER), false);
 
-  private orUnreadable<T>(look: () => T): T | 'unreadable' {
+  private orUnreadable<T>(look: () => T, isOfId = true): T | 'unreadable' {
     try {
       return look();
     } catch (error) {
       // Reopening the store rebuilds the index.
       if (error instanceof StorageError && error.code === 'damaged') this.options.onDamage(error);
       this.failure = error;
+      this.isIdUnknown = isOfId;
       return 'unreadable';
     }
+  }
+
+  /** Null unless the lookup has failed for good. */
+  private refusalOfLoss(): Refused | null {
+    if (!isLost(this.failure)) return null;
+    const refusal = refused('lost', `Nothing was appended: ${this.failure.message}.`, this.options.situation());
+    return this.isIdUnknown ? { ...refusal, stored: 'unknown' } : refusal;
   }
 
   /** Reads what the core asks for, and tells it. */

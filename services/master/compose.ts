@@ -88,13 +88,13 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
   const status: Status = {
     members,
     health: () => {
-      const { shortage } = store;
+      const { shortage, losses } = store;
       const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
       const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
-      const said = { outdated: outdated.names, shortage, hindrances, policiesUnknown, counted };
+      const said = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
       return masterHealth({ view, settings, members: members(), ...said }, performance.now());
     },
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format), retention: settings.retention }),

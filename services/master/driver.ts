@@ -13,6 +13,7 @@ import { BATCH_ENTRIES, entriesIn } from '#node/metrics/batches';
 import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
+import type { PeerLog } from '#storage/log-store';
 import type { AppendRequests } from './append-requests';
 import { BatchPersistence } from './batch-persistence';
 import type { MasterBroker } from './broker/master-broker';
@@ -29,7 +30,7 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
   readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasRoom' | 'step'> & {
     readonly view: Pick<
       MasterView,
-      'canDrain' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity' | 'mayUseReserve'
+      'canDrain' | 'catchUpSource' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity' | 'mayUseReserve'
     >;
   };
   readonly broker: MasterBroker;
@@ -115,6 +116,12 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   protected override get sender(): Sender {
     const { epoch, identity } = this.parts.machine.view;
     return { ...epoch, log: identity };
+  }
+
+  protected override get peerLog(): PeerLog | null {
+    const source = this.parts.machine.view.catchUpSource;
+    if (source === null || source.last.log === null) return null;
+    return { log: source.last.log, epoch: source.last.epoch, lastSeq: source.lastSeq };
   }
 
   protected override sendSnapshot(to: string | null, message: WireMessage): void {

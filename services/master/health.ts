@@ -30,6 +30,8 @@ interface HealthParts {
   readonly outdated: readonly string[];
   /** Of the disk; null while there is room. */
   readonly shortage: Shortage | null;
+  /** As `LogStore.losses`. */
+  readonly losses?: readonly string[];
   /** What keeps the broker or the retention from their work, as sentences. */
   readonly hindrances: readonly string[];
   /** Why it is not known whether policies limit the log's queues; null: it is. */
@@ -39,7 +41,7 @@ interface HealthParts {
 }
 
 export function masterHealth(parts: HealthParts, now: number): MasterHealth {
-  const { view, settings, members, shortage, hindrances, policiesUnknown, counted } = parts;
+  const { view, settings, members, shortage, losses = [], hindrances, policiesUnknown, counted } = parts;
   const {
     firstVisible: first,
     idsFrom,
@@ -64,7 +66,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const isWell =
     members.every((member) => member.status === 'Healthy') &&
     view.isConfigurationComplete &&
-    foreign.length + outdated.length + full.length === 0 &&
+    foreign.length + outdated.length + full.length + losses.length === 0 &&
     warnings.length === 0;
   const status = statusOf(phase, readOnly, isWell);
   const { votersUp, committedVoters: voters } = view;
@@ -97,6 +99,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),
     ...(status === 'standby' ? { holder: holder?.node ?? null, holderUrl: holder?.httpUrl ?? null } : {}),
     ...(forcedEpoch === null ? {} : { forcedEpoch }),
+    ...(losses.length > 0 ? { losses } : {}),
     ...(warnings.length > 0 ? { warning: warnings.join('; ') } : {}),
   };
 }

@@ -84,7 +84,7 @@ function createCore(context: Context, late: Late) {
   return { machine, view, history, reader, dispatch, clocks, entryTime, tracing };
 }
 
-function createRequests({ reader, dispatch, tracing, entryTime }: Core, context: Context, late: Late) {
+function createRequests({ view, reader, dispatch, tracing, entryTime }: Core, context: Context, late: Late) {
   const { settings, store } = context;
   const appends = new AppendMeter(settings.defaultWriteConcern);
   const requests = new AppendRequests({
@@ -94,6 +94,7 @@ function createRequests({ reader, dispatch, tracing, entryTime }: Core, context:
     meter: appends,
     reader,
     dispatch,
+    situation: () => view.situation(performance.now()),
     onDamage: context.restart,
     limit: {
       knownBytes: () => late().broker.sizes.limit.knownBytes,

@@ -135,6 +135,8 @@ export interface MasterHealth {
   readonly forcedEpoch?: number;
   /** A sentence about a setting that weakens the guarantees of the log. */
   readonly warning?: string;
+  /** What corruption has taken from this node, as sentences; left out: nothing. */
+  readonly losses?: readonly string[];
 }
 
 /** The master, as the HTTP edge uses it. */

@@ -19,13 +19,16 @@ import type { LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
-import { type LogStore, StorageError } from '#storage/log-store';
+import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
 import { isDamage, isPassing } from '#storage/storage-fault';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
 
 /** How often the store is asked again for what it refused for want of room. */
 const STORE_RETRY_MS = 500;
+
+/** How often the store may free what its repairs have set aside. */
+const TEND_MS = 1_000;
 
 /**
  * How long the files of trimmed records are kept for backups that are being sent. Backups may follow each
@@ -96,6 +99,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly promises: PromiseKeeper;
   private readonly snapshots: SnapshotExchange;
   private ticker: NodeJS.Timeout | null = null;
+  private tender: NodeJS.Timeout | undefined;
 
   constructor(protected readonly parts: Parts) {
     const { store, logger, fail } = parts;
@@ -123,10 +127,12 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       this.parts.machine.hasRoom = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
+    this.tender = setInterval(() => this.run(this.tendSetAside()), TEND_MS);
   }
 
   async stop(): Promise<void> {
     if (this.ticker !== null) clearInterval(this.ticker);
+    clearInterval(this.tender);
     await this.parts.broker.close();
     await this.parts.store.close();
   }
@@ -139,6 +145,9 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
 
   /** The epoch that this node follows, and its log, as its messages name them. */
   protected abstract get sender(): Sender;
+
+  /** The log that this node catches up with; null: none is known now. */
+  protected abstract get peerLog(): PeerLog | null;
 
   /** Sends a part of a snapshot, or asks for one. `to`: null for the master. */
   protected abstract sendSnapshot(to: string | null, message: WireMessage): void;
@@ -222,6 +231,16 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     if (!isUrgent) await this.untilBackedUp();
     await this.untilRoom(() => store.dropUpTo(index, isExact));
     this.dispatch({ type: 'dropped', baseIndex: store.baseIndex, ...(isExact && { exactIndex: index }) });
+  }
+
+  /** A failure stops nothing: the log does not depend on those folders. */
+  private async tendSetAside(): Promise<void> {
+    try {
+      await this.parts.store.tendSetAside(this.peerLog);
+    } catch (err) {
+      if (!(err instanceof StorageError)) throw err;
+      if (!isClosing(err)) logEvent(this.parts.logger, 'warn', 'store.set-aside-kept', { err });
+    }
   }
 
   /** Resolves when no backup reads the store, or when the disk cannot wait for it. */

@@ -83,10 +83,10 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   });
 
   const health = () => {
-    const { shortage } = context.store;
+    const { shortage, losses } = context.store;
     const { warnings } = broker;
     const edge = { broker: broker.status(), warnings, now: performance.now() };
-    return secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage });
+    return secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);

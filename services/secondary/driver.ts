@@ -10,6 +10,7 @@ import { BATCH_ENTRIES, entriesIn } from '#node/metrics/batches';
 import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
+import type { PeerLog } from '#storage/log-store';
 import { TrimmedError } from '#storage/log-store';
 import type { SecondaryBroker } from './broker/secondary-broker';
 import type { CatchUpReport } from './catch-up-report';
@@ -84,6 +85,13 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   protected override get sender(): Sender {
     const { epoch, identity: log } = this.parts.machine.view;
     return { epoch, reign: '', log };
+  }
+
+  protected override get peerLog(): PeerLog | null {
+    const { view } = this.parts.machine;
+    const { identity: log, epoch, head: lastSeq, status } = view;
+    const isFollowing = ['ok', 'catching-up', 'joining'].includes(status) && view.leaderAt(performance.now()) !== null;
+    return isFollowing && log !== null ? { log, epoch, lastSeq } : null;
   }
 
   protected override sendSnapshot(to: string | null, message: WireMessage): void {

@@ -24,6 +24,8 @@ interface HealthParts {
   readonly catchUp: CatchUp | null;
   /** Of the disk; null while there is room. */
   readonly shortage: Shortage | null;
+  /** As `LogStore.losses`. */
+  readonly losses?: readonly string[];
   /** Milliseconds of the core's clock. */
   readonly now: number;
 }
@@ -36,6 +38,7 @@ export function secondaryHealth({
   warnings,
   catchUp,
   shortage,
+  losses = [],
   now,
 }: HealthParts): SecondaryHealth {
   const { firstVisible: first, applied, head, epoch, status, identity, foreignMaster: met, differsAt } = view;
@@ -61,6 +64,7 @@ export function secondaryHealth({
     counters: { ...view.counters, redelivered, dropped, malformed },
     ...(differsAt === null ? {} : { differsAt }),
     ...(catchUp === null ? {} : { catchUp }),
+    ...(losses.length > 0 ? { losses } : {}),
     ...(warnings.length > 0 ? { warning: warnings.join('; ') } : {}),
   };
 }

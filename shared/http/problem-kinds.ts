@@ -392,6 +392,16 @@ export const PROBLEM_KINDS = {
     stored: AS_SAID,
     remedy: 'Trim the log or enlarge the disks that "full" in /health names. Then retry.',
   },
+  lost: {
+    name: 'lost',
+    status: 500,
+    title: 'Corruption has destroyed what the answer depends on',
+    meaning:
+      'The index of trimmed entries is damaged, and no other voter has a copy. The node cannot tell the version or position of this stream, or whether this id was used, and it cannot make a full backup.',
+    stored: AS_SAID,
+    remedy:
+      'A retry does not help. "losses" in /health names the damage. Use another stream or id, or restore a backup.',
+  },
   foreignLog: {
     name: 'foreign-log',
     status: 503,

@@ -66,12 +66,13 @@ export class ProblemError extends Error {
 }
 
 /**
- * The problem to answer an error with: its own, that of a `StorageError` (503) or of an HTTP
+ * The problem to answer an error with: its own, that of a `StorageError` or of an HTTP
  * library's error; null for an unexpected error.
  */
 export function problemOf(error: unknown): Problem | null {
   if (error instanceof ProblemError) return error.problem;
-  if (error instanceof StorageError) return { kind: PROBLEM_KINDS.storage, detail: error.message };
+  if (error instanceof StorageError)
+    return { kind: error.code === 'lost' ? PROBLEM_KINDS.lost : PROBLEM_KINDS.storage, detail: error.message };
   const { status, message } = httpErrorOf(error);
   if (status === 413) return { kind: PROBLEM_KINDS.tooLarge, detail: message };
   if (status === 415) return { kind: PROBLEM_KINDS.unsupportedMediaType, detail: message };

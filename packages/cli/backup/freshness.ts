@@ -31,7 +31,12 @@ export async function confirmed<Result>(
     if (cause instanceof RefusedError && [401, 403].includes(cause.status)) throw cause;
     // A proxy's page or redirect says nothing about the quorum.
     if (cause instanceof RefusedError && cause.kind === '' && !isPassing(cause)) throw cause;
-    const reason = `no master with a quorum confirms what is committed: ${cause.message}`;
+    if (cause instanceof RefusedError && cause.kind === 'lost')
+      throw new RlogError(`${cause.message}. Nothing was written; rlog export still copies the entries`, false, {
+        cause,
+      });
+    const losses = cause instanceof UnreachableError ? '' : lossesOf(await findNodes(context));
+    const reason = `no master with a quorum confirms what is committed: ${cause.message}${losses}`;
     if (allowStale) {
       context.host.complain(`rlog: warning: the copy may lack committed entries; ${reason}`);
       return null;
@@ -49,10 +54,17 @@ async function acrossFailover<Result>(confirm: Confirm<Result>, context: Context
   } catch (error) {
     const isTransient = error instanceof TimeoutError || (error instanceof RlogError && isPassing(error));
     if (!isTransient || bulkRetryMs <= retryMs) throw error;
-    if ((await findNodes(context)).every(({ health }) => health === null)) throw error;
-    if (!output.isJson) host.complain(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s.`);
+    const nodes = await findNodes(context);
+    if (nodes.every(({ health }) => health === null)) throw error;
+    if (!output.isJson)
+      host.complain(`No master with a quorum yet; retrying for ${bulkRetryMs / 1_000} s${lossesOf(nodes)}.`);
     return confirm(bulkRetryMs - retryMs);
   }
+}
+
+/** Further sentences, without the last full stop: a node that has lost records is no voter any more. */
+function lossesOf(nodes: readonly SeenNode[]): string {
+  return nodes.flatMap(({ name, health }) => health?.losses?.map((loss) => `. ${name}: ${loss}`) ?? []).join('');
 }
 
 interface Holder extends SeenNode {

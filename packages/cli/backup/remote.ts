@@ -27,9 +27,10 @@ export async function download(url: string, since: string | undefined, context: 
 
 /**
  * The header of a backup that holds every record committed so far, from the master.
+ * @param since where an increment begins, which needs no snapshot
  * @throws RlogError without a master that a quorum confirms
  */
-export async function committedHeader(context: Context, retryMs: number): Promise<BackupHeader> {
+export async function committedHeader(context: Context, retryMs: number, since?: string): Promise<BackupHeader> {
   const nodes = nodesAt(context.urls, { ...context, retryMs });
   const options = { timeoutMs: retryMs + CONFIRM_MS };
   const headerFor = async (query: NonNullable<Ask['query']>): Promise<BackupHeader> => {
@@ -42,6 +43,8 @@ export async function committedHeader(context: Context, retryMs: number): Promis
   return headerFor({ linearizable: true }).catch((error: unknown) => {
     // An older master lacks the parameter; the read has just confirmed its leadership.
     if (error instanceof RefusedError && error.kind === 'invalid-request') return headerFor({});
+    if (error instanceof RefusedError && error.kind === 'lost' && since !== undefined)
+      return headerFor({ linearizable: true, since });
     throw error;
   });
 }

@@ -52,7 +52,11 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   const { host } = context;
   const before = since === null ? null : await baseAt(since, context);
   const take = async (unfinished: Unfinished): ReturnType<typeof takeBackup> => {
-    const required = await confirmed((retryMs) => committedHeader(context, retryMs), allowStale, context);
+    const required = await confirmed(
+      (retryMs) => committedHeader(context, retryMs, sinceOf(before)),
+      allowStale,
+      context,
+    );
     const taken = await takeAcrossFailovers(unfinished, { wanted, before, required, context });
     return { ...taken, path, stale: required === null };
   };
@@ -60,6 +64,10 @@ export async function takeBackup(wanted: Wanted, context: Context): Promise<Back
   if (since !== null && (await realpath(since).catch(() => since)) === (await realpath(path).catch(() => null)))
     throw new WrongUse('an incremental backup cannot replace the backup that it needs: name another file');
   return writeNewFile(wanted, take);
+}
+
+function sinceOf(before: BackupFile | null): string | undefined {
+  return before === null ? undefined : sinceText(before.end);
 }
 
 async function baseAt(path: string, { host }: Context): Promise<BackupFile> {
@@ -73,7 +81,7 @@ async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FA
     return await takeFromAny(unfinished, task);
   } catch (error) {
     if (!(error instanceof RlogError) || required === null || left === 0) throw error;
-    const current = await committedHeader(context, context.bulkRetryMs);
+    const current = await committedHeader(context, context.bulkRetryMs, sinceOf(task.before));
     if (current.log !== required.log || current.last.epoch === required.last.epoch) throw error;
     return takeAcrossFailovers(unfinished, { ...task, required: current }, left - 1);
   }
@@ -108,12 +116,10 @@ function rankOf({ health }: SeenNode): number {
 async function currentDownload({ url }: SeenNode, { before, required, context }: Task): Promise<Download> {
   const deadline = performance.now() + CATCH_UP_MS;
   for (;;) {
-    const begun = await download(url, before === null ? undefined : sinceText(before.end), context).catch(
-      (error: unknown) => {
-        if (error instanceof RefusedError && error.kind === 'not-ready') return error;
-        throw error;
-      },
-    );
+    const begun = await download(url, sinceOf(before), context).catch((error: unknown) => {
+      if (error instanceof RefusedError && error.kind === 'not-ready') return error;
+      throw error;
+    });
     const failure = begun instanceof RlogError ? begun : shortfall(begun.header, required);
     if (!(begun instanceof RlogError)) {
       if (failure === null) return begun;

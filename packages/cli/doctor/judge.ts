@@ -21,6 +21,7 @@ interface Details extends Health {
   readonly unsurvivable?: { readonly detail: string };
   readonly foreign?: unknown;
   readonly storage?: unknown;
+  readonly losses?: readonly string[];
   readonly full?: readonly string[];
   readonly broker: {
     readonly connected: boolean;
@@ -156,6 +157,7 @@ function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
     else if (disk !== null && disk.freeBytes < ROOM * disk.freeBytesMin)
       yield ['warning', `${name} ${has}: below ${sizeOf(disk.freeBytesMin)} it refuses appends.`];
   }
+  for (const { name, health } of nodes) for (const loss of health.losses ?? []) yield ['fault', `${name}: ${loss}.`];
   for (const node of full) yield ['fault', `${node} has a full disk: ${FULL}`];
 }
 

@@ -23,6 +23,7 @@ const REFUSALS: Readonly<Record<Refusal, ProblemKind>> = {
   'out-of-order': PROBLEM_KINDS.outOfOrder,
   'predecessor-lost': PROBLEM_KINDS.predecessorLost,
   storage: PROBLEM_KINDS.storage,
+  lost: PROBLEM_KINDS.lost,
   'shutting-down': PROBLEM_KINDS.shuttingDown,
   deposed: PROBLEM_KINDS.deposed,
 };
@@ -136,6 +137,8 @@ function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
 
 /** The problem for a refusal, without `stored`: also for requests that store no entry. */
 export function refusedProblem({ problem, detail, retryAfterS, quorum, missing }: OutcomeOf<'refused'>): Problem {
+  // Neither the quorum nor a retry has a bearing on it.
+  if (problem === 'lost') return { kind: REFUSALS.lost, detail };
   return {
     kind: REFUSALS[problem],
     detail,

@@ -58,6 +58,7 @@ export type Refusal =
   | 'out-of-order'
   | 'predecessor-lost'
   | 'storage'
+  | 'lost'
   | 'shutting-down'
   | 'deposed';
 

@@ -2,6 +2,7 @@
  * Reads a master's state: for `/health`, the gates, the driver, and for questions of master.ts that
  * concern several parts. What elections need of it is in election-view.ts.
  */
+
 import type { SeqRange } from '#protocol/log/replica-log';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
@@ -10,6 +11,7 @@ import { nodeCount, requiredAcks, type WriteConcern } from '#protocol/write-conc
 import { type GateFacts, refusalOf } from './admission/gates';
 import type { LockOwner } from './broker-link';
 import type { Counters } from './counters';
+import type { Refuser } from './election/election';
 import { ElectionView } from './election-view';
 import type { Reign } from './leadership/reign';
 import type { MemberState } from './members/member-table';
@@ -48,6 +50,11 @@ export class MasterView extends ElectionView implements GateFacts {
    */
   get holdsLog(): boolean {
     return this.outline.findConfiguration(this.durableIndex).members !== null;
+  }
+
+  /** The node whose log this candidate fetches; null: none. */
+  get catchUpSource(): Refuser | null {
+    return this.state.claiming?.source ?? null;
   }
 
   /** Index up to which this node's log is durable. */

@@ -101,6 +101,7 @@ export const APPEND_OPERATION = {
     PROBLEM_KINDS.positionAhead,
     PROBLEM_KINDS.notUpgraded,
     PROBLEM_KINDS.writeConcernTimeout,
+    PROBLEM_KINDS.lost,
     PROBLEM_KINDS.trimmed,
     ...BAD_BODY,
     ...REFUSALS,

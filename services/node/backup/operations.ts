@@ -33,6 +33,7 @@ export const BACKUP_OPERATIONS: Operations = {
       PROBLEM_KINDS.standby,
       PROBLEM_KINDS.overloaded,
       PROBLEM_KINDS.storage,
+      PROBLEM_KINDS.lost,
       PROBLEM_KINDS.shuttingDown,
     ],
   },

@@ -71,20 +71,26 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   if (differs?.() === true) throw notNow('the log of this node differs from that of its master: ask another node');
   // It waited for a change of role, and its client did not.
   if (ctx.res.closed) return;
-  if (stopping.aborted) throw new ProblemError({ kind: PROBLEM_KINDS.shuttingDown, detail: 'ask another node' });
+  checkRunning(stopping);
   places.take();
   const cut = () => ctx.res.destroy();
-  stopping.addEventListener('abort', cut, { once: true });
   ctx.res.once('close', () => {
     stopping.removeEventListener('abort', cut);
     places.give();
   });
   const backup = await backups.begin(since, new Date());
   if ('refused' in backup) throw refusalOf(backup.refused, reader);
+  // Only now, so that corruption in the snapshot, which ends the role, is still answered with its cause.
+  checkRunning(stopping);
+  if (!ctx.res.closed) stopping.addEventListener('abort', cut, { once: true });
   setPosition(ctx, reader.position());
   ctx.set({ 'Content-Type': BACKUP_MEDIA_TYPE, 'Cache-Control': 'no-store', [SIZE_HEADER]: String(backup.bytes) });
   ctx.status = 200;
   ctx.body = Readable.from(backup.chunks, { objectMode: false, highWaterMark: CHUNK_BYTES });
+}
+
+function checkRunning(stopping: AbortSignal): void {
+  if (stopping.aborted) throw new ProblemError({ kind: PROBLEM_KINDS.shuttingDown, detail: 'ask another node' });
 }
 
 function refusalOf(refused: Refusal['refused'], reader: LogReader): ProblemError {

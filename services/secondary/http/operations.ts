@@ -57,6 +57,7 @@ const HEALTH = z
       .strictObject({ remaining: WHOLE, perSecond: WHOLE.nullable(), secondsLeft: WHOLE.nullable() })
       .exactOptional()
       .describe('Progress while it catches up.'),
+    losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
     warning: z.string().exactOptional(),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<SecondaryHealth>;

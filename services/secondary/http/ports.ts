@@ -65,6 +65,8 @@ export interface SecondaryHealth {
   readonly catchUp?: CatchUp;
   /** The broker's settings keep something from working: what, and what ends that. */
   readonly warning?: string;
+  /** What corruption has taken from this node, as sentences; left out: nothing. */
+  readonly losses?: readonly string[];
 }
 
 export interface SecondaryPort {

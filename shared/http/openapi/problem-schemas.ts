@@ -70,6 +70,7 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
   standby: REFUSED,
   overloaded: REFUSED,
   storage: REFUSED,
+  lost: REFUSED,
   deposed: { ...REFUSED, ...UNRESOLVED },
   shuttingDown: { ...REFUSED, ...UNRESOLVED, ...POSITION },
   writeConcernTimeout: UNRESOLVED,

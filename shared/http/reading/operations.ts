@@ -28,6 +28,7 @@ const READ_PROBLEMS = [
   PROBLEM_KINDS.overloaded,
   PROBLEM_KINDS.shuttingDown,
   PROBLEM_KINDS.storage,
+  PROBLEM_KINDS.lost,
 ];
 
 const STREAM = z
@@ -87,6 +88,12 @@ export const READING_OPERATIONS: Operations = {
       },
       304: { description: 'Not modified.' },
     },
-    problems: [PROBLEM_KINDS.notFound, PROBLEM_KINDS.trimmed, PROBLEM_KINDS.foreignLog, PROBLEM_KINDS.storage],
+    problems: [
+      PROBLEM_KINDS.notFound,
+      PROBLEM_KINDS.trimmed,
+      PROBLEM_KINDS.foreignLog,
+      PROBLEM_KINDS.storage,
+      PROBLEM_KINDS.lost,
+    ],
   },
 };

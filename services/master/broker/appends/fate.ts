@@ -20,7 +20,8 @@ export type Fate =
 /** The fate of a message whose append ended so. */
 export function fateOf(outcome: AppendOutcome): Fate {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
-  if (outcome.outcome === 'refused') return { is: 'later' };
+  if (outcome.outcome === 'refused')
+    return outcome.problem === 'lost' ? { is: 'rejected', why: outcome } : { is: 'later' };
   if (outcome.outcome === 'unresolved' && outcome.stored === true) return { is: 'appended', seq: outcome.seq };
   // A retry would end the same way, and hold up the queue.
   if (outcome.outcome === 'unsatisfiable' || outcome.outcome === 'too-large') return { is: 'rejected', why: outcome };

@@ -175,7 +175,7 @@ export class Intake {
     for (let attempt = 1; this.holds(delivery); attempt += 1) {
       if (master.readiness().ready) {
         const outcome = await master.append(request, this.clientOf(delivery));
-        if (outcome.outcome !== 'refused' || delivery.passTurn === null) return outcome;
+        if (outcome.outcome !== 'refused' || outcome.problem === 'lost' || delivery.passTurn === null) return outcome;
       }
       await pause(retryDelayMs(RETRY, attempt, Math.random()), this.ended.signal);
     }
@@ -190,8 +190,9 @@ export class Intake {
     const earlier = problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
-    const members = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : { stored: false };
-    if (!members.stored && !(await this.copyToRejected(delivery, problem))) return false;
+    const unstored = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
+    const members = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
+    if (earlier?.is !== 'appended' && !(await this.copyToRejected(delivery, problem))) return false;
     await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...members } }));
     return true;
   }

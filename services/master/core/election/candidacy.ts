@@ -20,7 +20,7 @@ import { isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wir
 import type { MasterEffect } from '../events';
 import { type BirthFacts, isTornBirth, mayBegin } from './birth';
 import { CatchUp } from './catch-up';
-import { Election } from './election';
+import { Election, type Refuser } from './election';
 
 /** The facts that a candidacy begins with. */
 interface CandidacyOptions {
@@ -84,7 +84,7 @@ export class Candidacy {
   }
 
   /** The node whose log is fetched; null: no fetch is under way. */
-  get source(): Voter | null {
+  get source(): Refuser | null {
     return this.catchUp?.source ?? null;
   }
 

@@ -113,6 +113,7 @@ export const MASTER_HEALTH = z
     holder: z.string().nullable().exactOptional().describe('While standby: the current master.'),
     holderUrl: z.string().nullable().exactOptional(),
     forcedEpoch: WHOLE.exactOptional().describe('The epoch in which an operator last forced the log.'),
+    losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
     warning: z.string().exactOptional().describe('Conditions that weaken the guarantees of the log.'),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<MasterHealth>;

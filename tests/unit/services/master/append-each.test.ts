@@ -361,6 +361,15 @@ describe('a line of a request with atomic=false', () => {
     expect(linesOf(await post([{ message: 'b', id: 'b' }]))).toMatchObject([{ status: 201, seq: 1 }]);
   });
 
+  it('is refused for good when its id or the version of its stream is lost', async () => {
+    store.unreadable = new StorageError('a block is damaged', { code: 'lost', fatal: false });
+    expect(linesOf(await post([{ message: 'a', id: 'a' }, { message: 'b', stream: 's' }, 'c']))).toMatchObject([
+      { status: 500, type: '/problems/lost', stored: 'unknown' },
+      { status: 500, type: '/problems/lost', stored: false },
+      { status: 201, seq: 1 },
+    ]);
+  });
+
   it('has no outcome when its id cannot be looked up: the request fails as a single append does', async () => {
     store.unreadable = new StorageError('damaged', { code: 'damaged', fatal: false });
     const answer = await post([

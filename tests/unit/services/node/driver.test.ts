@@ -9,6 +9,7 @@ type Event = { readonly type: 'go' } | { readonly type: 'tick' } | SharedEvent;
 class Driver extends NodeDriver<Event, Effect, DriverParts<Event, Effect>> {
   readonly own: Effect[] = [];
   protected override readonly sender = { epoch: 1, reign: '', log: null };
+  protected override readonly peerLog = null;
   protected override sendSnapshot(): void {
     throw new Error('no snapshot is on its way');
   }

@@ -89,6 +89,11 @@ it.each<[string, Examined[], string]>([
     'disk fault: secondary-1 has a full disk: it refuses appends. Free space with rlog trim',
   ],
   [
+    'a loss',
+    [node('master', { losses: ['this node lost entries 3 to 9'] })],
+    'disk fault: master: this node lost entries',
+  ],
+  [
     'an exceeded quota',
     [node('master', { storage: { freeBytes: 9 * GIBIBYTE, freeBytesMin: 0 } })],
     'disk fault: master has 9.0 GiB free: it refuses appends.',

@@ -217,6 +217,21 @@ test.each<[string, string | undefined, string, object, object]>([
   },
 );
 
+test('an append that depends on a lost index is rejected, and does not hold up the queue', async () => {
+  intercept.mockImplementationOnce(async () => ({
+    ...REFUSED,
+    problem: 'lost',
+    detail: 'unknown id',
+    stored: 'unknown',
+  }));
+  publish('a', 'one', { w: 1 });
+  publish('b', 'two', { w: 1 });
+  await eventually('both are answered', () => expect(answers()).toHaveLength(2));
+  expect(answers()).toContainEqual(expect.objectContaining({ status: 500, stored: 'unknown' }));
+  expect(broker.queueOf(rejectedAppendsQueue).messages).toHaveLength(1);
+  expect(await entries()).toEqual(['two']);
+});
+
 test('a rejected message is not lost with the queue for it', async () => {
   await eventually('the queue is there', () => expect(broker.queues.has(rejectedAppendsQueue)).toBe(true));
   broker.queues.delete(rejectedAppendsQueue);

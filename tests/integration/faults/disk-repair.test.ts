@@ -1,0 +1,161 @@
+/** Corruption on real disks with little room, with and without other nodes. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { eventually } from '#tests/support/eventually';
+import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
+import { runRlog } from '#tests/support/run-rlog';
+
+const TEST_MS = 120_000;
+const MIB = 1024 * 1024;
+const ENTRIES = 100;
+
+const missing = whyNoSmallDisk();
+if (missing !== null) process.stderr.write(`tests of full disks are skipped: ${missing}\n`);
+const onSmallDisk = missing === null ? it : it.skip;
+
+afterEach(() => SmallDisk.unmountAll());
+
+const rlog = (cluster: RealCluster, ...args: string[]) => runRlog([...args, '--url', cluster.master.url], {});
+
+function flip(path: string, find: (bytes: Buffer) => number): void {
+  const bytes = readFileSync(path);
+  const at = find(bytes);
+  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+  writeFileSync(path, bytes, { flag: 'r+' });
+}
+
+function flipEntry(directory: string, seq: number): void {
+  flip(join(directory, '0000000000000001.log'), (bytes) => bytes.indexOf(`<${seq}>`));
+}
+
+function flipStreamIndex(directory: string): void {
+  const [run = ''] = readdirSync(join(directory, 'streams'));
+  flip(join(directory, 'streams', run), () => 3);
+}
+
+/** Appends 10 MB. */
+async function fill(master: RealNode): Promise<void> {
+  for (let seq = 1; seq <= ENTRIES; seq += 1)
+    expect((await master.post({ message: `<${seq}>${'x'.repeat(100_000)}`, w: 'all' })).status).toBe(201);
+}
+
+/** Three trimmed entries of the stream `old`, and three kept ones of `busy`. */
+async function writeAndTrim(cluster: RealCluster): Promise<void> {
+  for (const stream of ['old', 'old', 'old', 'busy', 'busy', 'busy'])
+    expect((await cluster.master.post({ message: 'm', stream, w: 'all' })).status).toBe(201);
+  expect(await rlog(cluster, 'trim', '4', '--purge', '--yes')).toMatchObject({ code: 0 });
+}
+
+onSmallDisk.each([
+  ['secondary-1', 95],
+  ['secondary-1', 3],
+  ['master', 3],
+])(
+  '%s, whose log fills 60 %% of its disk, repairs entry %d',
+  (id, seq) =>
+    onCluster({}, async (cluster) => {
+      const { dataDir } = SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 16 * MIB);
+      const env = (node: string) => (node === id ? { DATA_DIR: dataDir, DISK_FREE_MIN: String(MIB) } : {});
+      const start = (node: string) =>
+        node === 'master' ? cluster.startMaster(env(node)) : cluster.startSecondary(node, env(node));
+      await Promise.all(['master', 'secondary-1', 'secondary-2'].map(start));
+      await cluster.ready(cluster.master);
+      await cluster.untilAllVote();
+      await fill(cluster.master);
+      await cluster.node(id).stop();
+      flipEntry(dataDir, seq);
+      const node = await start(id);
+      await eventually(
+        'it holds the log again',
+        async () => {
+          expect((await node.get(`/messages/${seq}`)).status).toBe(200);
+          expect((await cluster.master.post({ message: 'again', id: 'a', w: 'all', timeoutMs: 1_000 })).status).toBe(
+            200,
+          );
+          expect(await node.health()).not.toHaveProperty('losses');
+        },
+        { withinMs: 60_000 },
+      );
+      await cluster.agreed(ENTRIES + 1);
+    })(),
+  TEST_MS,
+);
+
+onSmallDisk(
+  'a single node on a full disk serves the prefix, sets the rest aside and names the loss',
+  onCluster({ secondaries: [] }, async (cluster) => {
+    const disk = SmallDisk.mount(`${cluster.dataDirOf('master')}-small`, 16 * MIB);
+    const env = { DATA_DIR: disk.dataDir, DISK_FREE_MIN: '0' };
+    await cluster.ready(await cluster.startMaster(env));
+    await fill(cluster.master);
+    await cluster.master.stop();
+    flipEntry(disk.dataDir, 50);
+    disk.fill();
+    const master = await cluster.startMaster(env);
+    await eventually('the loss is named', async () => {
+      expect((await master.get('/messages/50')).status).toBe(404);
+      expect(await master.health()).toMatchObject({ losses: [expect.stringContaining('entries 50 to 100')] });
+    });
+    expect((await master.get('/messages/49')).status).toBe(200);
+    const stale = await rlog(cluster, 'backup', `${cluster.dataDirOf('master')}.backup`, '--allow-stale');
+    expect(stale.complaints).toContain('lost entries 50 to 100');
+    const { out } = await runRlog(['inspect', disk.dataDir, '--entries'], {});
+    expect(out.trim().split('\n')).toHaveLength(ENTRIES - 1);
+  }),
+  TEST_MS,
+);
+
+it(
+  'a single node with a damaged stream index serves its entries, and refuses what it cannot know',
+  onCluster({ secondaries: [] }, async (cluster) => {
+    await cluster.start();
+    const [full, increment] = ['full', 'increment'].map((name) => `${cluster.dataDirOf(name)}.backup`) as [
+      string,
+      string,
+    ];
+    await writeAndTrim(cluster);
+    expect(await rlog(cluster, 'backup', full)).toMatchObject({ code: 0 });
+    await cluster.master.stop();
+    flipStreamIndex(cluster.dataDirOf('master'));
+    const master = await cluster.start();
+    await eventually('the version is refused', async () =>
+      expect((await master.get('/streams/old')).json()).toMatchObject({ type: '/problems/lost' }),
+    );
+    await cluster.ready(master);
+    expect((await master.post({ message: 'm', stream: 'old' })).json()).toMatchObject({
+      type: '/problems/lost',
+      stored: false,
+    });
+    expect((await master.post({ message: 'm', stream: 'busy' })).json()).toMatchObject({ seq: 7, version: 4 });
+    expect((await master.get('/messages')).json()).toMatchObject([4, 5, 6, 7].map((seq) => ({ seq })));
+    const loss = expect.stringContaining('lost stream versions and positions of the trimmed entries 1 to 3');
+    expect(await master.health()).toMatchObject({ status: 'degraded', losses: [loss] });
+    expect(await rlog(cluster, 'doctor')).toMatchObject({ code: 1, out: loss });
+    expect(await rlog(cluster, 'backup', increment)).toMatchObject({ code: 1, complaints: loss });
+    expect(await rlog(cluster, 'backup', increment, '--since', full)).toMatchObject({ code: 0 });
+  }),
+  TEST_MS,
+);
+
+it(
+  'a backup that meets a damaged index starts the repair, which takes a snapshot from the others',
+  onCluster({}, async (cluster) => {
+    await cluster.start();
+    await writeAndTrim(cluster);
+    flipStreamIndex(cluster.dataDirOf('secondary-1'));
+    const node = cluster.node('secondary-1');
+    expect((await node.get('/backup')).json()).toMatchObject({ type: '/problems/storage' });
+    await eventually(
+      'it has repaired itself',
+      async () => {
+        expect(readdirSync(cluster.dataDirOf('secondary-1'))).toContainEqual(expect.stringMatching(/^damaged-/));
+        expect(await node.health()).toMatchObject({ status: 'ok', applied: 6 });
+        expect(await node.health()).not.toHaveProperty('losses');
+      },
+      { withinMs: 30_000 },
+    );
+    expect((await node.get('/streams/old')).json()).toMatchObject({ version: 3 });
+  }),
+  TEST_MS,
+);
