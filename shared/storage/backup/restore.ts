@@ -24,7 +24,7 @@ import { createStore, newStoreId } from '../disk/files';
 import { takeStoreLock } from '../disk/lock/lock';
 import { beginWithSnapshot } from '../disk/snapshots/snapshot';
 import { giveToFolderOwner } from '../folder-owner';
-import { StorageError } from '../log-store';
+import { type LogStore, StorageError } from '../log-store';
 import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
 import { type Deviations, deviationsAt } from './deviations';
@@ -192,17 +192,17 @@ async function fill(
     }
     const omitted = await filling.truncateIncompleteUnit();
     const { opened } = store;
-    const before = opened.seqAt(store.baseIndex);
     const state = { trim: filling.trim, last: opened.lastSeq };
     const deviations = until === null ? {} : deviationsAt(point, backups, state);
     await filling.end(deviations.idsFrom);
     const { identity, lastIndex, lastSeq: last } = opened;
     if (identity === null) throw new RestoreRefused('the backups hold no record');
     await store.savePromise(filling.promised(identity));
+    if (until === null) await dropExpired(store, backups.at(-1)?.header.first);
     return {
       log: logIdOf(identity),
       logName,
-      first: Math.max(opened.firstSeqAt(lastIndex), before + 1),
+      first: Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1),
       last,
       omitted,
       deviations,
@@ -211,4 +211,10 @@ async function fill(
   } finally {
     await store.close();
   }
+}
+
+/** Retention had given up the entries below `first` without a trim record. */
+async function dropExpired(store: LogStore, first = 1): Promise<void> {
+  const index = store.opened.indexOf(first - 1);
+  if (index !== null && index > store.baseIndex) await store.dropUpTo(index, true);
 }

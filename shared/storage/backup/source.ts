@@ -29,6 +29,8 @@ interface SourceParts {
     readonly outline: OutlineView;
     /** Index up to which records are known to be committed, and are durable here. */
     readonly commitIndex: number;
+    /** Seq of the first entry that readers see. Left out: the records say it. */
+    readonly firstVisible?: number;
   };
   readonly settings: { readonly nodeId: string; readonly logName: string };
   /** Called when a record is found to be damaged. */
@@ -86,7 +88,7 @@ export class BackupSource {
   async begin(since: Since | null, now: Date): Promise<Refusal | Begun> {
     const { store } = this.parts;
     const { nodeId: node, logName } = this.parts.settings;
-    const { outline, commitIndex: committed } = this.parts.view;
+    const { outline, commitIndex: committed, firstVisible = 1 } = this.parts.view;
     const { identity: log } = outline;
     const { baseIndex } = store;
     if (log === null || committed === 0) return { refused: 'nothing' };
@@ -96,7 +98,8 @@ export class BackupSource {
     const from = since?.index ?? baseIndex;
     const last = Math.max(committed, from);
     const { index, seq, epoch } = this.placeAt(last, 0);
-    const about = { log, logName, node, madeAt: now.toISOString() };
+    const first = Math.min(firstVisible, seq + 1);
+    const about = { log, logName, node, madeAt: now.toISOString(), ...(first > outline.firstSeqAt(last) && { first }) };
     try {
       const after = this.placeAt(from, await store.checksumAt(from));
       const snapshot = since === null && baseIndex > 0 ? await this.snapshotPiece(baseIndex, 0) : null;

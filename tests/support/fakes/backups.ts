@@ -8,9 +8,11 @@ export class FakeBackups extends BackupSource {
   constructor(
     readonly store: LogStore = new MemoryLogStore(),
     nodeId = 'secondary-1',
+    firstVisible = 1,
   ) {
     const view = {
       outline: store.opened,
+      firstVisible,
       get commitIndex() {
         return store.durableIndex;
       },

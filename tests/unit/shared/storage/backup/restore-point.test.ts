@@ -86,6 +86,15 @@ describe.each([false, true])('with sameLog %s', (sameLog) => {
 
   const TEN = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
 
+  it.each([8, 11])(
+    'entries below %i that expired without a record stay expired, unless a point is given',
+    async (first) => {
+      log = new FakeBackups(log.store, 'master', first);
+      expect(await restored(null)).toMatchObject({ first, last: 10, seqs: TEN.slice(first - 1), seqOfFirstId: 1 });
+      expect(await restored({ seq: 10 })).toMatchObject({ first: 1, seqs: TEN });
+    },
+  );
+
   it('a trim directly after the seq is undone', async () => {
     await log.append(source.trimRecord(11, 11));
     expect(await restored({ seq: 10 })).toMatchObject({ first: 1, seqs: TEN, seqOfFirstId: 1, deviations: {} });
