@@ -118,6 +118,31 @@ describe('full disks', () => {
   });
 });
 
+test.each([1, 2, 3])('a full node that cannot catch up lets the one that is ahead lead (seed %i)', (seed) => {
+  const cluster = ready({ seed, promotable: ['a', 'b', 'c'] });
+  const former = cluster.leader as string;
+  const [behind, ahead] = cluster.members.filter((node) => node !== former) as [string, string];
+  fill(cluster, [behind]);
+  append(cluster, 2, 5);
+  fill(cluster, [ahead]);
+  cluster.run(2_000);
+  cluster.kill(former);
+  cluster.runUntil('it takes trims', () => cluster.world.masterOf(ahead)?.machine.view.canTrim === true, 15_000);
+  expect(cluster.masterOf(ahead).view.epoch.epoch).toBeLessThan(10);
+});
+
+test.each([1, 2, 3])('a full node that is behind does not keep two returning ones from leading (seed %i)', (seed) => {
+  const cluster = ready({ seed, promotable: ['a', 'b', 'c'] });
+  fill(cluster, ['b']);
+  append(cluster, 2, 5);
+  cluster.run(2_000);
+  cluster.kill('a', 'c');
+  cluster.run(8_000);
+  cluster.start('a', 'c');
+  cluster.runUntil('a node leads', () => cluster.leader !== null, 10_000);
+  expect(cluster.masterOf(cluster.leader as string).view.epoch.epoch).toBeLessThan(10);
+});
+
 describe('a purge', () => {
   test('is confirmed when no disk has the entries, also after a plain trim of them', () => {
     const cluster = ready();

@@ -232,6 +232,15 @@ export class Elections {
       this.releaseLock(step, progress === OUTNUMBERED);
   }
 
+  /**
+   * The candidate cannot store the records that it lacks. If its disk is full, another claim would only
+   * keep the node that has them from being elected.
+   */
+  abandonCandidacy(step: Step): void {
+    this.state.becomeStandby();
+    if (!this.state.hasRoom && !this.state.force.keepsLock(step.now)) this.releaseLock(step);
+  }
+
   private releaseLock(step: Step, isOutnumbered = false): void {
     this.state.broker.giveUpLock();
     const facts = { epoch: this.view.epoch.epoch, waitingFor: this.view.waitingFor(step.now) };

@@ -227,7 +227,7 @@ export class MasterMachine {
     this.state.log.dropUnstored();
     this.state.pendingIds.clear();
     this.state.membership.followConfiguration();
-    if (this.state.claiming !== null) this.state.becomeStandby();
+    if (this.state.claiming !== null) this.elections.abandonCandidacy(step);
     this.state.reigning?.recount();
     this.state.reigning?.trims.dropAfter(durableIndex, event.what, step.out);
     if (this.view.outline.formatIndex === null) this.state.reigning?.upgrades.fail(event.what, step.out);
