@@ -1,5 +1,4 @@
 /** Creates the parts of a master and connects them: core, requests, broker edge and driver. */
-import type { LogReader } from '#http/reading/log-reader';
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
@@ -48,7 +47,7 @@ export function createParts(context: Context) {
   const { broker, outdated } = createBroker(core, context, late);
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
-  const stream = createStream(reader, context);
+  const stream = createStream(core, context);
   const trim = (before: number, way?: TrimWay): Promise<Trim> => operators.trim(before, stream?.published, way);
   const trace = traceTo(context.logger);
   const retention =
@@ -150,9 +149,10 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
 }
 
 /** The stream of committed entries; null when the settings ask for none. */
-function createStream(reader: LogReader, context: Context): CommittedStream | null {
+function createStream({ reader, view }: Core, context: Context): CommittedStream | null {
   const { committedStream: bounds } = context.settings;
-  return bounds === null ? null : new CommittedStream({ ...besideParts(context), reader, bounds });
+  const canTrim = (): boolean => view.canTrim;
+  return bounds === null ? null : new CommittedStream({ ...besideParts(context), reader, bounds, canTrim });
 }
 
 /** The queue that takes appends; null when the settings ask for none. */

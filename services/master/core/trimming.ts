@@ -2,9 +2,9 @@
  * Decides how a master gives up the beginning of the log: whether it may, when the trim point moves,
  * when a request is answered, and when its own store drops the records.
  *
- * A trim takes effect when its record is committed. Full disks may keep the record from a majority, so
- * then the trim point moves first (shared/protocol/log/trim-point.ts): the nodes drop what they hold,
- * and have room for the rest of the log. The request is still answered only after the commit.
+ * A trim takes effect when its record is committed. Full disks may keep the record from a majority, or
+ * this master from writing the snapshot that a member needs first. So then the trim point moves first
+ * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have room for the rest of the log. The request is still answered only after the commit.
  */
 import type { Promised } from '#protocol/promised';
 import type { Elections } from './elections';
@@ -49,10 +49,10 @@ export class Trimming {
   /** After every event of a reign. */
   proceed({ trims }: Reign, step: Step): void {
     if (trims.isEmpty) return;
-    const { log, promised, membership } = this.state;
+    const { log, promised } = this.state;
     // A trim that somebody waits for takes effect at once.
     if (trims.isCommitted(promised.commit, log.durableCommitIndex)) this.elections.saveCommit(step);
-    if (membership.lacksRoom) this.elections.learnTrim(log.outline.firstSeqAt(log.durableIndex), step);
+    if (this.view.isOutOfRoom) this.elections.learnTrim(log.outline.firstSeqAt(log.durableIndex), step);
     trims.finish((pending) => this.outcomeOf(pending, step.now), step.out);
   }
 
@@ -121,7 +121,7 @@ export class Trimming {
     const isLate = now - since >= WAIT_MS;
     const first = log.firstSeq;
     if (before > (isPurge ? log.recordedPurgeSeq : log.recordedFirstSeq))
-      return isLate && membership.lacksRoom ? this.stillFull(now) : null;
+      return isLate && this.view.isOutOfRoom ? this.stillFull(now) : null;
     if (!isPurge) return { outcome: 'done', first };
     const members = membership.members.filter((node) => table.purgedSeqOf(node) < before);
     const nodes = log.drops.purgedSeq < before ? [self.node, ...members] : members;
@@ -132,8 +132,8 @@ export class Trimming {
 
   private stillFull(now: number): Trim {
     const detail =
-      `The trim is not committed yet: it has freed too little on ${this.state.membership.full.join(', ')} to store ` +
-      'the entries before its record. Trim more, or enlarge the disk.';
+      `The trim is not committed yet: it has freed too little on ${this.view.fullNodes.join(', ')}. ` +
+      'Trim more, or enlarge the disk.';
     return refused('storage', detail, this.view.situation(now));
   }
 

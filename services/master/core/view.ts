@@ -205,9 +205,9 @@ export class MasterView extends ElectionView implements GateFacts {
    * keep the reign from opening.
    */
   get canTrim(): boolean {
-    const { reigning, isStopping, isLockedOut, membership } = this.state;
+    const { reigning, isStopping, isLockedOut } = this.state;
     if (reigning === null || isStopping || isLockedOut) return false;
-    return reigning.open || (reigning.isBegun && membership.lacksRoom);
+    return reigning.open || (reigning.isBegun && this.isOutOfRoom);
   }
 
   /** Requests that wait for their write concern. */

@@ -99,8 +99,10 @@ export class Replication {
   trimmed(message: MessageOf<'trimmed'>, out: SecondaryEffect[]): void {
     const { ballot, integrity, log } = this.parts;
     if (!ballot.isDurable || !ballot.follows(message)) return;
-    if (!integrity.agrees) integrity.recordTrimmed(message.baseIndex);
-    else log.takeSnapshot(message, this.parts.master.queue, out);
+    if (!integrity.agrees) return integrity.recordTrimmed(message.baseIndex);
+    // The answer shows that the logs match. A full disk has no room for the snapshot before it has dropped.
+    log.followTrimPoint(out);
+    log.takeSnapshot(message, this.parts.master.queue, out);
   }
 
   /** Compares the running checksums at the announced head, where both are known. */

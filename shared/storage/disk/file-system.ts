@@ -175,7 +175,12 @@ class NodeDirectory implements OpenDirectory {
 /** The file system of the machine, through node:fs. Files are created with mode 0640. */
 export const nodeFileSystem: FileSystem = {
   async makeDirectory(path) {
-    const first = await fs.promises.mkdir(path, { recursive: true });
+    // A recursive mkdir reports a full disk as ENOENT; a plain one has the real error.
+    const first = await fs.promises.mkdir(path, { recursive: true }).catch(async (error: unknown) => {
+      if (errorCode(error) !== 'ENOENT') throw error;
+      await fs.promises.mkdir(path);
+      return path;
+    });
     if (first === undefined) return;
     for (let at = resolve(path); at.length >= resolve(first).length; at = dirname(at)) {
       await nodeFileSystem.syncDirectory(dirname(at));

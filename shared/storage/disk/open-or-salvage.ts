@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
 import { decodeRecord, RecordError } from '#protocol/record';
 import { StorageError } from '../log-store';
-import { damagedFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
+import { damagedFault, fatalFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
 import { NO_BASE, readBase } from './base';
 import type { FileSystem } from './file-system';
@@ -114,15 +114,13 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
 }
 
 /** If the disk refuses a write, `work` is repeated with the room of the ballast. */
-async function withBallast<T>({ room }: DiskOptions, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (cause) {
+function withBallast<T>({ room }: DiskOptions, work: () => Promise<T>): Promise<T> {
+  const classified = (cause: unknown): Promise<never> => {
     const fault = storageFault('the store could not be repaired', cause);
-    if (!isOutOfSpace(fault) || isFailedSync(fault.cause)) throw cause;
-    await room.recordFault(fault);
-    return work();
-  }
+    if (!isOutOfSpace(fault)) return Promise.reject(cause);
+    return Promise.reject(isFailedSync(fault.cause) ? fatalFault('the store could not be synced', fault.cause) : fault);
+  };
+  return room.spend(() => work().catch(classified), true);
 }
 
 function replacedBy({ why, what, folder }: Change, { directory }: StorePlace, { store }: OpenedDiskStore): Replaced {

@@ -8,15 +8,15 @@
  * much is free (no blocks at all, as some FUSE and shared folders report, or an error) has no
  * minimum.
  *
- * A disk that refuses a write is *exhausted*: its ballast is released, and no entry is taken until
- * the ballast is back.
+ * A disk that refuses a write is *exhausted*: it takes no entry until the ballast is complete and as much
+ * again is free. Only the writes of a vote, a trim or a repair spend the ballast, and only when they fail.
  */
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
 import type { Shortage } from '../log-store';
 import { isOutOfSpace, tooLittleRoom } from '../storage-fault';
-import type { Ballast } from './ballast';
+import { BALLAST_FILES, type Ballast } from './ballast';
 
 const MEASURE_MS = 1_000;
 /** A shortage ends this far above the minimum, so that it does not come and go with each append. */
@@ -34,8 +34,13 @@ export interface Room {
   readonly shortage: Shortage | null;
   /** Throws a `StorageError` `full` when entries of so many bytes are not to be written now. */
   take(bytes: number, mayUseReserve?: boolean): void;
-  /** A write has failed. If the disk is full, the ballast is gone when this resolves. */
-  recordFault(fault: unknown): Promise<void>;
+  /** A write has failed. */
+  recordFault(fault: unknown): void;
+  /**
+   * Runs `work`, and again with a further part of the ballast each time that the disk refuses it.
+   * @param isLarge it gets all of the ballast of an exhausted disk at once
+   */
+  spend<T>(work: () => Promise<T>, isLarge?: boolean): Promise<T>;
   /** Ends the measurements. */
   close(): Promise<void>;
 }
@@ -44,7 +49,8 @@ export interface Room {
 export const UNLIMITED: Room = {
   shortage: null,
   take: () => undefined,
-  recordFault: async () => undefined,
+  recordFault: () => undefined,
+  spend: (work) => work(),
   close: async () => undefined,
 };
 
@@ -62,23 +68,25 @@ interface RoomOptions {
 /** Resolves with the room of the folder's disk, measured once. Never rejects. */
 export async function watchRoom(options: RoomOptions): Promise<Room> {
   const room = new MeasuredRoom(options);
-  await room.measure();
+  await room.start();
   return room;
 }
 
-/** Releases the ballast of an exhausted disk, so that the folder can be locked. Never rejects. */
+/** Releases a part of the ballast of an exhausted disk, so that the folder can be locked. Never rejects. */
 export async function makeRoomToOpen(directory: string, ballast: Ballast): Promise<void> {
-  if ((await freeBytesOf(directory).catch(() => Number.POSITIVE_INFINITY)) < EXHAUSTED_BYTES) await ballast.release();
+  if ((await usableBytesOf(directory).catch(() => Number.POSITIVE_INFINITY)) < EXHAUSTED_BYTES)
+    await ballast.release(2);
 }
 
 class MeasuredRoom implements Room {
   shortage: Shortage | null = null;
   private freeBytes = Number.POSITIVE_INFINITY;
   private refusedBytes = 0;
-  private hasBallast = false;
   private isExhausted = false;
+  /** Number of the works that may spend the ballast now. */
+  private spending = 0;
   /** The last change of the ballast; they are made one after the other. */
-  private balancing: Promise<void> = Promise.resolve();
+  private balancing: Promise<unknown> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;
   private isClosed = false;
 
@@ -96,45 +104,62 @@ class MeasuredRoom implements Room {
     this.freeBytes = left;
   }
 
-  async recordFault(fault: unknown): Promise<void> {
-    if (isOutOfSpace(fault) && !this.isClosed) await this.inOrder(() => this.exhaust());
+  recordFault(fault: unknown): void {
+    if (isOutOfSpace(fault)) this.exhaust();
   }
 
-  close(): Promise<void> {
+  async spend<T>(work: () => Promise<T>, isLarge = false): Promise<T> {
+    const release = (): Promise<boolean> => this.inOrder((ballast) => ballast.release(isLarge ? BALLAST_FILES : 1));
+    this.spending += 1;
+    try {
+      if (isLarge && this.isExhausted) await release();
+      for (;;) {
+        try {
+          return await work();
+        } catch (fault) {
+          this.recordFault(fault);
+          if (!isOutOfSpace(fault) || !(await release())) throw fault;
+        }
+      }
+    } finally {
+      this.spending -= 1;
+    }
+  }
+
+  async close(): Promise<void> {
     this.isClosed = true;
     clearTimeout(this.timer);
-    return this.balancing;
+    await this.balancing;
+  }
+
+  /** Without the ballast, entries would take the room that a trim needs. */
+  async start(): Promise<void> {
+    this.isExhausted = !(await this.options.ballast.hold(false));
+    await this.measure();
   }
 
   /** Measures now, and again and again until `close`. The timer does not keep the process alive. */
-  async measure(): Promise<void> {
-    const { directory, measure = freeBytesOf, freeBytesMin } = this.options;
-    await this.inOrder(() => this.holdBallast());
+  private async measure(): Promise<void> {
+    const { directory, measure = usableBytesOf, freeBytesMin } = this.options;
+    if (this.isExhausted && this.spending === 0)
+      this.isExhausted = !(await this.inOrder((ballast) => ballast.hold(true)));
     this.freeBytes = await measure(directory).catch(() => Number.POSITIVE_INFINITY);
     if (this.isClosed) return;
-    if (this.freeBytes < EXHAUSTED_BYTES) await this.inOrder(() => this.exhaust());
+    this.isExhausted ||= this.freeBytes < EXHAUSTED_BYTES;
     const needed = freeBytesMin + (this.shortage === null ? 0 : Math.max(RESUME_BYTES, this.refusedBytes));
     this.become(this.isExhausted || (freeBytesMin > 0 && this.freeBytes < needed) ? this.facts() : null);
-    if (!this.isClosed) this.timer = setTimeout(() => void this.measure(), MEASURE_MS).unref();
+    this.timer = setTimeout(() => void this.measure(), MEASURE_MS).unref();
   }
 
-  private inOrder(change: () => Promise<void>): Promise<void> {
-    this.balancing = this.balancing.then(change);
-    return this.balancing;
+  private inOrder(change: (ballast: Ballast) => Promise<boolean>): Promise<boolean> {
+    const changed = this.balancing.then(() => change(this.options.ballast));
+    this.balancing = changed;
+    return changed;
   }
 
-  private async holdBallast(): Promise<void> {
-    if (this.hasBallast || this.isClosed) return;
-    this.hasBallast = await this.options.ballast.hold();
-    // Without it, entries would take the room that a trim needs.
-    this.isExhausted = !this.hasBallast;
-  }
-
-  private async exhaust(): Promise<void> {
+  private exhaust(): void {
     this.isExhausted = true;
-    this.hasBallast = false;
-    this.become(this.facts());
-    await this.options.ballast.release();
+    if (!this.isClosed) this.become(this.facts());
   }
 
   private facts(): Shortage {
@@ -148,6 +173,12 @@ class MeasuredRoom implements Room {
     if (shortage === null) this.refusedBytes = 0;
     if (isChange) this.options.onChange(shortage);
   }
+}
+
+/** As `freeBytesOf`, but 0 when no file can be created. */
+async function usableBytesOf(directory: string): Promise<number> {
+  const { files, ffree } = await statfs(directory);
+  return files > 0 && ffree === 0 ? 0 : freeBytesOf(directory);
 }
 
 /**

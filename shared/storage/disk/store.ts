@@ -11,10 +11,11 @@
  * Files in the folder: `store.json`, `promise.json`, `begin`, `renew` (files.ts), `base.json` (where
  * the log begins, if not at record 1), `synced` (the
  * marker), `0000000000000001.log` … (segments), `ids/` and `streams/` (indexes.ts),
- * `checkpoint.json`, `lock`, `ballast` (ballast.ts), set-aside folders (set-aside/),
+ * `checkpoint.json`, `lock`, `ballast/` (ballast.ts), set-aside folders (set-aside/),
  * `repair.json` during a repair (repair/) and `salvage.json` while a snapshot is installed (salvage.ts).
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Distribution } from '#process/distribution';
 import type { EntryContent } from '#protocol/entry';
 import type { LogOutline } from '#protocol/log/outline';
@@ -186,7 +187,11 @@ export class DiskLogStore implements LogStore {
 
   async savePromise(promised: Promised): Promise<void> {
     const check = () => checkExtends(this.promised.identity, promised.identity);
-    return this.keep('the hard state could not be made durable', (files) => files.save(promised), check);
+    const isEssential = () => !differsInEntriesOnly(this.promised, promised, this.outline);
+    return this.keep('the hard state could not be made durable', (files) => files.save(promised), {
+      check,
+      isEssential,
+    });
   }
 
   renew(): Promise<void> {
@@ -209,7 +214,10 @@ export class DiskLogStore implements LogStore {
     const { commit } = this.promised;
     if (index > commit)
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
-    await this.orFault('the beginning of the log could not be removed', () => this.dropping.dropUpTo(index, isExact));
+    const what = 'the beginning of the log could not be removed';
+    const drop = () => this.orFault(what, () => this.dropping.dropUpTo(index, isExact));
+    // The ballast is for drops that free something.
+    await this.parts.room.spend(drop, isExact && index > this.baseIndex);
   }
 
   async tendSetAside(peer: PeerLog | null): Promise<void> {
@@ -250,6 +258,7 @@ export class DiskLogStore implements LogStore {
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
     this.checkWritable();
+    if (piece.offset === 0) this.parts.room.take(piece.size, true);
     return this.orFault('the snapshot could not be stored', () => this.snapshots.take(piece));
   }
 
@@ -344,16 +353,17 @@ export class DiskLogStore implements LogStore {
   private async keep(
     fails: string,
     change: (files: StoreFiles) => Promise<void>,
-    check: () => void = () => undefined,
+    { check = (): void => undefined, isEssential = (): boolean => true } = {},
   ): Promise<void> {
     this.checkWritable();
+    const { files, room } = this.parts;
     const keeping = this.keeping.then(async () => {
       if (this.writer.failure !== null) throw this.writer.failure;
       check();
       try {
-        await change(this.parts.files);
+        await (isEssential() ? room.spend(() => change(files)) : change(files));
       } catch (cause) {
-        await this.parts.room.recordFault(cause);
+        room.recordFault(cause);
         const fault = isPassing(cause) ? cause : fatalFault(fails, cause);
         if (fault.fatal) this.writer.fail(fault);
         throw fault;
@@ -397,7 +407,7 @@ export class DiskLogStore implements LogStore {
     } catch (cause) {
       const fault = storageFault(what, cause);
       this.wasRefusedRoom ||= isOutOfSpace(fault);
-      await this.parts.room.recordFault(fault);
+      this.parts.room.recordFault(fault);
       throw fault;
     }
   }
@@ -434,6 +444,12 @@ export class DiskLogStore implements LogStore {
   }
 }
 
+/** Whether the hard state only says that further entries are committed, which can wait for room. */
+function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutline): boolean {
+  const withControls = ({ commit, ...rest }: Promised) => ({ ...rest, controls: commit - outline.seqAt(commit) });
+  return isDeepStrictEqual(withControls(saved), withControls(next));
+}
+
 /**
  * Truncates the indexes before the records, so that a key never answers for a record that took
  * another's place, and removes before both a checkpoint of what is truncated.
@@ -447,11 +463,11 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts): 
       return log.running;
     },
     takeRoom: (bytes, mayUseReserve) => room.take(bytes, mayUseReserve),
-    async appendGroup(group) {
+    async appendGroup(group, isControl) {
       try {
-        await log.appendGroup(group);
+        await (isControl ? room.spend(() => log.appendGroup(group)) : log.appendGroup(group));
       } catch (error) {
-        await room.recordFault(error);
+        room.recordFault(error);
         throw error;
       }
       checkpoints.note(group.bytes.length);

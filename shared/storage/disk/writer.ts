@@ -25,7 +25,8 @@ export interface GroupTarget {
   readonly running: number;
   /** As `Room.take`. */
   takeRoom(bytes: number, mayUseReserve: boolean): void;
-  appendGroup(group: EncodedGroup): Promise<void>;
+  /** @param isControl the group has only control records */
+  appendGroup(group: EncodedGroup, isControl: boolean): Promise<void>;
   truncateAfter(index: number): Promise<void>;
 }
 
@@ -162,8 +163,9 @@ export class GroupWriter {
       for (const { prepared } of group) for (const work of prepared) await work;
       const encoded = encodeGroup(group, this.target.running);
       const mayUseReserve = group.every((append) => append.mayUseReserve);
-      if (encoded !== null && group.some(hasEntry)) this.target.takeRoom(encoded.bytes.length, mayUseReserve);
-      if (encoded !== null) await this.target.appendGroup(encoded);
+      const isControl = !group.some(hasEntry);
+      if (encoded !== null && !isControl) this.target.takeRoom(encoded.bytes.length, mayUseReserve);
+      if (encoded !== null) await this.target.appendGroup(encoded, isControl);
     } catch (cause) {
       this.refuse(group, cause);
       return;

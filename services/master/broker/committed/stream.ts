@@ -45,6 +45,8 @@ const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
 interface CommittedStreamOptions {
   readonly reader: Pick<LogReader, 'position' | 'outline' | 'foreign' | 'read' | 'whenVisible'>;
+  /** Whether the master takes trims. They wait for the stream, even if full disks keep the reign from opening. */
+  readonly canTrim?: () => boolean;
   readonly topology: Pick<Topology, 'committedStream'>;
   readonly bounds: StreamBounds;
   readonly trace: Trace;
@@ -105,8 +107,8 @@ export class CommittedStream implements SessionWork {
 
   /** Only while it reigns, the entries that are committed at this node are those of the log. */
   private get reigns(): boolean {
-    const { reader } = this.options;
-    return reader.position().logHead !== null && reader.foreign() === null;
+    const { reader, canTrim } = this.options;
+    return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
   }
 
   /** Resolves when the reign is over. */

@@ -58,10 +58,16 @@ export class Snapshots {
     if (taken === null || taken.baseIndex !== baseIndex || taken.size !== size) return { next: 0, outline: null };
     if (offset !== taken.next || crc32(bytes) !== crc) return { next: taken.next, outline: null };
     const { fileSystem, directory } = this.place;
-    const file = await fileSystem.open(join(directory, SNAPSHOT_IN), offset === 0 ? 'create' : 'write');
+    const path = join(directory, SNAPSHOT_IN);
+    const file = await fileSystem.open(path, offset === 0 ? 'create' : 'write');
     try {
       await file.write(bytes, offset);
       if (offset + bytes.length === size) await file.sync();
+    } catch (error) {
+      // The part that has come would keep the room that a drop needs.
+      this.taken = null;
+      await fileSystem.remove(path).catch(() => undefined);
+      throw error;
     } finally {
       await file.close();
     }

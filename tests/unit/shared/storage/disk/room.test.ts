@@ -12,7 +12,7 @@ const MIB = 2 ** 20;
 const FULL = { status: 'rejected', reason: { code: 'full', fatal: false } };
 const tooFull = expect.objectContaining({ code: 'full', fatal: false });
 
-const NO_BALLAST = { hold: async () => true, release: async () => undefined };
+const NO_BALLAST = { hold: async () => true, release: async () => false };
 
 afterEach(() => {
   jest.useRealTimers();
@@ -23,7 +23,7 @@ describe('the free space of a disk', () => {
   let free: number;
   let changes: (Shortage | null)[];
   let room: Room;
-  let hasBallast: boolean;
+  let files: number;
 
   async function start(freeBytes: number, freeBytesMin = MIB): Promise<void> {
     jest.useFakeTimers();
@@ -34,11 +34,13 @@ describe('the free space of a disk', () => {
       freeBytesMin,
       ballast: {
         hold: async () => {
-          hasBallast = free >= MIB / 2;
-          return hasBallast;
+          if (free >= MIB / 2) files = 8;
+          return free >= MIB / 2;
         },
-        release: async () => {
-          hasBallast = false;
+        release: async (count) => {
+          const had = files;
+          files = Math.max(0, files - count);
+          return had > 0;
         },
       },
       onChange: (shortage) => changes.push(shortage),
@@ -94,29 +96,33 @@ describe('the free space of a disk', () => {
     expect(() => room.take(1, true)).toThrow(tooFull);
   });
 
-  test.each(['ENOSPC', 'EDQUOT'])('%s releases the ballast, and no entry is taken until it is back', async (code) => {
+  const refusal = (code: string) => fullFault('x', Object.assign(new Error(code), { code }));
+
+  test.each(['ENOSPC', 'EDQUOT'])('after %s it takes no entry until there is room to spare', async (code) => {
     await start(MIB, 0);
     free = MIB / 4;
-    await room.recordFault(fullFault('x', Object.assign(new Error(code), { code })));
+    room.recordFault(refusal(code));
     await second();
-    expect(hasBallast).toBe(false);
     expect(() => room.take(1, true)).toThrow(tooFull);
     free = MIB;
     await second();
-    expect([hasBallast, room.shortage]).toEqual([true, null]);
+    expect(room.shortage).toBeNull();
   });
 
   test('is not short for want of a file descriptor', async () => {
     await start(MIB, 0);
-    await room.recordFault(fullFault('x', Object.assign(new Error('EMFILE'), { code: 'EMFILE' })));
-    expect([hasBallast, room.shortage]).toEqual([true, null]);
+    await expect(room.spend(() => Promise.reject(refusal('EMFILE')))).rejects.toEqual(tooFull);
+    expect([files, room.shortage]).toEqual([8, null]);
   });
 
-  test('releases the ballast when another program has filled the disk', async () => {
+  test('keeps the ballast from other programs, and spends as much of it as a write needs', async () => {
     await start(2 * MIB);
     free = 0;
     await second();
-    expect(hasBallast).toBe(false);
+    expect([files, room.shortage?.freeBytes]).toEqual([8, 0]);
+    expect(await room.spend(async () => (files > 6 ? Promise.reject(refusal('ENOSPC')) : files))).toBe(6);
+    expect(await room.spend(async () => files, true)).toBe(0);
+    await expect(room.spend(() => Promise.reject(refusal('ENOSPC')))).rejects.toEqual(tooFull);
   });
 
   test('is measured no more when it is closed', async () => {
@@ -178,4 +184,18 @@ test('a store without room refuses entries, and takes promises, control records 
 test.each([{ bsize: 1_048_576, frsize: 4096 }, { bsize: 4096 }])('free blocks have 4 KiB with %j', async (sizes) => {
   const statfs = jest.spyOn(fs, 'statfs').mockResolvedValue({ blocks: 100, bavail: 10, ...sizes } as never);
   expect(await freeBytesOf(tmpdir()).finally(() => statfs.mockRestore())).toBe(40_960);
+});
+
+test('a store spends the ballast on votes and control records, but not on entries or their commit', async () => {
+  const spend = jest.fn((work) => work());
+  const store = await storeOn(CrashingFileSystem.empty(), { room: { ...UNLIMITED, spend } });
+  const source = new RecordSource();
+  const spends = async (write: Promise<void>) => {
+    await write;
+    return spend.mock.calls.splice(0).length > 0;
+  };
+  const save = (change: object) => spends(store.savePromise({ ...store.promised, ...change }));
+  expect(await spends(store.append([source.epochRecord()]))).toBe(true);
+  expect(await spends(store.append(source.entries(2)))).toBe(false);
+  expect([await save({ commit: 1 }), await save({ commit: 3 }), await save({ epoch: 2 })]).toEqual([true, false, true]);
 });

@@ -38,10 +38,12 @@ test('a full disk is repaired with the room of the ballast', async () => {
   const { fileSystem } = await written(LARGE);
   flipEntry(fileSystem, 20);
   fileSystem.room = 0;
-  const recordFault = async (): Promise<void> => {
-    fileSystem.room += ROOM;
-  };
-  expect((await repaired(fileSystem, { room: { ...UNLIMITED, recordFault } })).opened.lastSeq).toBe(19);
+  const spend = <T>(work: () => Promise<T>): Promise<T> =>
+    work().catch(() => {
+      fileSystem.room += ROOM;
+      return work();
+    });
+  expect((await repaired(fileSystem, { room: { ...UNLIMITED, spend } })).opened.lastSeq).toBe(19);
 });
 
 test.each(KINDS)('a crash at any step (%s) loses no intact entry and no trimmed key', async (kind) => {
