@@ -326,7 +326,8 @@ export class MasterMachine {
   private receiveFromMember(message: MemberMessage, { replyTo, mayBeOvertaken = false }: Received, step: Step): void {
     const { reigning } = this.state;
     this.state.membership.table.recordHeard(step.now, message, step.out);
-    if (replyTo !== null) this.state.announcer.inboxes.record(message.node, replyTo);
+    const isAnswer = message.type !== 'heartbeat' && message.type !== 'join';
+    if (replyTo !== null) this.state.announcer.inboxes.record(message.node, replyTo, isAnswer);
     if (message.type === 'join') this.recordJoin(message, mayBeOvertaken, step);
     if ((message.type === 'join' || message.type === 'heartbeat') && replyTo !== null)
       this.leading.renew(message, replyTo, step);

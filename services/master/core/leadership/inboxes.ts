@@ -5,15 +5,19 @@
  * such a queue, credit flow blocks the sender's whole connection for seconds.
  */
 
-/** A live member sends a heartbeat long before it has received so many. */
+/** A live member sends an ack long before it has received so many. */
 const UNANSWERED_MAX = 100;
+/** A member that cannot receive goes on sending heartbeats, so each allows only what an idle master sends. */
+const HEARTBEAT_CREDIT = 6;
 
 export class Inboxes {
   private readonly known = new Map<string, { readonly queue: string; unanswered: number }>();
 
-  /** A member has sent a message, and wants answers in `queue`. */
-  record(node: string, queue: string): void {
-    this.known.set(node, { queue, unanswered: 0 });
+  /** A member has sent a message, and wants answers in `queue`. `isAnswer`: it shows that the member receives. */
+  record(node: string, queue: string, isAnswer: boolean): void {
+    const former = this.known.get(node);
+    const unanswered = isAnswer || former?.queue !== queue ? 0 : Math.max(0, former.unanswered - HEARTBEAT_CREDIT);
+    this.known.set(node, { queue, unanswered });
   }
 
   /** Returns the queues that may get one more message, and counts it. Forgets former members. */
