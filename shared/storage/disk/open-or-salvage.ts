@@ -115,10 +115,10 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
 
 /** If the disk refuses a write, `work` is repeated with the room of the ballast. */
 function withBallast<T>({ room }: DiskOptions, work: () => Promise<T>): Promise<T> {
-  const classified = (cause: unknown): Promise<never> => {
+  const classified = (cause: unknown): never => {
     const fault = storageFault('the store could not be repaired', cause);
-    if (!isOutOfSpace(fault)) return Promise.reject(cause);
-    return Promise.reject(isFailedSync(fault.cause) ? fatalFault('the store could not be synced', fault.cause) : fault);
+    if (!isOutOfSpace(fault)) throw cause;
+    throw isFailedSync(fault.cause) ? fatalFault('the store could not be synced', fault.cause) : fault;
   };
   return room.spend(() => work().catch(classified), true);
 }

@@ -127,7 +127,7 @@ describe('the free space of a disk', () => {
 
   test('is measured no more when it is closed', async () => {
     await start(2 * MIB);
-    room.close();
+    await room.close();
     free = 0;
     await second();
     expect(room.shortage).toBeNull();
@@ -143,11 +143,11 @@ test.each([
   const options = { directory: tmpdir(), freeBytesMin: 2 ** 53, ballast: NO_BALLAST, onChange: () => undefined };
   const unknown = await watchRoom(options);
   expect(() => unknown.take(1)).not.toThrow();
-  unknown.close();
+  await unknown.close();
   jest.restoreAllMocks();
   const known = await watchRoom(options);
   expect(() => known.take(1)).toThrow(tooFull);
-  known.close();
+  await known.close();
 });
 
 test('a store without room refuses entries, and takes promises, control records and cuts', async () => {
