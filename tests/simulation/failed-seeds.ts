@@ -50,4 +50,8 @@ export const FAILED_SEEDS: readonly number[] = [
   90856115,
   // A lagging learner stayed ready until the next heartbeat, while the master took it for unready.
   712250047, 712254385,
+  // Heartbeats of members that could not receive kept read rounds flowing to them, until the master was blocked.
+  12003383,
+  // A standby took over among full disks, and knew too little of the commit index to trim.
+  20000017, 22004596,
 ];

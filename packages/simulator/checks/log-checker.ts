@@ -231,7 +231,9 @@ export class LogChecker implements Watcher {
   /** The highest trim point that the disk has saved, as far as the entries below it are committed there. */
   private pointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.tracedOf(disk);
-    return Math.min(this.points.get(disk) ?? 1, outline.seqAt(savedCommit) + 1);
+    // A folder from elsewhere brings its own.
+    const point = Math.max(this.points.get(disk) ?? 1, disk.promised.trimmed?.first ?? 1);
+    return Math.min(point, outline.seqAt(savedCommit) + 1);
   }
 
   private checkBeginning({ node, shown: { first }, disk }: SimProcess): void {

@@ -17,7 +17,7 @@ interface ReporterParts {
   /** The epoch followed, which every message names. */
   readonly following: { readonly id: Sender };
   /** The queue that messages go to; null: the one under the lock's name. */
-  readonly master: { readonly queue: string | null };
+  readonly master: { readonly queue: string | null; readonly needsReserve?: boolean };
   /** This node may become the master. */
   readonly promotable: boolean;
 }
@@ -112,8 +112,9 @@ export class Reporter {
     const checksum = log.checksumAt(index);
     const said = differsAt !== null ? { differsAt } : checksum !== null ? { checksum } : {};
     const { purgedSeq: purged } = log.drops;
-    const full = this.hasRoom ? {} : ({ full: true, commit: log.advertisedCommit } as const);
-    const disk = { ...full, ...(purged > 1 && { purged }) };
+    const isFull = !this.hasRoom;
+    const commit = isFull || this.parts.master.needsReserve ? { commit: log.advertisedCommit } : {};
+    const disk = { ...(isFull && { full: true as const }), ...commit, ...(purged > 1 && { purged }) };
     const facts = { buffered: 0, httpUrl: this.httpUrl, ...said, ...disk, ...this.abilities };
     out.push({ do: 'send', to, message: { type: 'heartbeat', ...this.position(index), ...facts } });
   }

@@ -102,7 +102,7 @@ export const wireSchemas = {
     differsAt: position.optional(),
     /** The sender's disk takes no further entries. */
     full: z.literal(true).optional(),
-    /** With `full`: the sender's commit index. A new master may not know it, and can trim only what is committed. */
+    /** While disks are full: the sender's commit index. A new master may not know it, and needs it to trim. */
     commit: position.optional(),
     /** No entry below this seq is in the sender's folder. Left out: 1, or an earlier release. */
     purged: position.optional(),
