@@ -159,6 +159,7 @@ class MeasuredRoom implements Room {
 
   private exhaust(): void {
     this.isExhausted = true;
+    this.freeBytes = 0;
     if (!this.isClosed) this.become(this.facts());
   }
 

@@ -139,6 +139,19 @@ test('the only copy outlives a force, later repairs and a full disk, until an op
   expect(store.losses).toEqual([]);
 });
 
+test('what a force has abandoned goes with the first purge of a later entry, whatever its seqs', async () => {
+  const { fileSystem, source, records } = await written();
+  flipEntry(fileSystem, 20);
+  const store = await repaired(fileSystem);
+  source.backTo(records[store.durableIndex - 1] ?? null);
+  await store.append([source.epochRecord(), source.forcedRecord([]), ...source.entries(2)]);
+  await store.savePromise({ ...store.promised, identity: `${LOG}/${source.reign}`, commit: source.index });
+  await store.dropUpTo(source.index - 2, true);
+  expect([textsIn(fileSystem), store.losses.length]).toEqual([seqsFrom(20), 1]);
+  await store.dropUpTo(source.index - 1, true);
+  expect([foldersIn(fileSystem), store.losses]).toEqual([[], []]);
+});
+
 test('a node that needs room frees exactly what its peer holds', async () => {
   const { fileSystem } = await written({ segmentBytes: 1e6, padding: 1_000 });
   flipEntry(fileSystem, 2);
