@@ -36,12 +36,16 @@ export class KeyStore {
     return text === TOMBSTONE ? null : Buffer.from(text, 'hex');
   }
 
-  /** Safe to repeat. The link from the person goes last, so that a repetition still finds the key. */
+  /**
+   * Safe to repeat. The link from the person goes last, so that a repetition still finds the key.
+   * @returns {Promise<boolean>} false if the person has no key
+   */
   async erase(person) {
     const id = await this.#idOf(person);
     if (id !== null) await this.#write(this.#path('key', id), TOMBSTONE, rename);
     await rm(this.#path('person', person), { force: true });
     await synced(this.folder, 'r');
+    return id !== null;
   }
 
   #idOf(person) {

@@ -42,7 +42,7 @@ async function set(person, field, value) {
 }
 
 async function erase(person) {
-  await keys.erase(person);
+  if (!(await keys.erase(person))) throw new Error(`${person} has no key: misspelled, or erased already`);
   console.log('erased');
 }
 

@@ -110,6 +110,7 @@ it('an erased person returns without the old events, and a lost key store is no 
   await profiles('set bob city Rome');
   const bob = 'bob: {"city":"Rome"}\n';
   expect(await profiles('rebuild')).toBe(`ann@example: {"phone":"555-0100"}\n${bob}erased events: 0\n`);
+  expect(await profiles('erase anne@example')).toMatch(/^anne@example has no key/);
   expect(await profiles('erase ann@example')).toBe('erased\n');
   await profiles('set ann@example city Oslo');
   expect(await profiles('rebuild')).toBe(`${bob}ann@example: {"city":"Oslo"}\nerased events: 2\n`);
