@@ -10,7 +10,7 @@ const [GREEN, YELLOW, RED, PLAIN] = ['\u001b[32m', '\u001b[33m', '\u001b[31m', '
 /** States in which nothing is to be done. */
 const GOOD = ['ok', 'Healthy', 'complete'];
 const DOUBTFUL = ['degraded', 'Suspected', 'warning'];
-const BAD = ['unreachable', 'Unhealthy', 'recovering', 'read-only', 'fault'];
+const BAD = ['unreachable', 'Unhealthy', 'recovering', 'read-only', 'full', 'fault'];
 
 export class Output {
   constructor(

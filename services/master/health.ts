@@ -57,7 +57,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
   const readOnly = view.refusal(now) !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
-  const { fullNodes: full } = view;
+  const { fullNodes: full, unpurged } = view;
   const { format } = view.outline;
   const fenced = format === 3 ? view.olderNodes(now) : [];
   const outdated = [...new Set([...parts.outdated, ...fenced])];
@@ -94,6 +94,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     ...(settings.retention === null ? {} : { retention: settings.retention }),
     ...(shortage === null ? {} : { storage: shortage }),
     ...(full.length > 0 ? { full } : {}),
+    ...(unpurged.length > 0 ? { unpurged } : {}),
     ...(unsurvivable === null ? {} : { unsurvivable }),
     ...(outdated.length > 0 ? { outdated } : {}),
     ...(status === 'recovering' ? { waitingFor: view.waitingFor(now) } : {}),

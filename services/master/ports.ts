@@ -121,6 +121,8 @@ export interface MasterHealth {
   readonly storage?: Shortage;
   /** The nodes whose disks take no further entries, this one included; left out: none. */
   readonly full?: readonly string[];
+  /** The members that have not confirmed the last purge to this master; left out: none. */
+  readonly unpurged?: readonly string[];
   readonly unsurvivable?: Unsurvivable;
   /** Nodes that hold another log, members or not. */
   readonly foreign: readonly { readonly id: string; readonly log: string | null; readonly lastSeq: number }[];

@@ -49,7 +49,7 @@ export function secondaryHealth({
     node,
     role: 'secondary',
     version: VERSION,
-    status,
+    status: status === 'ok' && shortage !== null ? 'full' : status,
     log: identity === null ? null : logIdOf(identity),
     ...foreign,
     format: view.outline.format,

@@ -30,7 +30,8 @@ export class SecondaryReporter {
       atMs: this.clock.timeOf(now),
       role: 'secondary',
       httpUrl: httpUrl(),
-      status: health.status,
+      // `trouble` names a full disk.
+      status: health.status === 'full' ? 'ok' : health.status,
       log: health.log,
       epoch: health.epoch,
       first: health.first,

@@ -23,6 +23,7 @@ interface Details extends Health {
   readonly storage?: unknown;
   readonly losses?: readonly string[];
   readonly full?: readonly string[];
+  readonly unpurged?: readonly string[];
   readonly broker: {
     readonly connected: boolean;
     readonly blocked: boolean;
@@ -158,6 +159,8 @@ function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
       yield ['warning', `${name} ${has}: below ${sizeOf(disk.freeBytesMin)} it refuses appends.`];
   }
   for (const { name, health } of nodes) for (const loss of health.losses ?? []) yield ['fault', `${name}: ${loss}.`];
+  for (const node of nodes.flatMap(({ health }) => health.unpurged ?? []))
+    yield ['warning', `${node} has not confirmed the last purge, and may still hold the entries.`];
   for (const node of full) yield ['fault', `${node} has a full disk: ${FULL}`];
 }
 

@@ -191,6 +191,13 @@ export class MasterView extends ElectionView implements GateFacts {
     return hasRoom ? membership.full : [self.node, ...membership.full];
   }
 
+  /** The members that have not confirmed the purge which an operator ordered last. */
+  get unpurged(): readonly string[] {
+    const { log, membership } = this.state;
+    if (this.phaseName !== 'reigning') return [];
+    return this.members.filter((node) => membership.table.purgedSeqOf(node) < log.recordedPurgeSeq);
+  }
+
   get isOutOfRoom(): boolean {
     return !this.state.hasRoom || this.state.membership.lacksRoom;
   }

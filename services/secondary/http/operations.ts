@@ -21,7 +21,17 @@ const HEALTH = z
     node: z.string(),
     role: z.literal('secondary'),
     version: z.string().describe('The release of this program.'),
-    status: z.enum(['ok', 'catching-up', 'joining', 'disconnected', 'passive', 'removed', 'foreign', 'differs']),
+    status: z.enum([
+      'ok',
+      'full',
+      'catching-up',
+      'joining',
+      'disconnected',
+      'passive',
+      'removed',
+      'foreign',
+      'differs',
+    ]),
     log: z.string().nullable().describe("The log's id; null: none yet."),
     format: LOG_FORMAT,
     foreign: z

@@ -17,7 +17,8 @@ export interface SecondaryHealth {
   readonly role: 'secondary';
   /** Release of this program. */
   readonly version: string;
-  readonly status: SecondaryStatus;
+  /** `full`: as `ok`, but the disk takes no entries. */
+  readonly status: SecondaryStatus | 'full';
   /** The log's id; null: this node holds none, and has followed none. */
   readonly log: string | null;
   /** Format of this node's log; null: it holds none yet. */

@@ -83,6 +83,7 @@ onSmallDisk.each([
       await flood(cluster);
       // Of equal disks the master's fills first, and the others may stay just above their minimum.
       await untilFull(cluster, small === NODES ? expect.arrayContaining(['master']) : small);
+      if (small !== NODES) expect(await cluster.node('secondary-2').health()).toMatchObject({ status: 'full' });
       const doctor = await rlog(cluster, 'doctor');
       expect([doctor.code, doctor.out]).toEqual([1, expect.stringMatching(`${small[0]} has .*refuses appends`)]);
       const watch = FaultWatch.begin(`disk: full on ${what}`);
@@ -140,6 +141,7 @@ test(
     const partial = await rlog(cluster, 'trim', '2', '--purge', '--yes');
     expect([partial.code, partial.complaints]).toEqual([3, expect.stringContaining('not confirmed by secondary-2')]);
     expect(holdersOf(cluster, PHONE)).toEqual(['secondary-2']);
+    expect(await master.health()).toMatchObject({ unpurged: ['secondary-2'] });
     await cluster.startSecondary('secondary-2');
     await eventually('it purges by itself', () => expect(holdersOf(cluster, PHONE)).toEqual([]));
     expect(await rlog(cluster, 'trim', '2', '--purge', '--yes')).toMatchObject({ code: 0 });

@@ -99,6 +99,11 @@ export const MASTER_HEALTH = z
     exposure: EXPOSURE.exactOptional(),
     retention: RETENTION.exactOptional(),
     storage: SHORTAGE.exactOptional(),
+    unpurged: z
+      .array(z.string())
+      .readonly()
+      .exactOptional()
+      .describe('Members that have not confirmed the last purge.'),
     full: z.array(z.string()).readonly().exactOptional().describe('The nodes whose disks take no further entries.'),
     young: z.array(z.string()).describe('Members that were never a voter.'),
     unsurvivable: z

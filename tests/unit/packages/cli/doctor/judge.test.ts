@@ -93,6 +93,7 @@ it.each<[string, Examined[], string]>([
     [node('master', { losses: ['this node lost entries 3 to 9'] })],
     'disk fault: master: this node lost entries',
   ],
+  ['a purge that is owed', [node('master', { unpurged: ['a'] })], 'disk warning: a has not confirmed the last purge'],
   [
     'an exceeded quota',
     [node('master', { storage: { freeBytes: 9 * GIBIBYTE, freeBytesMin: 0 } })],
