@@ -54,4 +54,6 @@ export const FAILED_SEEDS: readonly number[] = [
   12003383,
   // A standby took over among full disks, and knew too little of the commit index to trim.
   20000017, 22004596,
+  // Two full nodes that lacked records took turns as candidates, ahead of the full one that had them.
+  14014514,
 ];

@@ -183,11 +183,12 @@ export class Succession {
   }
 
   /** The time from which this node looks at the lock. */
-  private overdueAt({ quietSince, hasHeard, isVoter, hasRoom, successor, foreignAt }: Following): number {
+  private overdueAt({ quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt }: Following): number {
     if (!isVoter && !this.settings.isFounder) return Number.POSITIVE_INFINITY;
     const returnMs = hasHeard ? 0 : RETURN_INTERVALS * this.settings.heartbeatIntervalMs;
     const usualMs = Math.max(this.timeoutMs / 2, returnMs, successor === null ? 0 : SUCCESSOR_MS);
-    const at = quietSince + usualMs + (isVoter && hasRoom ? 0 : DISADVANTAGE_MS);
+    // After a failed election a full node waits no longer: full nodes that lack records could take turns for ever.
+    const at = quietSince + usualMs + (isVoter && (hasRoom || !hasMaster) ? 0 : DISADVANTAGE_MS);
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }
 

@@ -53,6 +53,7 @@ describe('a secondary looks at the lock', () => {
     ['later when it has heard no master since it connected', { hasHeard: false }, 1_500],
     ['later when another node was named as the successor', { successor: 'a' }, 2_000],
     ['later when its disk is full', { hasRoom: false }, 5_500],
+    ['as soon as others with a full disk, once an election has failed', { hasRoom: false, hasMaster: false }, 500],
     ['later when it has met another log', { hasHeard: false, foreignAt: 100 }, 5_100],
     ['not at all without a vote', { isVoter: false }, undefined],
   ])('%s', (_, standing, at) => {
