@@ -9,7 +9,7 @@
 for (const name of Object.keys(process.env))
   if (/^(AMQP_|MANAGEMENT_URL|PEER_URLS|RLOG_(URL|TOKEN|DATA))/.test(name)) delete process.env[name];
 
-/** Pure tests are quick, except these: exhaustive searches, and tests that run many other programs. */
+/** Pure tests are quick, except these: exhaustive searches, and tests that run many programs or write many files. */
 const PURE_SYSTEM = [
   'contract/generated-client',
   'model/',
@@ -18,7 +18,8 @@ const PURE_SYSTEM = [
   'unit/ops/',
   'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
   'unit/bench/former-build',
-  'unit/shared/storage/backup/restore-(killed|point)',
+  'unit/packages/cli/commands/backup',
+  'unit/shared/storage/backup/(restore-killed|restore-point|trimmed\\.test)',
   'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/carry-out)',
 ];
 /** Integration tests are system tests, except these. */

@@ -156,12 +156,6 @@ describe('a force', () => {
     expect(master.view.forcePlan(LISTENED, 'new')).toMatchObject({ state: 'refused', problem: 'log-exists' });
   });
 
-  function lockedOut(): ViewHarness {
-    const master = new ViewHarness().up().claim();
-    master.state.broker.becomeLockedOut();
-    return master;
-  }
-
   function heardTwo(): ViewHarness {
     const other = { ...endAhead(0), log: 'r9', lastLog: 'r9' };
     return new ViewHarness({ voters: [] }).up().claim().report('s1', endAhead(0)).report('s2', other);
