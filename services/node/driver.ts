@@ -221,6 +221,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       () => this.dispatch({ type: 'stored', generation, checksum: store.checksum, random: Math.random() }),
       (error: unknown) => {
         if (isClosing(error) || isDamage(error)) return this.handleFailure(error);
+        // Before the event, which ends a candidacy: only its source shows what may be freed.
+        if (isPassing(error)) this.run(this.tendSetAside());
         this.dispatch({ type: 'storeFailed', generation, ...writeFailureOf(error), random: Math.random() });
       },
     );

@@ -164,6 +164,16 @@ describe('while a backup is being sent, the files of trimmed records are kept', 
   });
 });
 
+test('a write that finds no room frees set-aside folders before the core learns of it', async () => {
+  const store = new MemoryLogStore();
+  store.append = () => Promise.reject(new StorageError('no room', { code: 'full', fatal: false }));
+  const { driver, told } = driverOf([{ do: 'store', generation: 1, records: [] }], store);
+  store.tendSetAside = async () => void told.push('tended');
+  driver.dispatch({ type: 'go' });
+  await settled();
+  expect(told).toMatchObject(['tended', { type: 'storeFailed', fatal: false }]);
+});
+
 test('a promise that is durable is an event', async () => {
   const promised = { ...new MemoryLogStore().promised, epoch: 3 };
   const { driver, told } = driverOf([{ do: 'savePromise', promised }]);
