@@ -14,11 +14,6 @@ import type { Course } from '../playback';
 import { Violation } from './violation';
 
 const GAP_MS_MAX = 3_000;
-/**
- * A master that can send but not receive notices that only after an election timeout. If the first
- * candidate shares its host, the others also wait half a timeout for that one.
- */
-const ONE_WAY_GAP_MS_MAX = GAP_MS_MAX + 500;
 const APPEND_EVERY_MS = 200;
 /** Some faults last until the next master has the lock and its queues. */
 const FAULT_MS = { min: GAP_MS_MAX + 500, max: 6_000, long: 20_000 };
@@ -37,7 +32,6 @@ interface Parts {
 
 export class Availability {
   private acknowledgedAt = 0;
-  private gapMsMax = GAP_MS_MAX;
   /** The number of reigns when appends had resumed; null: they have not. */
   private reignsAtResume: number | null = null;
   private readonly isReading: boolean;
@@ -54,7 +48,6 @@ export class Availability {
     const { voters } = master.machine.view;
     if (2 * voters.filter((node) => hosts.hostOf(node) === host).length >= voters.length) return;
     const fault = random.pick(HOST_FAULTS);
-    if (fault === 'one-way link') this.gapMsMax = ONE_WAY_GAP_MS_MAX;
     const heal = breakHost(world, host, fault, kill);
     this.acknowledgedAt = world.now;
     yield* this.watch(
@@ -70,8 +63,8 @@ export class Availability {
     for (const end = world.now + forMs; world.now < end; ) {
       this.load();
       yield world.now + APPEND_EVERY_MS;
-      if (world.now - this.acknowledgedAt > this.gapMsMax)
-        throw new Violation('L3', `no append is acknowledged for ${this.gapMsMax} ms after ${cause}`);
+      if (world.now - this.acknowledgedAt > GAP_MS_MAX)
+        throw new Violation('L3', `no append is acknowledged for ${GAP_MS_MAX} ms after ${cause}`);
       if (reigns() > (this.reignsAtResume ?? reigns()))
         throw new Violation('L3', `appends had resumed, and another master is elected after ${cause}`);
     }
