@@ -375,7 +375,8 @@ it.each([
     back.dispatchEvent(new Event('majority'));
   };
   expect(await run(args, { complain })).toMatchObject({ code: 0, out });
-  expect(said.split('The bytes')[0]).toBe(`rlog: still waiting: ${promise}1 of 3 is alive.`);
+  const bytesStay = 'The bytes of trimmed entries stay on the disks for a while; --purge removes them now.';
+  expect(said).toBe(`rlog: still waiting: ${promise}1 of 3 is alive.${args[0] === 'trim' ? bytesStay : ''}`);
 });
 
 it('rlog trim gives up the beginning only for a person who types the seq, or with --yes', async () => {
