@@ -9,12 +9,12 @@ import { StorageError } from '#storage/log-store';
 import type { MasterSettings } from './config';
 import type { Transfer } from './core/events';
 import type { Tenure } from './core/view';
-import { masterHealth, masterReadiness, memberHealth } from './health';
 import { exposureNow } from './metrics/exposure-now';
 import { masterReadings } from './metrics/readings';
 import { createAppendQueue, createParts, type MasterParts } from './parts';
 import type { MasterPort } from './ports';
-import { MasterReporter } from './report';
+import { masterHealth, masterReadiness, memberHealth } from './status/health';
+import { MasterReporter } from './status/report';
 
 export type MasterNode = MasterPort &
   Required<MeasuredNode> & {

@@ -14,16 +14,16 @@ import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { PeerLog } from '#storage/log-store';
-import type { AppendRequests } from './append-requests';
-import { BatchPersistence } from './batch-persistence';
 import type { MasterBroker } from './broker/master-broker';
 import type { QueueWatch } from './broker/queue-watch';
-import { CatchUpPace } from './catch-up-pace';
 import type { MasterEffect, MasterEvent, ReadIndex } from './core/events';
 import type { MasterMachine } from './core/master';
 import type { MasterView } from './core/view';
-import type { OperatorRequests } from './operator-requests';
-import type { PendingRequests } from './pending-requests';
+import { BatchPersistence } from './replication/batch-persistence';
+import { CatchUpPace } from './replication/catch-up-pace';
+import type { AppendRequests } from './requests/append-requests';
+import type { OperatorRequests } from './requests/operator-requests';
+import type { PendingRequests } from './requests/pending-requests';
 import type { Retention } from './retention/retention';
 
 export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect> {

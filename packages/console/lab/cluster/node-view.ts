@@ -86,7 +86,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
   };
 }
 
-/** As `/health` of a master says it (services/master/health.ts). */
+/** As `/health` of a master says it (services/master/status/health.ts). */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
   if (phaseName !== 'reigning' && !(view.isBeginning(now) && !quorum.ok)) return phaseName;

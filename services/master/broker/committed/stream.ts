@@ -18,7 +18,7 @@ import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Trace } from '#amqp/trace';
 import type { LogReader } from '#http/reading/log-reader';
-import { CatchUpPace } from '#master/catch-up-pace';
+import { CatchUpPace } from '#master/replication/catch-up-pace';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { type StreamBounds, streamArguments, type Topology } from '#protocol/topology';
 import { StorageError } from '#storage/log-store';

@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterDriver, type MasterDriverParts } from '#master/driver';
-import { OperatorRequests } from '#master/operator-requests';
+import { OperatorRequests } from '#master/requests/operator-requests';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { MemoryLogStore } from '#storage/memory';
 

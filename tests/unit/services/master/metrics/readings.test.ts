@@ -1,8 +1,9 @@
 /** What a master exports of its state. */
-import { memberHealth } from '#master/health';
+
 import { AppendMeter } from '#master/metrics/append-meter';
 import { masterReadings } from '#master/metrics/readings';
 import type { MemberHealth } from '#master/ports';
+import { memberHealth } from '#master/status/health';
 import type { RoleReadings } from '#node/metrics/catalogue';
 import { Distribution } from '#process/distribution';
 import { ENTRIES, openMaster, ViewHarness } from '../core/view-harness';

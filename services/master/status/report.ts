@@ -7,10 +7,10 @@ import { StillClock } from '#node/state/still-clock';
 import { entryOf } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
 import { tooLittleRoom } from '#storage/storage-fault';
-import { exposure } from './core/members/exposure';
-import type { MasterView } from './core/view';
-import type { AppendMeter } from './metrics/append-meter';
-import type { MasterHealth, MemberHealth } from './ports';
+import { exposure } from '../core/members/exposure';
+import type { MasterView } from '../core/view';
+import type { AppendMeter } from '../metrics/append-meter';
+import type { MasterHealth, MemberHealth } from '../ports';
 
 /** So many of those that wait are named. */
 const WAITS_REPORTED_MAX = 50;

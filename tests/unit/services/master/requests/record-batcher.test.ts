@@ -1,4 +1,4 @@
-import { RecordBatcher } from '#master/record-batcher';
+import { RecordBatcher } from '#master/requests/record-batcher';
 import { entryRecord } from '#protocol/record';
 import { countingTurns, mostInOneTurn } from '#tests/support/slices';
 

@@ -1,5 +1,5 @@
 import type { MasterEvent } from '#master/core/events';
-import { OperatorRequests } from '#master/operator-requests';
+import { OperatorRequests } from '#master/requests/operator-requests';
 
 function operators(isConfirmed: boolean) {
   const events: MasterEvent[] = [];

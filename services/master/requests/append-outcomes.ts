@@ -2,8 +2,8 @@
  * Converts the core's answer to the outcome of each kind of request. Throws for an answer that the
  * kind cannot end with.
  */
-import { type BulkOutcome, type ConcernOutcome, isUnmetCondition, type SectionOutcome } from './core/append';
-import type { Answer } from './core/events';
+import { type BulkOutcome, type ConcernOutcome, isUnmetCondition, type SectionOutcome } from '../core/append';
+import type { Answer } from '../core/events';
 
 /** An answer that says what became of the request; `unreadable` is an error instead. */
 export type Told = Exclude<Answer, { outcome: 'unreadable' }>;

@@ -14,9 +14,8 @@ import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { isLost } from '#storage/storage-fault';
-import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
-import type { HeadOf } from './core/admission/conditions';
-import type { HadText, SeqOfId } from './core/admission/idempotency';
+import type { HeadOf } from '../core/admission/conditions';
+import type { HadText, SeqOfId } from '../core/admission/idempotency';
 import type {
   AppendOutcome,
   AppendRequest,
@@ -27,14 +26,15 @@ import type {
   ConcernRequest,
   LineListener,
   Section,
-} from './core/append';
-import type { Answer, Append, Await, MasterEffect, MasterEvent } from './core/events';
-import { type Refused, refused, type Situation } from './core/refusals';
-import { entryMessageBytes } from './core/size-limit';
-import type { AppendMeter, MeasuredAppends } from './metrics/append-meter';
+} from '../core/append';
+import type { Answer, Append, Await, MasterEffect, MasterEvent } from '../core/events';
+import { type Refused, refused, type Situation } from '../core/refusals';
+import { entryMessageBytes } from '../core/size-limit';
+import type { AppendMeter, MeasuredAppends } from '../metrics/append-meter';
+import type { MasterTracing } from '../tracing';
+import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
 import { RecordBatcher } from './record-batcher';
 import { piecesOf, SectionFeed, withFirstRefusal } from './sections';
-import type { MasterTracing } from './tracing';
 import { costOf, TURN_COST_MAX, TurnQueue } from './turn-queue';
 
 /** What a request resolves to when its client has gone; nobody reads it. */

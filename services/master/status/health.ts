@@ -8,11 +8,11 @@ import { logIdOf } from '#protocol/identity';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { Shortage } from '#storage/log-store';
 import { tooLittleRoom } from '#storage/storage-fault';
-import type { QueueWatch } from './broker/queue-watch';
-import type { MasterSettings } from './config';
-import type { Counters } from './core/counters';
-import type { MasterView } from './core/view';
-import type { MasterHealth, MemberHealth, Unsurvivable } from './ports';
+import type { QueueWatch } from '../broker/queue-watch';
+import type { MasterSettings } from '../config';
+import type { Counters } from '../core/counters';
+import type { MasterView } from '../core/view';
+import type { MasterHealth, MemberHealth, Unsurvivable } from '../ports';
 
 const WITHOUT_QUORUM =
   'QUORUM_APPEND=false: an acknowledged entry can be lost with a minority, and two masters can lead at once';

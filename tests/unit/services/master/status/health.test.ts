@@ -1,7 +1,7 @@
 import { readMasterSettings } from '#master/config';
 import { MasterState } from '#master/core/state';
 import { MasterView } from '#master/core/view';
-import { masterHealth } from '#master/health';
+import { masterHealth } from '#master/status/health';
 import type { Environment } from '#process/settings';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_PROMISE } from '#protocol/promised';

@@ -1,4 +1,4 @@
-import { BatchPersistence } from '#master/batch-persistence';
+import { BatchPersistence } from '#master/replication/batch-persistence';
 
 function after(acking, untilMs) {
   const persistence = new BatchPersistence(() => ['a', 'b']);

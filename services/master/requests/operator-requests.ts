@@ -3,8 +3,8 @@
  * as an event, and waits for its answer.
  */
 
-import type { ForcePlan } from './core/election/force';
-import type { ChangeMember, MemberChange, Transfer, Trim, TrimWay, Upgrade } from './core/events';
+import type { ForcePlan } from '../core/election/force';
+import type { ChangeMember, MemberChange, Transfer, Trim, TrimWay, Upgrade } from '../core/events';
 import { PendingRequests, type RequestPort } from './pending-requests';
 
 interface OperatorRequestsOptions extends RequestPort {

@@ -1,7 +1,7 @@
 import type { MasterHealth, MemberHealth } from '#master/ports';
-import { MasterReporter } from '#master/report';
+import { MasterReporter } from '#master/status/report';
 import { FakeMaster } from '#tests/support/fakes/master';
-import { openMaster, type ViewHarness } from './core/view-harness';
+import { openMaster, type ViewHarness } from '../core/view-harness';
 
 const TS = '2026-01-01T00:00:00.000Z';
 

@@ -1,6 +1,6 @@
 /** Divides the sections of a request with `atomic=false` among events and turns of the event loop. */
 
-import type { LineListener, RequestOrder, Section, SectionOutcome } from './core/append';
+import type { LineListener, RequestOrder, Section, SectionOutcome } from '../core/append';
 import { costOf, TURN_COST_MAX } from './turn-queue';
 
 /**

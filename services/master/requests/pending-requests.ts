@@ -1,5 +1,5 @@
 /** Turns a request to the core and the effect that answers it into a promise. */
-import type { MasterEvent } from './core/events';
+import type { MasterEvent } from '../core/events';
 
 export interface RequestPort {
   /** A number for the next request; no other request of this node has it. */

@@ -1,4 +1,4 @@
-import { piecesOf, SectionFeed } from '#master/sections';
+import { piecesOf, SectionFeed } from '#master/requests/sections';
 
 const section = (messages, more = {}) => ({
   at: 10,
