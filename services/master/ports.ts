@@ -11,12 +11,11 @@ import type { Shortage } from '#storage/log-store';
 import type {
   AppendOutcome,
   AppendRequest,
-  BulkOutcome,
   BulkRequest,
-  ConcernOutcome,
   ConcernRequest,
   LineListener,
   MissingNode,
+  Outcome,
   Section,
 } from './core/append';
 import type { Counters } from './core/counters';
@@ -153,7 +152,7 @@ export interface MasterPort {
    */
   append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome>;
   /** As `append`, for several entries: all of them, or none. */
-  appendAll(request: BulkRequest, client: WaitingClient): Promise<BulkOutcome>;
+  appendAll(request: BulkRequest, client: WaitingClient): Promise<Outcome>;
   /** As `append`, for each entry of the sections: in order, and each on its own. Never throws. */
   appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void;
   /** Resolves when every append that was given so far has had a turn with the core. Never rejects. */
@@ -162,7 +161,7 @@ export interface MasterPort {
    * As `append`, for an entry that is in the log: waits until the write concern is met.
    * @returns null for a seq that readers do not see
    */
-  awaitConcern(request: ConcernRequest, client: WaitingClient): Promise<ConcernOutcome | null>;
+  awaitConcern(request: ConcernRequest, client: WaitingClient): Promise<Outcome | null>;
   /** Nodes known to hold the entry, and whether it is committed; null: readers do not see it. */
   replication(seq: number): { readonly acks: readonly string[]; readonly committed: boolean } | null;
   /**

@@ -7,12 +7,17 @@
 import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, problemBody } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import type { TextAnswer } from '#http/text-answer';
-import { type AppendOutcome, isUnmetCondition, type MissingNode, type Refusal } from '#master/core/append';
+import {
+  type AppendOutcome,
+  type Failure,
+  isUnmetCondition,
+  type MissingNode,
+  type OutcomeOf,
+  type Refusal,
+} from '#master/core/append';
+import { UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { MasterPort } from '../ports';
 import { unmetConditionProblem } from './unmet-condition';
-
-type OutcomeOf<Name extends AppendOutcome['outcome']> = Extract<AppendOutcome, { readonly outcome: Name }>;
-type Unresolved = OutcomeOf<'unresolved'>;
 
 const REFUSALS: Readonly<Record<Refusal, ProblemKind>> = {
   'no-quorum': PROBLEM_KINDS.noQuorum,
@@ -56,7 +61,13 @@ export function refusedAppend(outcome: OutcomeOf<'refused'>): Problem {
  * The answer to an acknowledged append: the entry's bytes with `w` and `acks` before the closing
  * brace, so that the message is not parsed and encoded again.
  */
-export function receiptOf({ repeated, seq, entry, w, acks }: OutcomeOf<'acknowledged'>): TextAnswer<Buffer> {
+export function receiptOf({
+  repeated,
+  seq,
+  entry,
+  w,
+  acks,
+}: Extract<AppendOutcome, { entry: unknown }>): TextAnswer<Buffer> {
   const ending = Buffer.from(`,"w":${w},"acks":${JSON.stringify(acks)}}`);
   return {
     status: repeated ? 200 : 201,
@@ -85,26 +96,38 @@ export function answerOf(
   return { status: problem.kind.status, text: problemBody(problem) };
 }
 
-export function problemOfOutcome(
-  outcome: Exclude<AppendOutcome, { readonly outcome: 'acknowledged' | 'trimmed' }>,
-  isCommitted: IsCommitted,
-): Problem {
-  if (isUnmetCondition(outcome)) return unmetConditionProblem(outcome);
+/** Numbers of lines in the body of a bulk append, from 1; undefined for a single append. */
+type Lines = readonly number[] | undefined;
+
+/** @param lines the line of each entry of a bulk append */
+export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lines?: Lines): Problem {
+  if (isUnmetCondition(outcome)) return unmetConditionProblem(outcome, lines);
+  const named = lines && 'lines' in outcome ? outcome.lines.map((entry) => lines[entry - 1] ?? entry) : undefined;
   switch (outcome.outcome) {
     case 'unsatisfiable':
-      return unsatisfiableAppend(outcome);
+      return unsatisfiable(outcome);
     case 'id-conflict':
-      return notStored(idConflict(outcome));
+      return notStored(named ? idsConflict(named) : idConflict(outcome));
     case 'id-reserved':
-      return notStored(invalidRequest([{ path: 'id', message: ID_RESERVED }]));
+      return notStored(named ? idsConflict(named) : invalidRequest([{ path: 'id', message: ID_RESERVED }]));
+    case 'ids-known':
+      return idsKnown(named ?? outcome.lines, outcome.idsFrom);
     case 'too-large':
-      return notStored(tooLargeForBroker('the entry', outcome.bytesMax));
+      return notStored(tooLargeForBroker(outcome.bytesMax, named));
+    case 'too-many-streams':
+      return notStored(TOO_MANY_STREAMS);
     case 'refused':
       return refusedAppend(outcome);
     case 'unresolved':
-      return unresolved(outcome, isCommitted);
+      return unresolved(outcome, isCommitted(outcome.seq), lines?.length);
   }
 }
+
+const TOO_MANY_STREAMS: Problem = {
+  kind: PROBLEM_KINDS.tooLarge,
+  detail: `the lines name more than ${UNIT_STREAMS_MAX} different streams; split the request, or use atomic=false`,
+  members: { streamsMax: UNIT_STREAMS_MAX },
+};
 
 const ID_RESERVED = 'must not have the format reserved for generated ids; no master generated this one';
 
@@ -114,20 +137,29 @@ export function messageTooLarge(bytes: number, bytesMax: number): Problem {
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { bytes, bytesMax } };
 }
 
-/** `what`: the entry, or its lines. */
-export function tooLargeForBroker(what: string, bytesMax: number): Problem {
+function tooLargeForBroker(bytesMax: number, lines: Lines): Problem {
+  const what = lines === undefined ? 'the entry' : `each of ${lines.length} lines`;
   const detail = `${what} would make a message of more than ${bytesMax} bytes, the limit of the broker (max_message_size)`;
-  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { brokerBytesMax: bytesMax } };
+  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { brokerBytesMax: bytesMax, ...(lines && { lines }) } };
 }
 
-export function unsatisfiableProblem({ w, nodes }: OutcomeOf<'unsatisfiable'>): Problem {
+function unsatisfiable({ w, nodes, stored }: OutcomeOf<'unsatisfiable'>): Problem {
   const detail = `w asks for ${w} nodes, and this log has ${nodes}`;
-  return { kind: PROBLEM_KINDS.unsatisfiable, detail, members: { w, nodes } };
+  return { kind: PROBLEM_KINDS.unsatisfiable, detail, members: { w, nodes, stored: stored ?? false } };
 }
 
-export function unsatisfiableAppend(outcome: OutcomeOf<'unsatisfiable'>): Problem {
-  const problem = unsatisfiableProblem(outcome);
-  return { ...problem, members: { ...problem.members, stored: outcome.stored ?? false } };
+function idsKnown(lines: readonly number[], idsFrom: number | undefined): Problem {
+  if (idsFrom === undefined) {
+    const detail = `${lines.length} lines were appended before and the others were not; nothing was appended, send the others alone`;
+    return notStored({ kind: PROBLEM_KINDS.idsKnown, detail, members: { lines } });
+  }
+  const detail = `${lines.length} lines were appended before, and the others may have been too: the ids of the entries before ${idsFrom} have expired (ID_RETENTION); this request added nothing`;
+  return { kind: PROBLEM_KINDS.idsExpired, detail, members: { lines, idsFrom, ...MAYBE_STORED_BEFORE } };
+}
+
+function idsConflict(lines: readonly number[]): Problem {
+  const detail = `the ids of ${lines.length} lines belong to other messages; to append new messages, give them new ids`;
+  return { kind: PROBLEM_KINDS.idConflict, detail, members: { lines } };
 }
 
 function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
@@ -152,31 +184,18 @@ function shownMissing({ id, status, lastSeenMs, left }: MissingNode): MissingNod
   return { id, status, lastSeenMs, ...(left === true ? { left } : {}) };
 }
 
-function unresolved({ seq, id, ...outcome }: Unresolved, isCommitted: IsCommitted): Problem {
-  const committed = isCommitted(seq);
-  return unresolvedProblem(outcome, { what: `entry ${seq}`, ids: `the id ${id}`, members: { seq, id }, committed });
-}
-
 const COMMITTED = 'committed: no later master removes it';
 const NOT_COMMITTED = 'not committed: a later master may keep it or remove it';
 
-/**
- * The problem for a write concern that was not met.
- * @param entry `what`: the entries that the client waited for; `ids`: the ids to retry with, both
- *   as words; `members`: further members of the problem
- */
-export function unresolvedProblem(
-  { problem, w, acks, stored }: Omit<Unresolved, 'seq' | 'id' | 'outcome'>,
-  entry: {
-    readonly what: string;
-    readonly ids: string;
-    readonly members: Readonly<Record<string, unknown>>;
-    readonly committed: boolean;
-  },
-): Problem {
+/** The problem for a write concern that was not met. */
+function unresolved(outcome: OutcomeOf<'unresolved'>, committed: boolean, count: number | undefined): Problem {
+  const { problem, first, seq, id, w, acks, stored } = outcome;
+  const entry =
+    count !== undefined
+      ? { what: `entries ${first} to ${seq}`, ids: 'the same ids', members: { first, last: seq, count } }
+      : { what: `entry ${seq}`, ids: `the id ${id}`, members: { seq, id } };
   const members = { ...entry.members, w, acks, stored };
   if (problem === 'write-concern-timeout') {
-    const { committed } = entry;
     const fate = committed ? COMMITTED : NOT_COMMITTED;
     const detail = `${acks.length} of ${w} nodes are known to hold ${entry.what} (${fate}). Replication continues; a retry with ${entry.ids} is safe.`;
     return { kind: PROBLEM_KINDS.writeConcernTimeout, detail, members: { ...members, committed } };

@@ -100,70 +100,84 @@ export function isUnmetCondition(ended: { readonly outcome: string }): ended is 
   return ended.outcome in UNMET_CONDITIONS;
 }
 
-/** How an append ends. */
-export type AppendOutcome =
-  | {
-      readonly outcome: 'acknowledged';
-      /** The same id and message were appended before. */
-      readonly repeated: boolean;
-      readonly seq: number;
-      /** The entry as JSON in UTF-8. */
-      readonly entry: Uint8Array;
-      readonly w: number;
-      /** Nodes known to hold the entry. */
-      readonly acks: readonly string[];
-    }
-  /** The same id was appended before, and the entry was trimmed since. */
-  | {
-      readonly outcome: 'trimmed';
-      readonly seq: number;
-      readonly id: string;
-      /** It had the same message; false: nothing was kept to compare it with. */
-      readonly compared: boolean;
-    }
-  /** `stored`: an earlier attempt appended the entry. */
-  | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number; readonly stored?: true }
-  | { readonly outcome: 'id-conflict'; readonly seq: number }
-  /** An id of the generated form that this log has not given. */
-  | { readonly outcome: 'id-reserved' }
-  | UnmetCondition
-  /** Nothing was appended: no message of `bytesMax` bytes, which the broker takes, could carry it. */
-  | { readonly outcome: 'too-large'; readonly bytesMax: number }
-  | {
-      /** Nothing was appended. */
-      readonly outcome: 'refused';
-      readonly problem: Refusal;
-      /** Sentences for people: the reason, and what would end it. */
-      readonly detail: string;
-      readonly retryAfterS: number;
-      readonly quorum: { readonly required: number; readonly alive: number };
-      readonly missing: readonly MissingNode[];
-      /**
-       * An earlier attempt may have stored the entry: its id was in this node's log, or another
-       * node may be the master. Left out: the entry is in no log.
-       */
-      readonly stored?: 'unknown';
-    }
-  | {
-      /** The entry has a seq, but its write concern was not met in time. */
+/** Nothing was appended. */
+export interface Refused {
+  readonly outcome: 'refused';
+  readonly problem: Refusal;
+  /** Sentences for people: the reason, and what would end it. */
+  readonly detail: string;
+  readonly retryAfterS: number;
+  readonly quorum: { readonly required: number; readonly alive: number };
+  readonly missing: readonly MissingNode[];
+  /**
+   * An earlier attempt may have stored the entry: its id was in this node's log, or another
+   * node may be the master. Left out: the entry is in no log.
+   */
+  readonly stored?: 'unknown';
+}
+
+/** Seqs of the first and the last entry of an append. */
+interface Seqs {
+  readonly first: number;
+  readonly seq: number;
+}
+
+/** The entries that a client waited for. */
+interface Awaited extends Seqs {
+  /** All of them were in the log when the client asked for them. */
+  readonly repeated: boolean;
+  readonly w: number;
+  /** Nodes known to hold all of them. */
+  readonly acks: readonly string[];
+}
+
+/**
+ * How an append of one or more entries ends, or a wait for a write concern. `id` is that of the last
+ * entry, and `lines` count the append's entries from 1. An outcome without `Seqs` appended nothing.
+ */
+export type Outcome =
+  | ({ readonly outcome: 'acknowledged' } & Awaited)
+  /** The write concern was not met in time. */
+  | ({
       readonly outcome: 'unresolved';
       readonly problem: Unresolved;
-      readonly seq: number;
       readonly id: string;
-      readonly w: number;
-      readonly acks: readonly string[];
       readonly stored: true | 'unknown';
-    };
+    } & Awaited)
+  /**
+   * All entries were appended before, and trimmed since. `compared`: the texts are the same; false:
+   * nothing was kept to compare some of them with.
+   */
+  | ({ readonly outcome: 'trimmed'; readonly id: string; readonly compared: boolean } & Seqs)
+  | Refused
+  | UnmetCondition
+  /** `stored`: an earlier attempt appended the entries. */
+  | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number; readonly stored?: true }
+  /** The ids belong to other messages, the first to the entry `seq`. */
+  | { readonly outcome: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
+  /** Ids of the generated form that this log has not given. */
+  | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
+  /** Only these ids are known. `idsFrom`: ids below this seq have expired, maybe the others too. */
+  | { readonly outcome: 'ids-known'; readonly lines: readonly number[]; readonly idsFrom?: number }
+  /** No message of `bytesMax` bytes, which the broker takes, could carry these entries. */
+  | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
+  /** The entries name more than `UNIT_STREAMS_MAX` streams. */
+  | { readonly outcome: 'too-many-streams' };
+
+export type OutcomeOf<Name extends Outcome['outcome']> = Extract<Outcome, { readonly outcome: Name }>;
+
+/** An outcome that clients get as a problem. */
+export type Failure = Exclude<Outcome, { readonly outcome: 'acknowledged' | 'trimmed' }>;
+
+/** The outcome of a single append. Its receipt has the entry, as JSON in UTF-8. */
+export type AppendOutcome =
+  | (OutcomeOf<'acknowledged'> & { readonly entry: Uint8Array })
+  | Exclude<Outcome, { readonly outcome: 'acknowledged' }>;
 
 /** A client asks later for a stronger write concern of the entry `seq`. */
 export interface ConcernRequest extends Pick<AppendRequest, 'writeConcern' | 'timeoutMs'> {
   readonly seq: number;
 }
-
-/** How a concern request ends. */
-export type ConcernOutcome =
-  | Extract<AppendOutcome, { outcome: 'unsatisfiable' | 'refused' | 'unresolved' }>
-  | { readonly outcome: 'acknowledged'; readonly seq: number; readonly w: number; readonly acks: readonly string[] };
 
 /** A client asks for several new entries: all of them are appended, or none. */
 export interface BulkRequest extends AppendTerms {
@@ -178,56 +192,6 @@ export interface Encoded {
   readonly byId: Map<string, LogRecord>;
 }
 
-/** Some ids of a bulk append are known and some are not: nothing was appended. */
-export interface IdsKnown {
-  readonly outcome: 'ids-known';
-  /** Of the known ones, from 1. */
-  readonly lines: readonly number[];
-  /** Other lines may have been appended too, below this seq, where ids have expired. Left out: they are new. */
-  readonly idsFrom?: number;
-}
-
-/** How a bulk append ends. */
-export type BulkOutcome =
-  | Extract<AppendOutcome, { outcome: 'unsatisfiable' | 'refused' }>
-  | UnmetCondition
-  | { readonly outcome: 'too-many-streams' }
-  | {
-      readonly outcome: 'acknowledged';
-      /** All entries were appended before, with the same ids and messages. */
-      readonly repeated: boolean;
-      /** Seqs of the first and the last entry. */
-      readonly first: number;
-      readonly last: number;
-      readonly count: number;
-      readonly w: number;
-      /** Nodes known to hold all of the entries. */
-      readonly acks: readonly string[];
-    }
-  /** All entries were appended before, and trimmed since. */
-  | {
-      readonly outcome: 'trimmed';
-      readonly first: number;
-      readonly last: number;
-      readonly count: number;
-      readonly compared: boolean;
-    }
-  /** As for a single entry; lines, from 1, of those that are too large. */
-  | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
-  | IdsKnown
-  /** Ids that are known with another message: their lines, from 1. */
-  | { readonly outcome: 'ids-conflict'; readonly lines: readonly number[] }
-  | {
-      readonly outcome: 'unresolved';
-      readonly problem: Unresolved;
-      readonly first: number;
-      readonly last: number;
-      readonly count: number;
-      readonly w: number;
-      readonly acks: readonly string[];
-      readonly stored: true | 'unknown';
-    };
-
 /**
  * Consecutive lines of a request in which each line is an append of its own. They have one write
  * concern and one timeout, and either all have a client's id or none has.
@@ -237,15 +201,10 @@ export interface Section extends BulkRequest {
   readonly at: number;
 }
 
-/** How lines of a section end. Of several lines, `seq` and `id` are those of the last one. */
-export type SectionOutcome =
-  | Omit<Extract<AppendOutcome, { outcome: 'acknowledged' }>, 'entry'>
-  | Exclude<AppendOutcome, { outcome: 'acknowledged' }>;
-
 /** Learns how the lines of one request end. */
 export interface LineListener {
   /** The lines `at` … `at + count - 1` have ended so. Called once for each line, in any order. */
-  told(at: number, count: number, outcome: SectionOutcome): void;
+  told(at: number, count: number, outcome: Outcome): void;
   /** What became of some lines cannot be told. */
   failed(error: unknown): void;
 }

@@ -11,7 +11,7 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
-import type { AppendOutcome, IdsKnown, RequestOrder, UnmetCondition } from './append';
+import type { Outcome, Refused, RequestOrder } from './append';
 import type { ForcePlan } from './election/force';
 import type { Publish } from './leadership/publish-window';
 
@@ -177,34 +177,9 @@ export type MasterEvent =
   /** The process stops, or (`deposed`) this node is no master any more and goes on as a secondary. */
   | { readonly type: 'shutdown'; readonly why?: 'deposed' };
 
-/** The entries that a client waits for, or waited for. */
-interface Awaited {
-  /** All of them were in the log when the client asked for them. */
-  readonly repeated: boolean;
-  /** Seqs of the first and the last entry. */
-  readonly first: number;
-  readonly seq: number;
-}
-
-/** A client's answer without the entry's bytes, which the driver adds. */
+/** The answer to an append, or to a wait for a write concern. */
 export type Answer =
-  | Extract<AppendOutcome, { outcome: 'unsatisfiable' | 'refused' }>
-  | UnmetCondition
-  /** Nothing was appended: the entries name more than `UNIT_STREAMS_MAX` streams. */
-  | { readonly outcome: 'too-many-streams' }
-  /**
-   * All entries were appended before, and trimmed since: there is nothing to wait
-   * for. `compared`: the texts are the same; false: nothing was kept to compare some of them with.
-   */
-  | ({ readonly outcome: 'trimmed'; readonly id: string; readonly compared: boolean } & Omit<Awaited, 'repeated'>)
-  | ({ readonly outcome: 'acknowledged'; readonly w: number; readonly acks: readonly string[] } & Awaited)
-  | (Extract<AppendOutcome, { outcome: 'unresolved' }> & Awaited)
-  /** Nothing was appended: see idempotency.ts. Lines count the append's entries from 1. */
-  | { readonly outcome: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
-  | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
-  | IdsKnown
-  /** Nothing was appended: the broker takes no message with these entries. */
-  | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
+  | Outcome
   /**
    * Nothing was appended: the entries of a `separate` append do not all end alike. `lines` have to be
    * asked for alone, and the runs between them may share an event. Left out: all lines.
@@ -223,7 +198,7 @@ export type ReadIndex =
    */
   | { readonly outcome: 'confirmed'; readonly head: number }
   /** This node does not lead, or could not confirm that it does. */
-  | Extract<AppendOutcome, { outcome: 'refused' }>;
+  | Refused;
 
 /** How an operator's change of the members ends. */
 export type MemberChange =
@@ -235,7 +210,7 @@ export type MemberChange =
   | { readonly outcome: 'own-node' }
   /** The opposite change was requested before this one was committed. */
   | { readonly outcome: 'superseded' }
-  | Extract<AppendOutcome, { outcome: 'refused' }>;
+  | Refused;
 
 /** How a request to trim the log ends. */
 export type Trim =
@@ -251,7 +226,7 @@ export type Trim =
   | { readonly outcome: 'without-quorum' }
   /** Nodes that may be unable to follow: in memory, of an older release, or not heard yet. */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
-  | Extract<AppendOutcome, { outcome: 'refused' }>;
+  | Refused;
 
 /** How a request to upgrade the log ends. */
 export type Upgrade =
@@ -259,7 +234,7 @@ export type Upgrade =
   | { readonly outcome: 'done' }
   /** Members that run an older release, or were not heard yet. */
   | { readonly outcome: 'not-known'; readonly nodes: readonly string[] }
-  | Extract<AppendOutcome, { outcome: 'refused' }>;
+  | Refused;
 
 /** How a planned change of master ends. */
 export type Transfer =
@@ -267,7 +242,7 @@ export type Transfer =
   | { readonly outcome: 'ready'; readonly to: string }
   /** No node can take over, or not this one. `detail`: sentences that say why. */
   | { readonly outcome: 'impossible'; readonly detail: string }
-  | Extract<AppendOutcome, { outcome: 'refused' }>;
+  | Refused;
 
 /** An effect that the master's machine asks its driver for. */
 export type MasterEffect =

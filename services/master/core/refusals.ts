@@ -3,11 +3,10 @@
  * nodes and the time of their last message, and what would end the refusal.
  */
 import { majority } from '#protocol/write-concern';
-import type { AppendOutcome, MissingNode, Refusal } from './append';
+import type { MissingNode, Refusal, Refused } from './append';
 import type { Quorum } from './quorum-gate';
 
-/** A refusal: nothing was appended. */
-export type Refused = Extract<AppendOutcome, { outcome: 'refused' }>;
+export type { Refused };
 
 /** Seconds after which a client may try again: about the time of a heartbeat or an election. */
 const RETRY_AFTER_S = 1;

@@ -48,7 +48,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   const request = { seq, writeConcern: w ?? defaultWriteConcern, timeoutMs: boundMs };
   const outcome = await waits.within(() => master.awaitConcern(request, new HttpClient(ctx.res)));
   if (!isStillHeld()) return sendReplication(ctx, options);
-  if (outcome === null) throw noSuchEntry(seq, master.reader.position());
+  if (outcome === null || outcome.outcome === 'trimmed') throw noSuchEntry(seq, master.reader.position());
   if (outcome.outcome === 'acknowledged') return sendState(ctx, master, seq, outcome.w);
   // Nothing was to be stored, so nothing is said about it, but for an entry whose fate is open.
   const { members = {}, ...problem } = problemOfOutcome(outcome, committedAt(master));

@@ -1,7 +1,7 @@
 /**
  * Hands the clients' requests to the core: each gets a number, goes in as an event, and waits for
  * the core's answer, its own timeout, or its client's leaving. Bulk and single appends are the same
- * event; only the outcome is told in another form. Lines that are appends of their own share an event
+ * event. Lines that are appends of their own share an event
  * until the core splits it. Large requests take several turns of the event loop (turn-queue.ts).
  *
  * The core decides what comes of a request (core/admission/). What it has to know of the store
@@ -20,11 +20,10 @@ import type {
   AppendOutcome,
   AppendRequest,
   AppendTerms,
-  BulkOutcome,
   BulkRequest,
-  ConcernOutcome,
   ConcernRequest,
   LineListener,
+  Outcome,
   Section,
 } from '../core/append';
 import type { Answer, Append, Await, MasterEffect, MasterEvent } from '../core/events';
@@ -32,13 +31,12 @@ import { type Refused, refused, type Situation } from '../core/refusals';
 import { entryMessageBytes } from '../core/size-limit';
 import type { AppendMeter, MeasuredAppends } from '../metrics/append-meter';
 import type { MasterTracing } from '../tracing';
-import { bulkOf, concernOutcomeOf, sectionOutcomeOf, type Told } from './append-outcomes';
 import { RecordBatcher } from './record-batcher';
 import { piecesOf, SectionFeed, withFirstRefusal } from './sections';
 import { costOf, TURN_COST_MAX, TurnQueue } from './turn-queue';
 
 /** What a request resolves to when its client has gone; nobody reads it. */
-const GONE: Told = {
+const GONE: Outcome = {
   outcome: 'unresolved',
   problem: 'shutting-down',
   repeated: false,
@@ -49,6 +47,8 @@ const GONE: Told = {
   acks: [],
   stored: 'unknown',
 };
+
+type NoSuchEntry = Extract<Answer, { outcome: 'no-such-entry' }>;
 
 interface WaitingRequest {
   /** Monotonic time of its arrival in milliseconds. */
@@ -121,9 +121,8 @@ export class AppendRequests {
     return this.outcomeOf(await this.submitAppend([request], request, client));
   }
 
-  async appendAll(request: BulkRequest, client: WaitingClient): Promise<BulkOutcome> {
-    const { entries } = request;
-    return bulkOf(await this.submitAppend(entries, request, client), entries.length);
+  appendAll(request: BulkRequest, client: WaitingClient): Promise<Outcome> {
+    return this.submitAppend(request.entries, request, client);
   }
 
   /**
@@ -150,12 +149,10 @@ export class AppendRequests {
   }
 
   /** Null: there is no such entry. */
-  async awaitConcern(
-    { seq, writeConcern, timeoutMs }: ConcernRequest,
-    client: WaitingClient,
-  ): Promise<ConcernOutcome | null> {
+  async awaitConcern({ seq, writeConcern, timeoutMs }: ConcernRequest, client: WaitingClient): Promise<Outcome | null> {
     const event: Await = { type: 'await', request: this.next(), seq, writeConcern };
-    return concernOutcomeOf(await this.submit(event, timeoutMs, client));
+    const answer = await this.submit<Outcome | NoSuchEntry>(event, timeoutMs, client);
+    return answer.outcome === 'no-such-entry' ? null : answer;
   }
 
   /** Monotonic time at which a request arrived, in milliseconds; null: it has its answer. */
@@ -234,7 +231,7 @@ export class AppendRequests {
   }
 
   /** Returns before the wait begins: see `submit`. */
-  private submitAppend(entries: readonly NewEntry[], request: AppendTerms, client: WaitingClient): Promise<Told> {
+  private submitAppend(entries: readonly NewEntry[], request: AppendTerms, client: WaitingClient): Promise<Outcome> {
     const submit = () => this.submit(this.appendOf(entries, request), request.timeoutMs, client);
     const cost = costOf(entries);
     const largest = this.unknownSize(entries, cost);
@@ -242,7 +239,7 @@ export class AppendRequests {
     return this.options.limit.learn(largest).then(() => this.inTurn(submit, cost));
   }
 
-  private inTurn(submit: () => Promise<Told>, cost: number): Promise<Told> {
+  private inTurn(submit: () => Promise<Outcome>, cost: number): Promise<Outcome> {
     if (this.queue.hasRoom) {
       this.queue.spend(cost);
       return submit();
@@ -329,7 +326,7 @@ export class AppendRequests {
     const tell = (answer: Answer) => {
       if (answer.outcome === 'split') wait.split = answer;
       else if (answer.outcome === 'unreadable') lines.failed(this.failure);
-      else lines.told(at, count, sectionOutcomeOf(answer));
+      else lines.told(at, count, answer as Outcome);
     };
     const arrivedAt = performance.now();
     const appends = { writeConcern, count, startedAt: arrivedAt };
@@ -349,7 +346,11 @@ export class AppendRequests {
   }
 
   /** Nothing that waits keeps the event, and with it the message: a client may wait for an hour. */
-  private submit(event: Append | Await, timeoutMs: number | null, client: WaitingClient): Promise<Told> {
+  private submit<Told extends Answer = Outcome>(
+    event: Append | Await,
+    timeoutMs: number | null,
+    client: WaitingClient,
+  ): Promise<Told | Outcome> {
     if (client.turn?.isLost() === true) return Promise.resolve(GONE);
     const { request, writeConcern } = event;
     const arrivedAt = performance.now();
@@ -360,14 +361,14 @@ export class AppendRequests {
     if (client.turn !== undefined && this.waiting.has(request)) client.turn.pass();
     if (event.type === 'append') this.flushSoon();
     if (client.hasLeft) this.leave(event.request);
-    return answer;
+    return answer as Promise<Told>;
   }
 
   private wait(
     { request, arrivedAt, appends }: Pick<WaitingRequest, 'arrivedAt' | 'appends'> & { readonly request: number },
     timeoutMs: number | null,
     client: WaitingClient,
-  ): Promise<Told> {
+  ): Promise<Answer> {
     return new Promise((resolve, reject) => {
       client.onLeave(() => this.leave(request));
       const tell = (answer: Answer) => {
@@ -404,12 +405,11 @@ export class AppendRequests {
   }
 
   /** The answer to a single append, with the entry that its client gets. */
-  private async outcomeOf(answer: Told): Promise<AppendOutcome> {
-    const outcome = sectionOutcomeOf(answer);
+  private async outcomeOf(outcome: Outcome): Promise<AppendOutcome> {
     if (outcome.outcome !== 'acknowledged') return outcome;
-    const { repeated, seq, w, acks } = outcome;
+    const { repeated, first, seq, w, acks } = outcome;
     const [entry] = await this.options.reader.read({ from: seq, to: seq, maxBytes: 1 });
     if (entry === undefined) throw new Error(`entry ${seq} was acknowledged and cannot be read`);
-    return { outcome: 'acknowledged', repeated, seq, entry, w, acks };
+    return { outcome: 'acknowledged', repeated, first, seq, entry, w, acks };
   }
 }

@@ -1,6 +1,6 @@
 /** Divides the sections of a request with `atomic=false` among events and turns of the event loop. */
 
-import type { LineListener, RequestOrder, Section, SectionOutcome } from '../core/append';
+import type { LineListener, Refused, RequestOrder, Section } from '../core/append';
 import { costOf, TURN_COST_MAX } from './turn-queue';
 
 /**
@@ -71,7 +71,7 @@ export class SectionFeed {
 
 /** For a request without `Rlog-Order`: a line that its private order refuses gets the refusal that caused it. */
 export function withFirstRefusal(lines: LineListener): LineListener {
-  let first: Extract<SectionOutcome, { outcome: 'refused' }> | null = null;
+  let first: Refused | null = null;
   return {
     failed: (error) => lines.failed(error),
     told(at, count, outcome) {

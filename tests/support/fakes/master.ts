@@ -4,11 +4,10 @@ import type { WaitingClient } from '#http/wait-signal';
 import type {
   AppendOutcome,
   AppendRequest,
-  BulkOutcome,
   BulkRequest,
-  ConcernOutcome,
   ConcernRequest,
   LineListener,
+  Outcome,
   Section,
 } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
@@ -57,7 +56,7 @@ export class FakeMaster implements MasterPort {
     this.reader.moveHead(seq);
     const entry = { ...this.reader.entry(seq), id: id ?? `id-${seq}`, message };
     const bytes = Buffer.from(JSON.stringify(entry));
-    return { outcome: 'acknowledged', repeated, seq, entry: bytes, w: 1, acks: ['master'] };
+    return { outcome: 'acknowledged', repeated, first: seq, seq, entry: bytes, w: 1, acks: ['master'] };
   }
 
   /** How a planned change of master ends. */
@@ -67,12 +66,12 @@ export class FakeMaster implements MasterPort {
     return this.onTransfer(to);
   }
 
-  async appendAll({ entries }: BulkRequest): Promise<BulkOutcome> {
+  async appendAll({ entries }: BulkRequest): Promise<Outcome> {
     const first = this.reader.head + 1;
     const last = this.reader.head + entries.length;
     for (const [at, { id }] of entries.entries()) this.reader.ids.set(first + at, id ?? `id-${first + at}`);
     this.reader.moveHead(last);
-    return { outcome: 'acknowledged', repeated: false, first, last, count: entries.length, w: 1, acks: ['master'] };
+    return { outcome: 'acknowledged', repeated: false, first, seq: last, w: 1, acks: ['master'] };
   }
 
   submitted(): Promise<void> {
@@ -88,14 +87,16 @@ export class FakeMaster implements MasterPort {
       }
   }
 
-  onAwaitHeld: (request: ConcernRequest) => ConcernOutcome = ({ seq }) => ({
+  onAwaitHeld: (request: ConcernRequest) => Outcome = ({ seq }) => ({
     outcome: 'acknowledged',
+    repeated: true,
+    first: seq,
     seq,
     w: 2,
     acks: ['master', 'secondary-1'],
   });
 
-  async awaitConcern(request: ConcernRequest): Promise<ConcernOutcome | null> {
+  async awaitConcern(request: ConcernRequest): Promise<Outcome | null> {
     return this.replication(request.seq) === null ? null : this.onAwaitHeld(request);
   }
 

@@ -9,16 +9,16 @@
  *     later      this master cannot take it, or cannot tell what became of it: it is retried with
  *                the same id, and nobody is answered
  */
-import type { AppendOutcome } from '#master/core/append';
+import type { Failure, Outcome } from '#master/core/append';
 
 /** What happens to the message. */
 export type Fate =
   | { readonly is: 'appended'; readonly seq: number }
-  | { readonly is: 'rejected'; readonly why: Exclude<AppendOutcome, { outcome: 'acknowledged' | 'trimmed' }> }
+  | { readonly is: 'rejected'; readonly why: Failure }
   | { readonly is: 'later' };
 
 /** The fate of a message whose append ended so. */
-export function fateOf(outcome: AppendOutcome): Fate {
+export function fateOf(outcome: Outcome): Fate {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
   if (outcome.outcome === 'refused')
     return outcome.problem === 'lost' ? { is: 'rejected', why: outcome } : { is: 'later' };

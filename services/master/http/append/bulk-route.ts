@@ -11,7 +11,7 @@ import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
 import { ID_HEADER } from '#master/appends/request';
-import type { AppendRequest, BulkOutcome } from '#master/core/append';
+import type { AppendRequest, Outcome } from '#master/core/append';
 import { type BulkQuery, parseBulkQuery } from '#node/append/wait-query';
 import { sendBulkOutcome } from './bulk-answer';
 import { BULK_LINES_MAX, type BulkBody, type BulkLines, type LineFault, NO_LINE, parseBulkBody } from './bulk-request';
@@ -42,7 +42,7 @@ export function isBulk(ctx: Context): boolean {
 }
 
 type Begun =
-  | { readonly outcome: Promise<BulkOutcome>; readonly lines: readonly number[] }
+  | { readonly outcome: Promise<Outcome>; readonly lines: readonly number[] }
   | { readonly answers: LineAnswers }
   | { readonly problem: Problem };
 

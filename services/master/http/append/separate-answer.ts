@@ -13,12 +13,10 @@ import { type Problem, problemBody } from '#http/problem';
 import { CHUNK_BYTES } from '#http/reading/reads';
 import { answerText } from '#http/text-answer';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
-import type { LineListener, SectionOutcome } from '#master/core/append';
+import type { LineListener, Outcome, OutcomeOf } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { generatedId, parseGeneratedId } from '#protocol/entry';
 import type { SeparateLines } from './separate-request';
-
-type OutcomeOf<Name extends SectionOutcome['outcome']> = Extract<SectionOutcome, { readonly outcome: Name }>;
 
 /** Media type of the answer. */
 const NDJSON = 'application/x-ndjson';
@@ -28,7 +26,7 @@ const LINE_FEED = 0x0a;
 
 interface Ended {
   readonly count: number;
-  readonly outcome: SectionOutcome | Problem;
+  readonly outcome: Outcome | Problem;
 }
 
 /** How the lines of one request have ended, until the client has been told. */
@@ -50,7 +48,7 @@ export class LineAnswers implements LineListener {
     for (const [at, outcome] of problems) this.ended.set(at, { count: 1, outcome });
   }
 
-  told(at: number, count: number, outcome: SectionOutcome): void {
+  told(at: number, count: number, outcome: Outcome): void {
     this.ended.set(at, { count, outcome });
     this.epoch ??= this.master.reader.position().epoch;
     if (at === this.at) this.wake?.();
@@ -99,7 +97,7 @@ export class LineAnswers implements LineListener {
     }
   }
 
-  private async textOf(at: number, count: number, outcome: SectionOutcome | Problem): Promise<Buffer> {
+  private async textOf(at: number, count: number, outcome: Outcome | Problem): Promise<Buffer> {
     if (!('outcome' in outcome))
       return Buffer.from(lineOf({ ...outcome, members: { stored: false, ...outcome.members } }));
     if (outcome.outcome === 'acknowledged') return this.acknowledged(count, outcome);

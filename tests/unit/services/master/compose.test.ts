@@ -73,7 +73,11 @@ test('the same id twice in one turn of the event loop takes one seq', async () =
 test('an id that is taken by another message is a conflict, in the same turn and later', async () => {
   const both = await Promise.all([node.append(APPEND, NEVER), node.append({ ...APPEND, message: 'other' }, NEVER)]);
   expect(both.map(({ outcome }) => outcome)).toEqual(['acknowledged', 'id-conflict']);
-  expect(await node.append({ ...APPEND, message: 'other' }, NEVER)).toEqual({ outcome: 'id-conflict', seq: 1 });
+  expect(await node.append({ ...APPEND, message: 'other' }, NEVER)).toEqual({
+    outcome: 'id-conflict',
+    lines: [1],
+    seq: 1,
+  });
   expect(node.reader.position().head).toBe(1);
 });
 
@@ -96,7 +100,7 @@ describe('a bulk append', () => {
   const lines = (...ids: string[]) => ids.map((id) => ({ id, message: `text ${id}` }));
 
   test('again is the same append', async () => {
-    const told = { outcome: 'acknowledged', first: 1, last: 3, count: 3, w: 1, acks: ['master'] };
+    const told = { outcome: 'acknowledged', first: 1, seq: 3, w: 1, acks: ['master'] };
     const entries = lines('a', 'b', 'c');
     expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: false });
     expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: true });
@@ -108,7 +112,7 @@ describe('a bulk append', () => {
     const part = await node.appendAll({ ...BULK, entries: lines('x', 'b') }, NEVER);
     expect(part).toEqual({ outcome: 'ids-known', lines: [2] });
     const entries = [...lines('x', 'b'), { id: 'a', message: 'other' }];
-    expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ outcome: 'ids-conflict', lines: [3] });
+    expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ outcome: 'id-conflict', lines: [3], seq: 1 });
     expect(node.reader.position().head).toBe(2);
   });
 
@@ -116,7 +120,7 @@ describe('a bulk append', () => {
     const first = await node.append({ ...APPEND, id: null }, NEVER);
     const id = first.outcome === 'acknowledged' ? entryOf(first.entry).id.replace(/-1$/, '-2') : '';
     const told = await node.appendAll({ ...BULK, entries: lines('x', id) }, NEVER);
-    expect(told).toEqual({ outcome: 'ids-conflict', lines: [2] });
+    expect(told).toEqual({ outcome: 'id-reserved', lines: [2] });
   });
 });
 
@@ -125,7 +129,14 @@ describe('an entry that is there', () => {
 
   test('is waited for', async () => {
     await node.append(APPEND, NEVER);
-    expect(await node.awaitConcern(HOLD, NEVER)).toEqual({ outcome: 'acknowledged', seq: 1, w: 1, acks: ['master'] });
+    expect(await node.awaitConcern(HOLD, NEVER)).toEqual({
+      outcome: 'acknowledged',
+      repeated: true,
+      first: 1,
+      seq: 1,
+      w: 1,
+      acks: ['master'],
+    });
   });
 
   test('is not waited for when it is not there, nor for more nodes than there are', async () => {

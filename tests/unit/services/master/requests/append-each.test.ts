@@ -655,7 +655,7 @@ describe('a large request', () => {
     await start();
     const all = node.appendAll({ entries: entriesOf(5_000), ...TERMS, requestId: 'large' }, CLIENT);
     const next = node.append({ id: null, message: '', ...TERMS }, CLIENT);
-    expect([await all, await next]).toMatchObject([{ first: 1, last: 5_000 }, { seq: 5_001 }]);
+    expect([await all, await next]).toMatchObject([{ first: 1, seq: 5_000 }, { seq: 5_001 }]);
     expect(store.groups).toEqual([5_000, 1]);
     expect(node.history(5_000)?.requestId).toBe('large');
   });

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import type { BulkOutcome, BulkRequest } from '#master/core/append';
+import type { BulkRequest, Outcome } from '#master/core/append';
 import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { Answer, HttpService } from '#tests/support/http/http-service';
@@ -11,9 +11,9 @@ const NDJSON = 'application/x-ndjson';
 
 class BulkMaster extends FakeMaster {
   readonly bulks: BulkRequest[] = [];
-  onBulk: ((request: BulkRequest) => BulkOutcome) | null = null;
+  onBulk: ((request: BulkRequest) => Outcome) | null = null;
 
-  override async appendAll(request: BulkRequest): Promise<BulkOutcome> {
+  override async appendAll(request: BulkRequest): Promise<Outcome> {
     this.bulks.push(request);
     return this.onBulk?.(request) ?? super.appendAll(request);
   }
@@ -190,23 +190,23 @@ describe('a bulk append', () => {
 });
 
 describe('the answer to a bulk append', () => {
-  const answerTo = (outcome: BulkOutcome) => {
+  const answerTo = (outcome: Outcome) => {
     master.onBulk = () => outcome;
     return post('\n"a"\n\n"b"\n');
   };
 
   it('is 200 when all of it was appended before', async () => {
     const told = { first: 4, last: 5, count: 2, w: 2, acks: ['master', 's1'] };
-    const answer = await answerTo({ outcome: 'acknowledged', repeated: true, ...told });
+    const answer = await answerTo({ outcome: 'acknowledged', repeated: true, seq: 5, ...told });
     expect(answer.status).toBe(200);
     expect(answer.json()).toEqual(told);
   });
 
   it.each([
     ['ids-known', 'ids-known'],
-    ['ids-conflict', 'id-conflict'],
+    ['id-conflict', 'id-conflict'],
   ] as const)('%s is 409 with the lines of the body', async (outcome, name) => {
-    const answer = await answerTo({ outcome, lines: [2] });
+    const answer = await answerTo({ outcome, lines: [2], seq: 1 });
     expect(answer.status).toBe(409);
     expect(answer.json()).toMatchObject({ type: `/problems/${name}`, lines: [4], stored: false });
   });
@@ -246,7 +246,7 @@ describe('the answer to a bulk append', () => {
     ['shutting-down', 503, 'unknown'],
     ['deposed', 503, 'unknown'],
   ] as const)('is %s, %d, with the seqs', async (problem, status, stored) => {
-    const unresolved = { problem, first: 4, last: 5, count: 2, w: 3, acks: ['master'], stored };
+    const unresolved = { problem, repeated: false, first: 4, seq: 5, id: 'b', w: 3, acks: ['master'], stored };
     const answer = await answerTo({ outcome: 'unresolved', ...unresolved });
     expect(answer.status).toBe(status);
     if (status === 504) expect(answer.json()).toMatchObject({ committed: false });
