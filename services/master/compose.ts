@@ -33,7 +33,7 @@ const FIXED_ROLE = 'This process has a fixed role. Leadership transfer requires 
 
 export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
   const parts = createParts(context);
-  const { view, reader, history, backups, driver, broker, requests, reads, operators, stream, trim } = parts;
+  const { view, reader, history, backups, driver, broker, requests, pending, operators, stream, trim } = parts;
   const node: MasterNode = {
     node: context.settings.nodeId,
     reader,
@@ -46,7 +46,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     appendEach: (sections, client, lines) => requests.appendEach(sections, client, lines),
     submitted: () => requests.submitted(),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
-    confirmRead: () => reads.ask((request) => ({ type: 'readIndex', request })),
+    confirmRead: () => pending.ask<'readIndex'>((request) => ({ type: 'readIndex', request })),
     replication: (seq) => view.replication(seq),
     history: (seq) => history.of(seq),
     leaderUrl: () => (view.phaseName === 'standby' ? (view.reigningElsewhere?.httpUrl ?? null) : null),

@@ -16,13 +16,12 @@ import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { PeerLog } from '#storage/log-store';
 import type { MasterBroker } from './broker/master-broker';
 import type { QueueWatch } from './broker/queue-watch';
-import type { MasterEffect, MasterEvent, ReadIndex } from './core/events';
+import type { MasterEffect, MasterEvent } from './core/events';
 import type { MasterMachine } from './core/master';
 import type { MasterView } from './core/view';
 import { BatchPersistence } from './replication/batch-persistence';
 import { CatchUpPace } from './replication/catch-up-pace';
 import type { AppendRequests } from './requests/append-requests';
-import type { OperatorRequests } from './requests/operator-requests';
 import type { PendingRequests } from './requests/pending-requests';
 import type { Retention } from './retention/retention';
 
@@ -39,8 +38,7 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
   /** Null: nothing is trimmed but on demand. */
   readonly retention: Pick<Retention, 'start' | 'stop'> | null;
   readonly requests: Pick<AppendRequests, 'answer' | 'load'>;
-  readonly reads: Pick<PendingRequests<ReadIndex>, 'answer'>;
-  readonly operators: Pick<OperatorRequests, 'changes' | 'forces' | 'transfers' | 'trims' | 'upgrades'>;
+  readonly pending: Pick<PendingRequests, 'reply'>;
 }
 
 type Effect<Kind extends MasterEffect['do']> = Extract<MasterEffect, { do: Kind }>;
@@ -133,7 +131,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   protected override perform(effect: MasterEffect): void {
-    const { broker, requests, operators } = this.parts;
+    const { broker, requests, pending } = this.parts;
     switch (effect.do) {
       case 'store':
       case 'savePromise':
@@ -167,22 +165,12 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         return requests.answer(effect.request, effect.answer);
       case 'load':
         return requests.load(effect);
-      case 'readIndex':
-        return this.parts.reads.answer(effect.request, effect.answer);
+      case 'reply':
+        return pending.reply(effect);
       case 'ensureMember':
         return this.run(this.ensureMember(effect.node));
       case 'removeMember':
         return this.run(this.removeQueue(effect.node));
-      case 'memberChange':
-        return operators.changes.answer(effect.request, effect.outcome);
-      case 'force':
-        return operators.forces.answer(effect.request, effect.plan);
-      case 'upgraded':
-        return operators.upgrades.answer(effect.request, effect.upgrade);
-      case 'trimmed':
-        return operators.trims.answer(effect.request, effect.trim);
-      case 'transfer':
-        return operators.transfers.answer(effect.request, effect.transfer);
     }
   }
 

@@ -14,7 +14,7 @@ import { CommittedStream } from './broker/committed/stream';
 import { MasterBroker } from './broker/master-broker';
 import { QueueWatch } from './broker/queue-watch';
 import type { MasterSettings } from './config';
-import type { MasterEvent, ReadIndex, Trim, TrimWay } from './core/events';
+import type { MasterEvent, Trim, TrimWay } from './core/events';
 import { MasterMachine } from './core/master';
 import type { MasterCoreSettings as CoreSettings } from './core/settings';
 import type { MasterView } from './core/view';
@@ -43,7 +43,7 @@ export function createParts(context: Context) {
   const late: Late = () => all;
   const core = createCore(context, late);
   const { view, reader, clocks } = core;
-  const { requests, operators, reads, appends } = createRequests(core, context, late);
+  const { requests, operators, pending, appends } = createRequests(core, context, late);
   const { broker, outdated } = createBroker(core, context, late);
   const queues = createQueueWatch(view, context);
   const { retention: bounds } = settings;
@@ -53,7 +53,7 @@ export function createParts(context: Context) {
   const retention =
     bounds === null ? null : new Retention({ node: settings.nodeId, bounds, store, reader, view, clocks, trim, trace });
   const backups = new BackupSource({ ...context, view });
-  const driven = { ...core, backups, broker, queues, retention, requests, reads, operators };
+  const driven = { ...core, backups, broker, queues, retention, requests, pending, operators };
   const all = { ...driven, driver: new MasterDriver({ ...context, ...driven }), appends, outdated, stream, trim };
   return all;
 }
@@ -86,7 +86,9 @@ function createCore(context: Context, late: Late) {
 function createRequests({ view, reader, dispatch, tracing, entryTime }: Core, context: Context, late: Late) {
   const { settings, store } = context;
   const appends = new AppendMeter(settings.defaultWriteConcern);
+  const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
+    next: () => pending.next(),
     tracing,
     store,
     entryTime,
@@ -101,13 +103,8 @@ function createRequests({ view, reader, dispatch, tracing, entryTime }: Core, co
       learn: (bytes) => late().broker.sizes.learn(bytes),
     },
   });
-  const operators = new OperatorRequests({
-    next: () => requests.next(),
-    dispatch,
-    confirmLock: () => late().broker.confirmLock(),
-  });
-  const reads = new PendingRequests<ReadIndex>({ next: () => requests.next(), dispatch });
-  return { requests, operators, reads, appends };
+  const operators = new OperatorRequests(pending, () => late().broker.confirmLock());
+  return { requests, operators, pending, appends };
 }
 
 function createBroker({ view, dispatch, tracing, clocks }: Core, context: Context, late: Late) {

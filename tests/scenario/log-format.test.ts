@@ -20,7 +20,8 @@ const cores: Cores = {
       const isOlder = event.type === 'wire' && 'node' in event.message && older.has(event.message.node);
       const heard = isOlder ? { ...event, message: { ...event.message, knowsStreams: undefined } } : event;
       const effects = step(now, heard);
-      for (const effect of effects) if (effect.do === 'upgraded') upgrades.set(effect.request, effect.upgrade);
+      for (const effect of effects)
+        if (effect.do === 'reply' && effect.to === 'upgrade') upgrades.set(effect.request, effect.reply);
       return effects;
     };
     return machine;

@@ -339,8 +339,8 @@ export class LogChecker implements Watcher {
       else if (effect.do === 'answer' && effect.answer.outcome === 'acknowledged')
         this.checkHolders(machine, disk, effect.answer);
       else if (effect.do === 'answer' && effect.answer.outcome === 'unresolved') this.checkStored(disk, effect.answer);
-      else if (effect.do === 'transfer' && effect.transfer.outcome === 'ready')
-        this.checkSuccessor(machine, effect.transfer.to);
+      else if (effect.do === 'reply' && effect.to === 'transfer' && effect.reply.outcome === 'ready')
+        this.checkSuccessor(machine, effect.reply.to);
       else if (effect.do === 'trace' && effect.event === 'leader.elected') {
         this.reigns += 1;
         if (machine.view.removed.includes(node)) throw new Violation('removal', `${node} leads, and was removed`);

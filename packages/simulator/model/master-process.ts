@@ -4,7 +4,7 @@
  */
 
 import type { ForcePlan } from '#master/core/election/force';
-import type { Answer, MasterEffect, MasterEvent, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
+import type { Answer, MasterEffect, MasterEvent, ReadIndex, Reply, Trim, TrimWay, Upgrade } from '#master/core/events';
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
@@ -26,7 +26,7 @@ interface MasterHost extends ProcessHost {
   deleteQueue(node: string): void;
   forced(request: number, plan: ForcePlan): void;
   memberChanged(request: number, outcome: string): void;
-  transferred(process: SimProcess, effect: Extract<MasterEffect, { do: 'transfer' }>): void;
+  transferred(process: SimProcess, effect: Reply<'transfer'>): void;
 }
 
 interface Ask {
@@ -46,9 +46,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private lock = REPLIES;
   private lockedOut = false;
   private readonly told = new Map<number, (answer: Answer, request: number) => void>();
-  private readonly trims = new Map<number, (trim: Trim) => void>();
-  private readonly upgrades = new Map<number, (upgrade: Upgrade) => void>();
-  private readonly reads = new Map<number, (answer: ReadIndex) => void>();
+  private readonly replies = new Map<number, (reply: never) => void>();
   /** Their clients have gone; an answer may still be on its way. */
   private readonly gone = new Set<number>();
   private readonly clocks = new VoterClocks();
@@ -92,7 +90,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   /** A linearizable read. */
   read(told: (answer: ReadIndex) => void): void {
     const request = this.world.nextRequest();
-    this.reads.set(request, told);
+    this.replies.set(request, told);
     this.dispatch({ type: 'readIndex', request });
   }
 
@@ -109,13 +107,13 @@ export class MasterProcess extends SimProcess<MasterHost> {
   /** An operator gives up the entries below `before`. */
   trim(before: number, told: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
     const request = this.world.nextRequest();
-    this.trims.set(request, told);
+    this.replies.set(request, told);
     this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...way }));
   }
 
   upgrade(told: (upgrade: Upgrade) => void): void {
     const request = this.world.nextRequest();
-    this.upgrades.set(request, told);
+    this.replies.set(request, told);
     this.dispatch({ type: 'upgrade', request });
   }
 
@@ -282,28 +280,12 @@ export class MasterProcess extends SimProcess<MasterHost> {
         return this.answer(effect.request, effect.answer);
       case 'load':
         return this.load(effect);
-      case 'readIndex':
-        this.reads.get(effect.request)?.(effect.answer);
-        this.reads.delete(effect.request);
-        return undefined;
-      case 'trimmed':
-        this.trims.get(effect.request)?.(effect.trim);
-        this.trims.delete(effect.request);
-        return undefined;
-      case 'upgraded':
-        this.upgrades.get(effect.request)?.(effect.upgrade);
-        this.upgrades.delete(effect.request);
-        return undefined;
+      case 'reply':
+        return this.reply(effect);
       case 'ensureMember':
         return this.declaring((connection) => world.broker.knowsLog && world.broker.declare(effect.node, connection));
       case 'removeMember':
         return this.declaring(() => world.deleteQueue(effect.node));
-      case 'memberChange':
-        return world.memberChanged(effect.request, effect.outcome.outcome);
-      case 'force':
-        return world.forced(effect.request, effect.plan);
-      case 'transfer':
-        return world.transferred(this, effect);
       case 'truncate':
         return disk.truncateAfter(effect.index);
       case 'drop':
@@ -320,6 +302,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
       case 'visible':
         return undefined;
     }
+  }
+
+  private reply(effect: Reply): void {
+    const { world, replies } = this;
+    if (effect.to === 'memberChange') return world.memberChanged(effect.request, effect.reply.outcome);
+    if (effect.to === 'force') return world.forced(effect.request, effect.reply);
+    if (effect.to === 'transfer') return world.transferred(this, effect);
+    replies.get(effect.request)?.(effect.reply as never);
+    replies.delete(effect.request);
   }
 
   /** A permission to begin is used up first, on the disk. */

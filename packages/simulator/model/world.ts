@@ -4,7 +4,7 @@
  * time pass.
  */
 import type { ForcePlan } from '#master/core/election/force';
-import type { MasterEffect, Transfer } from '#master/core/events';
+import type { Reply, Transfer } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings, MasterStart } from '#master/core/settings';
 import type { EntryContent } from '#protocol/entry';
@@ -187,7 +187,7 @@ export class World {
     this.promotions.get(process.node)?.tick(process);
   }
 
-  transferred(process: SimProcess, { request, transfer }: Extract<MasterEffect, { do: 'transfer' }>): void {
+  transferred(process: SimProcess, { request, reply: transfer }: Reply<'transfer'>): void {
     this.transfers.set(request, transfer);
     if (transfer.outcome !== 'ready') return;
     this.timeline.after(0, () => {

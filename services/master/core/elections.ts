@@ -254,7 +254,7 @@ export class Elections {
   force({ request, begin, approved, at }: Extract<MasterEvent, { type: 'force' }>, step: Step): void {
     this.endOutdatedReign(step);
     const plan = ifApproved(this.view.forcePlan(step.now, begin), approved);
-    step.out.push({ do: 'force', request, plan });
+    step.out.push({ do: 'reply', to: 'force', request, reply: plan });
     if (plan.state === 'refused') return;
     if (plan.state === 'listening' && approved !== undefined) return this.state.force.hold(step.now);
     this.state.force.prepare(step.now);

@@ -244,6 +244,22 @@ export type Transfer =
   | { readonly outcome: 'impossible'; readonly detail: string }
   | Refused;
 
+/** The reply to each kind of request that is not an append. */
+export interface Replies {
+  readonly readIndex: ReadIndex;
+  readonly memberChange: MemberChange;
+  /** A plan that is `ready` takes effect now. */
+  readonly force: ForcePlan;
+  readonly trim: Trim;
+  readonly upgrade: Upgrade;
+  readonly transfer: Transfer;
+}
+
+/** The effect that ends such a request. */
+export type Reply<Kind extends keyof Replies = keyof Replies> = {
+  [To in Kind]: { readonly do: 'reply'; readonly to: To; readonly request: number; readonly reply: Replies[To] };
+}[Kind];
+
 /** An effect that the master's machine asks its driver for. */
 export type MasterEffect =
   | LogEffect
@@ -263,16 +279,10 @@ export type MasterEffect =
   | { readonly do: 'answer'; readonly request: number; readonly answer: Answer }
   /** Read these records of the log for a request; `loaded` reports them. */
   | { readonly do: 'load'; readonly request: number; readonly indexes: readonly number[] }
-  | { readonly do: 'readIndex'; readonly request: number; readonly answer: ReadIndex }
+  | Reply
   | { readonly do: 'ensureMember'; readonly node: string }
   /** The configuration without the node is committed: delete its queue. */
   | { readonly do: 'removeMember'; readonly node: string }
-  | { readonly do: 'memberChange'; readonly request: number; readonly outcome: MemberChange }
-  /** Answer an operator's force; a plan that is `ready` takes effect now. */
-  | { readonly do: 'force'; readonly request: number; readonly plan: ForcePlan }
-  | { readonly do: 'trimmed'; readonly request: number; readonly trim: Trim }
-  | { readonly do: 'upgraded'; readonly request: number; readonly upgrade: Upgrade }
-  | { readonly do: 'transfer'; readonly request: number; readonly transfer: Transfer }
   /** This store came back with less than it had acknowledged: give it a new id and restart. */
   | { readonly do: 'renewStore' }
   /** The store is broken: the process has to stop. */

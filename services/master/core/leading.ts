@@ -105,7 +105,7 @@ export class Leading {
     const refusal = this.view.phaseName === 'reigning' && !this.state.isStopping ? null : this.view.refusal(step.now);
     if (reigning === null || refusal !== null || !membership.hasVoters) {
       const answer = refusal ?? refused('recovering', UNCONFIRMED, this.view.situation(step.now));
-      step.out.push({ do: 'readIndex', request, answer });
+      step.out.push({ do: 'reply', to: 'readIndex', request, reply: answer });
     } else {
       reigning.reads.begin({ request, head: this.view.head, since: step.now });
       // The read shows only what is committed.
@@ -123,10 +123,10 @@ export class Leading {
       sameVoter(voter, self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
     const isConfirmed = (round: number) => isMajority(configuration.voters, (voter) => hasAnswered(voter, round));
     for (const { request, head } of reads.take(isConfirmed))
-      step.out.push({ do: 'readIndex', request, answer: { outcome: 'confirmed', head } });
+      step.out.push({ do: 'reply', to: 'readIndex', request, reply: { outcome: 'confirmed', head } });
     for (const { request } of reads.takeBefore(step.now - settings.unhealthyAfterMs)) {
       const answer = refused('recovering', UNCONFIRMED, this.view.situation(step.now));
-      step.out.push({ do: 'readIndex', request, answer });
+      step.out.push({ do: 'reply', to: 'readIndex', request, reply: answer });
     }
     if (reads.isDue && this.mayAnnounce(step)) this.state.announcer.announceToMembers(step.now, reign, step.out);
   }
@@ -180,7 +180,7 @@ export class Leading {
 
   /** An operator, or this node itself, wants another master. */
   transfer({ request, to }: Extract<MasterEvent, { type: 'transfer' }>, step: Step): void {
-    const answer = (transfer: Transfer) => step.out.push({ do: 'transfer', request, transfer });
+    const answer = (transfer: Transfer) => step.out.push({ do: 'reply', to: 'transfer', request, reply: transfer });
     const { reigning, handover, membership, canSend } = this.state;
     const refusal = this.view.refusal(step.now);
     if (reigning?.open !== true || !canSend) {
@@ -215,7 +215,7 @@ export class Leading {
     if (decided.isReady) this.state.announcer.announceSuccessor(to, reign, step.out);
     const late = `${to} has not caught up within 5 s: this node remains the master.`;
     const transfer: Transfer = decided.isReady ? { outcome: 'ready', to } : { outcome: 'impossible', detail: late };
-    step.out.push({ do: 'transfer', request, transfer });
+    step.out.push({ do: 'reply', to: 'transfer', request, reply: transfer });
   }
 
   /** The reign has ended by itself: an operator who waits for a handover is told so. */
@@ -223,7 +223,7 @@ export class Leading {
     const request = this.state.handover.end();
     if (request === null) return;
     const transfer = { outcome: 'impossible', detail: 'This master was replaced or stopped meanwhile.' } as const;
-    step.out.push({ do: 'transfer', request, transfer });
+    step.out.push({ do: 'reply', to: 'transfer', request, reply: transfer });
   }
 
   changeMember(change: ChangeMember, step: Step): void {
@@ -235,7 +235,7 @@ export class Leading {
         ? (refusal ?? refused('recovering', 'Not ready yet.', this.view.situation(step.now)))
         : this.state.membership.want(change);
     if (outcome !== null || reigning === null) {
-      if (outcome !== null) step.out.push({ do: 'memberChange', request, outcome });
+      if (outcome !== null) step.out.push({ do: 'reply', to: 'memberChange', request, reply: outcome });
       return;
     }
     reigning.awaitChange(change, step.out);

@@ -18,7 +18,7 @@ export function bootstrapFormat({ settings }: MasterState, view: MasterView, now
 /** Appends the format record unless the log has it. The request is answered once it is committed. */
 export function upgradeLog({ request }: UpgradeLog, state: MasterState, view: MasterView, { now, out }: Step): void {
   const { reigning, log, membership, isStopping } = state;
-  const answer = (upgrade: Upgrade): void => void out.push({ do: 'upgraded', request, upgrade });
+  const answer = (upgrade: Upgrade): void => void out.push({ do: 'reply', to: 'upgrade', request, reply: upgrade });
   const refusal = view.refusal(now);
   if (reigning === null || view.phaseName !== 'reigning' || isStopping)
     return answer(refusal ?? refused('recovering', 'Not ready yet.', view.situation(now)));

@@ -229,8 +229,10 @@ export class MasterMachine {
     this.state.membership.followConfiguration();
     if (this.state.claiming !== null) this.elections.abandonCandidacy(step);
     this.state.reigning?.recount();
-    this.state.reigning?.trims.dropAfter(durableIndex, event.what, step.out);
-    if (this.view.outline.formatIndex === null) this.state.reigning?.upgrades.fail(event.what, step.out);
+    const why = `could not be stored: ${event.what}.`;
+    this.state.reigning?.trims.refuse('storage', `The trim ${why}`, step.out, ({ index }) => index > durableIndex);
+    if (this.view.outline.formatIndex === null)
+      this.state.reigning?.upgrades.refuse('storage', `The upgrade ${why}`, step.out);
     for (const { request } of this.state.reigning?.dropAfter(durableIndex) ?? []) {
       const answer = refused('storage', `The entry could not be stored: ${event.what}.`, this.view.situation(step.now));
       step.out.push({ do: 'answer', request, answer });

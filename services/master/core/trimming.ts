@@ -9,8 +9,7 @@
 import type { Promised } from '#protocol/promised';
 import type { Elections } from './elections';
 import type { Step, Trim, TrimLog } from './events';
-import type { PendingTrim } from './leadership/pending-trims';
-import type { Reign } from './leadership/reign';
+import type { PendingTrim, Reign } from './leadership/reign';
 import { refused } from './refusals';
 import type { MasterState } from './state';
 import type { MasterView } from './view';
@@ -29,7 +28,7 @@ export class Trimming {
   trim(event: TrimLog, step: Step): void {
     const { request, before, purge = false, isUnrecorded = false } = event;
     const { reigning, log } = this.state;
-    const answer = (trim: Trim): void => void step.out.push({ do: 'trimmed', request, trim });
+    const answer = (trim: Trim): void => void step.out.push({ do: 'reply', to: 'trim', request, reply: trim });
     if (reigning === null || !this.view.canTrim)
       return answer(
         this.view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', this.view.situation(step.now)),
@@ -48,10 +47,11 @@ export class Trimming {
 
   /** After every event of a reign. */
   proceed({ trims }: Reign, step: Step): void {
-    if (trims.isEmpty) return;
+    if (trims.all.length === 0) return;
     const { log, promised } = this.state;
     // A trim that somebody waits for takes effect at once.
-    if (trims.isCommitted(promised.commit, log.durableCommitIndex)) this.elections.saveCommit(step);
+    if (trims.all.some(({ index }) => index > promised.commit && index <= log.durableCommitIndex))
+      this.elections.saveCommit(step);
     if (this.view.isOutOfRoom) this.elections.learnTrim(log.outline.firstSeqAt(log.durableIndex), step);
     trims.finish((pending) => this.outcomeOf(pending, step.now), step.out);
   }

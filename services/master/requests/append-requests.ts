@@ -74,6 +74,8 @@ interface LinesRequest {
 }
 
 interface AppendRequestsOptions {
+  /** A number that no other request of this node has. */
+  readonly next: () => number;
   readonly store: LogStore;
   readonly reader: LogReader;
   readonly dispatch: (event: MasterEvent) => void;
@@ -96,7 +98,6 @@ interface AppendRequestsOptions {
 
 export class AppendRequests {
   private readonly waiting = new Map<number, WaitingRequest>();
-  private requests = 0;
   private isFlushDue = false;
   /** Why the store could not be read; whoever is told `unreadable` gets it. */
   private failure: unknown = null;
@@ -109,12 +110,6 @@ export class AppendRequests {
 
   constructor(private readonly options: AppendRequestsOptions) {
     this.records = new RecordBatcher(options.store);
-  }
-
-  /** A number for the next request, of whatever kind. */
-  next(): number {
-    this.requests += 1;
-    return this.requests;
   }
 
   async append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome> {
@@ -130,7 +125,7 @@ export class AppendRequests {
    * keeps their messages: see `submit`.
    */
   appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void {
-    const feed = new SectionFeed(sections, this.next());
+    const feed = new SectionFeed(sections, this.options.next());
     const request = { feed, client, lines: feed.isOrdered ? lines : withFirstRefusal(lines), requests: [] };
     const submit = () => this.queue.run(() => this.submitSections(request));
     const largest = sections.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, feed.cost)), 0);
@@ -150,7 +145,7 @@ export class AppendRequests {
 
   /** Null: there is no such entry. */
   async awaitConcern({ seq, writeConcern, timeoutMs }: ConcernRequest, client: WaitingClient): Promise<Outcome | null> {
-    const event: Await = { type: 'await', request: this.next(), seq, writeConcern };
+    const event: Await = { type: 'await', request: this.options.next(), seq, writeConcern };
     const answer = await this.submit<Outcome | NoSuchEntry>(event, timeoutMs, client);
     return answer.outcome === 'no-such-entry' ? null : answer;
   }
@@ -272,7 +267,7 @@ export class AppendRequests {
   ): Append {
     return {
       type: 'append',
-      request: this.next(),
+      request: this.options.next(),
       entries,
       ts: this.timestamp(),
       writeConcern,

@@ -1,29 +1,29 @@
-/** Turns a request to the core and the effect that answers it into a promise. */
-import type { MasterEvent } from '../core/events';
+/** Numbers all requests to the core, and turns those that end with a `reply` into promises. */
+import type { MasterEvent, Replies, Reply } from '../core/events';
 
-export interface RequestPort {
-  /** A number for the next request; no other request of this node has it. */
-  readonly next: () => number;
-  readonly dispatch: (event: MasterEvent) => void;
-}
+export class PendingRequests {
+  private readonly waiting = new Map<number, (reply: never) => void>();
+  private count = 0;
 
-/** The requests of one kind that wait for the core's answer. */
-export class PendingRequests<Answer> {
-  private readonly waiting = new Map<number, (answer: Answer) => void>();
+  constructor(private readonly dispatch: (event: MasterEvent) => void) {}
 
-  constructor(private readonly core: RequestPort) {}
+  /** A number that no other request of this node has. */
+  next(): number {
+    this.count += 1;
+    return this.count;
+  }
 
-  /** Dispatches the event under a new request number, and resolves with the core's answer. */
-  ask(eventOf: (request: number) => MasterEvent): Promise<Answer> {
-    const request = this.core.next();
+  /** Dispatches the event under a new request number, and resolves with the core's reply. */
+  ask<Kind extends keyof Replies>(eventOf: (request: number) => MasterEvent): Promise<Replies[Kind]> {
+    const request = this.next();
     return new Promise((resolve) => {
       this.waiting.set(request, resolve);
-      this.core.dispatch(eventOf(request));
+      this.dispatch(eventOf(request));
     });
   }
 
-  answer(request: number, answer: Answer): void {
-    this.waiting.get(request)?.(answer);
+  reply({ request, reply }: Reply): void {
+    this.waiting.get(request)?.(reply as never);
     this.waiting.delete(request);
   }
 }

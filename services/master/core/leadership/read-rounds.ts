@@ -81,7 +81,7 @@ export class ReadRounds {
     const detail = 'This master stepped down before the read was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
     for (const { request } of this.remove(() => true))
-      out.push({ do: 'readIndex', request, answer: refused(problem, detail, situation) });
+      out.push({ do: 'reply', to: 'readIndex', request, reply: refused(problem, detail, situation) });
   }
 
   private remove(isDone: (read: Read) => boolean): readonly Read[] {

@@ -33,8 +33,7 @@ import type { Answer, Append, ChangeMember, MasterEffect } from '../events';
 import { AwaitedRecords } from './awaited-records';
 import { PendingChanges } from './pending-changes';
 import type { PendingIds } from './pending-ids';
-import { PendingTrims } from './pending-trims';
-import { PendingUpgrades } from './pending-upgrades';
+import { PendingReplies } from './pending-replies';
 import type { PublishWindow } from './publish-window';
 import { ReadRounds } from './read-rounds';
 import { type Waiter, Waiters } from './waiters';
@@ -78,13 +77,32 @@ export interface WaitingClient {
   readonly acks: readonly string[];
 }
 
+/** A trim waits until the hard state says that its record is committed; a purge, for the nodes too. */
+export interface PendingTrim {
+  readonly request: number;
+  /** Index of a record at or after the trim's. */
+  readonly index: number;
+  /** Seq of the first entry that is kept. */
+  readonly first: number;
+  readonly isPurge: boolean;
+  /** Time of the request, in milliseconds. */
+  readonly since: number;
+}
+
 /** One reign. Positions are indexes of records unless they say `seq`; 0 is "nothing yet". */
 export class Reign {
   readonly waiters = new Waiters();
   /** Linearizable reads. */
   readonly reads = new ReadRounds();
-  readonly trims = new PendingTrims();
-  readonly upgrades = new PendingUpgrades();
+  readonly trims = new PendingReplies<'trim', PendingTrim>(
+    'trim',
+    'This master stepped down before the trim was complete. Repeat it at the next master.',
+  );
+  /** All of them wait for the commit of the format record. */
+  readonly upgrades = new PendingReplies(
+    'upgrade',
+    'This master stepped down before the upgrade was committed. It may still take effect: repeat it.',
+  );
   /** Index that a majority of the voters has stored, even inside a unit. It paces publishing. */
   replicatedIndex = 0;
   private isOpen = false;
@@ -308,7 +326,7 @@ export class Reign {
       out.push(trace('info', 'leader.elected', { epoch, reign, log: `${log.outline}` }));
     }
     this.release(out);
-    if (log.outline.formatAt(log.commitIndex) === 3) this.upgrades.finish(out);
+    if (log.outline.formatAt(log.commitIndex) === 3) this.upgrades.finish(() => ({ outcome: 'done' }), out);
     const { index, members } = log.outline.newestConfiguration();
     if (members !== null && index <= log.commitIndex) this.changes.finish(this.members, out);
   }
@@ -338,7 +356,7 @@ export class Reign {
   /** Appends the format record unless the log has it. The request waits for its commit. */
   upgrade(request: number, out: MasterEffect[]): void {
     this.writeFormat();
-    this.upgrades.add(request);
+    this.upgrades.add({ request });
     this.parts.log.flush(out);
   }
 

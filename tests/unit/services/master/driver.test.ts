@@ -1,7 +1,6 @@
 import { pino } from 'pino';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterDriver, type MasterDriverParts } from '#master/driver';
-import { OperatorRequests } from '#master/requests/operator-requests';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { MemoryLogStore } from '#storage/memory';
 
@@ -49,8 +48,7 @@ function driverOf(effects: MasterEffect[], edge: Partial<MasterDriverParts['brok
     queues: null,
     retention,
     requests: { answer: () => undefined, load: () => undefined },
-    reads: { answer: () => undefined },
-    operators: new OperatorRequests({ next: () => 0, dispatch: () => undefined, confirmLock: async () => true }),
+    pending: { reply: () => undefined },
     logger: pino({ level: 'debug' }, { write: (line) => lines.push(JSON.parse(line)) }),
     fail,
     restart: fail,

@@ -1,23 +1,20 @@
 import type { MasterEvent } from '#master/core/events';
 import { OperatorRequests } from '#master/requests/operator-requests';
+import { PendingRequests } from '#master/requests/pending-requests';
 
 function operators(isConfirmed: boolean) {
   const events: MasterEvent[] = [];
-  const requests = new OperatorRequests({
-    next: () => 7,
-    dispatch: (event) => events.push(event),
-    confirmLock: async () => isConfirmed,
-  });
-  return { requests, events };
+  const pending = new PendingRequests((event) => events.push(event));
+  return { requests: new OperatorRequests(pending, async () => isConfirmed), pending, events };
 }
 
 it('a force goes to the machine once the broker has confirmed the lock', async () => {
-  const { requests, events } = operators(true);
+  const { requests, pending, events } = operators(true);
   const asked = requests.force('best');
   await Promise.resolve();
-  expect(events).toEqual([expect.objectContaining({ type: 'force', request: 7, begin: 'best' })]);
+  expect(events).toEqual([expect.objectContaining({ type: 'force', request: 1, begin: 'best' })]);
   const plan = { state: 'ready', plan: 'a', from: 'master', lastSeq: 3, detail: 'It begins.' } as const;
-  requests.forces.answer(7, plan);
+  pending.reply({ do: 'reply', to: 'force', request: 1, reply: plan });
   expect(await asked).toBe(plan);
 });
 

@@ -11,7 +11,7 @@ function step(act: (out: MasterEffect[]) => void) {
   const outcomes: [request: number, outcome: MemberChange][] = [];
   const deleted: string[] = [];
   for (const effect of out) {
-    if (effect.do === 'memberChange') outcomes.push([effect.request, effect.outcome]);
+    if (effect.do === 'reply' && effect.to === 'memberChange') outcomes.push([effect.request, effect.reply]);
     else if (effect.do === 'removeMember') deleted.push(effect.node);
     else throw new Error(`unexpected effect: ${effect.do}`);
   }

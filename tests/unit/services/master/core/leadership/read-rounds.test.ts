@@ -59,6 +59,6 @@ test('reads that have waited too long are given up, and the others with the reig
   const out: MasterEffect[] = [];
   rounds.end('deposed', out);
   const refused = { outcome: 'refused', problem: 'deposed' };
-  expect(out).toMatchObject([{ do: 'readIndex', request: 2, answer: refused }]);
+  expect(out).toMatchObject([{ do: 'reply', to: 'readIndex', request: 2, reply: refused }]);
   expect(rounds.isEmpty).toBe(true);
 });

@@ -54,13 +54,13 @@ describe('a change of the list', () => {
     harness.ack('s1');
     expect(isRemoved()).toBe(true);
     const outcome = { outcome: 'done', isNew: true };
-    expect(harness.effects).toContainEqual({ do: 'memberChange', request: 900, outcome });
+    expect(harness.effects).toContainEqual({ do: 'reply', to: 'memberChange', request: 900, reply: outcome });
     expect(harness.list.removed).toEqual(['s2']);
   });
 
   test('that takes a node in is told when it is committed, and takes no queue away', () => {
     const harness = reignOfThree();
-    const told = () => harness.effects.filter((effect) => effect.do === 'memberChange');
+    const told = () => harness.effects.filter((effect) => effect.do === 'reply');
     harness.do((out) => harness.reign.awaitChange({ type: 'admit', request: 901, node: 's3' }, out));
     harness.membership.want({ type: 'admit', node: 's3' });
     harness.changeList();
@@ -68,7 +68,9 @@ describe('a change of the list', () => {
     expect(harness.list.members).toEqual(['s1', 's2', 's3']);
     expect(told()).toEqual([]);
     harness.ack('s1');
-    expect(told()).toEqual([{ do: 'memberChange', request: 901, outcome: { outcome: 'done', isNew: true } }]);
+    expect(told()).toEqual([
+      { do: 'reply', to: 'memberChange', request: 901, reply: { outcome: 'done', isNew: true } },
+    ]);
     expect(harness.effects.map((effect) => effect.do)).not.toContain('removeMember');
   });
 

@@ -27,7 +27,9 @@ function change(harness: ReignHarness, type: ChangeMember['type'], node: string)
   harness.do((out) => harness.reign.awaitChange({ type, request: 900, node }, out));
   harness.changeList();
   harness.store();
-  const told = harness.effects.splice(0).flatMap((effect) => (effect.do === 'memberChange' ? [effect.outcome] : []));
+  const told = harness.effects
+    .splice(0)
+    .flatMap((effect) => (effect.do === 'reply' && effect.to === 'memberChange' ? [effect.reply] : []));
   expect(told).toEqual([{ outcome: 'done', isNew: true }]);
   return 'done';
 }

@@ -1,0 +1,48 @@
+/** Keeps an operator's requests of one kind until the reign can reply, or ends. */
+import type { Refusal } from '../append';
+import type { MasterEffect, Replies, Reply } from '../events';
+import { refused } from '../refusals';
+
+const NO_SITUATION = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
+
+/** The requests of one reign. */
+export class PendingReplies<
+  Kind extends 'memberChange' | 'trim' | 'upgrade',
+  Request extends { readonly request: number } = { readonly request: number },
+> {
+  private requests: Request[] = [];
+
+  /** @param afterEnd sentences for a request that the end of the reign leaves open */
+  constructor(
+    private readonly to: Kind,
+    private readonly afterEnd: string,
+  ) {}
+
+  get all(): readonly Request[] {
+    return this.requests;
+  }
+
+  add(request: Request): void {
+    this.requests.push(request);
+  }
+
+  /** Replies to those for which `judge` has a reply. */
+  finish(judge: (request: Request) => Replies[Kind] | null, out: MasterEffect[]): void {
+    if (this.requests.length === 0) return;
+    this.requests = this.requests.filter((pending) => {
+      const reply = judge(pending);
+      if (reply !== null) out.push({ do: 'reply', to: this.to, request: pending.request, reply } as Reply);
+      return reply === null;
+    });
+  }
+
+  /** @param isRefused left out: all are */
+  refuse(problem: Refusal, detail: string, out: MasterEffect[], isRefused?: (request: Request) => boolean): void {
+    this.finish((request) => (isRefused?.(request) === false ? null : refused(problem, detail, NO_SITUATION)), out);
+  }
+
+  /** The reign ends: the next one decides whether a request takes effect. */
+  end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
+    this.refuse(problem, this.afterEnd, out);
+  }
+}
