@@ -64,7 +64,8 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     hasSuccessor: () => view.hasSuccessor,
     ...statusOf(parts, context),
   };
-  for (const work of [createAppendQueue(node, requests, context), stream]) if (work !== null) broker.accompany(work);
+  for (const work of [createAppendQueue(node, parts.lookups, context), stream])
+    if (work !== null) broker.accompany(work);
   return node;
 }
 
@@ -82,7 +83,7 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
     httpUrl: () => machine.httpUrl,
     health: () => status.health(),
     members: (now) => memberHealth(view, queues, now),
-    arrivedAt: (request) => requests.arrivedAt(request),
+    arrivedAt: (request) => requests.waiting.arrivedAt(request),
   });
   const facts = new NodeFacts(settings, store);
   const status: Status = {

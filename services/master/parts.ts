@@ -4,7 +4,6 @@ import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import type { NodeContext } from '#node/role';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
-import type { EntryContent } from '#protocol/entry';
 import { isInMemory } from '#protocol/store-kind';
 import { topologyOf } from '#protocol/topology';
 import { BackupSource } from '#storage/backup/source';
@@ -26,6 +25,7 @@ import type { MasterPort } from './ports';
 import { AppendRequests } from './requests/append-requests';
 import { OperatorRequests } from './requests/operator-requests';
 import { PendingRequests } from './requests/pending-requests';
+import { StoreLookups } from './requests/store-lookups';
 import { Retention } from './retention/retention';
 import { VoterClocks } from './retention/voter-clocks';
 import { OutdatedNodes } from './status/outdated-nodes';
@@ -36,7 +36,7 @@ type Core = ReturnType<typeof createCore>;
 export type MasterParts = ReturnType<typeof createParts>;
 
 /** The parts that earlier ones call. Not to be used before `createParts` has returned. */
-type Late = () => { readonly requests: AppendRequests; readonly broker: MasterBroker; readonly driver: MasterDriver };
+type Late = () => { readonly broker: MasterBroker; readonly driver: MasterDriver };
 
 export function createParts(context: Context) {
   const { settings, store } = context;
@@ -61,13 +61,10 @@ export function createParts(context: Context) {
 function createCore(context: Context, late: Late) {
   const { settings, store, logger } = context;
   const { opened: outline, openedPart: lastPart, promised, checksum, baseIndex } = store;
-  const ids = {
-    seqOfId: (id: string) => late().requests.seqOfId(id),
-    headOf: (stream: string) => late().requests.headOf(stream),
-    hadText: (id: string, content: EntryContent) => late().requests.hadText(id, content),
-  };
+  const lookups = new StoreLookups(store, context.restart);
+  const { seqOfId, headOf, hadText } = lookups;
   const history = new EntryHistory(Math.max(1, settings.historyEntries));
-  const start = { outline, lastPart, promised, checksum, baseIndex, ...ids };
+  const start = { outline, lastPart, promised, checksum, baseIndex, seqOfId, headOf, hadText };
   const machine =
     settings.historyEntries === 0
       ? new MasterMachine(coreSettings(settings, store), start)
@@ -80,23 +77,25 @@ function createCore(context: Context, late: Late) {
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
-  return { machine, view, history, reader, dispatch, clocks, entryTime, tracing };
+  return { machine, view, history, lookups, reader, dispatch, clocks, entryTime, tracing };
 }
 
-function createRequests({ view, reader, dispatch, tracing, entryTime }: Core, context: Context, late: Late) {
-  const { settings, store } = context;
+function createRequests(
+  { view, lookups, reader, dispatch, tracing, entryTime }: Core,
+  { settings }: Context,
+  late: Late,
+) {
   const appends = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
     next: () => pending.next(),
     tracing,
-    store,
+    lookups,
     entryTime,
     meter: appends,
     reader,
     dispatch,
     situation: () => view.situation(performance.now()),
-    onDamage: context.restart,
     limit: {
       knownBytes: () => late().broker.sizes.limit.knownBytes,
       isKnown: (bytes) => late().broker.sizes.limit.isKnown(bytes),
@@ -153,11 +152,7 @@ function createStream({ reader, view }: Core, context: Context): CommittedStream
 }
 
 /** The queue that takes appends; null when the settings ask for none. */
-export function createAppendQueue(
-  master: MasterPort,
-  { seqOfId }: AppendRequests,
-  context: Context,
-): AppendQueue | null {
+export function createAppendQueue(master: MasterPort, { seqOfId }: StoreLookups, context: Context): AppendQueue | null {
   const { settings } = context;
   return settings.appendQueue ? new AppendQueue({ ...besideParts(context), ...settings, master, seqOfId }) : null;
 }
