@@ -6,14 +6,13 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { z } from 'zod';
 import type { RequestFault } from '#http/problem';
 import { parseQuery, type Query } from '#http/query';
-import { requestFaults } from '#http/request-faults';
+import { unknownNames } from '#http/request-faults';
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import type { AppendRequest } from '#master/core/append';
-import { APPEND_BODY, APPEND_QUERY, TERM_FIELDS } from '#node/append/request-schemas';
-import { fieldFaults, idFault, type NewEntry, newEntryOf } from '#protocol/entry';
+import { APPEND_BODY, APPEND_QUERY, type Terms, termFaults } from '#node/append/request-schemas';
+import { FIELD_RULES, fieldFaults, idFault, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 
 /** The header that may give the id of an entry. */
@@ -23,11 +22,7 @@ const ARRAY_HINT = ', not an array; send several messages as application/x-ndjso
 
 const NAMES = Object.keys(APPEND_BODY.shape);
 
-/** Checks all but the entry's own fields, whose rules are the same for every way in (`fieldFaults`). */
-const TERMS = z.strictObject(
-  { ...Object.fromEntries(NAMES.map((name) => [name, z.unknown().optional()])), ...TERM_FIELDS },
-  { error: ({ input }) => `the body must be a JSON object${Array.isArray(input) ? ARRAY_HINT : ''}` },
-);
+const KNOWN: ReadonlySet<string> = new Set(NAMES);
 
 const NUMBER_FIELDS: ReadonlySet<string> = new Set(['w', 'timeoutMs', 'expectedSeq', 'expectedVersion', 'position']);
 
@@ -53,11 +48,11 @@ export function parseAppendRequest(
   headerId: ReadHeader,
   defaultWriteConcern: WriteConcern,
 ): { readonly request: AppendRequest } | { readonly faults: readonly RequestFault[] } {
-  const read = TERMS.safeParse(body);
+  const inBody = bodyFaults(body);
   const asked = parseQuery(APPEND_QUERY, query);
-  const faults = [...bodyFaults(body, read.error), ...('faults' in asked ? asked.faults : []), ...headerId.faults];
-  if (!read.success || 'faults' in asked) return { faults };
-  const { w, timeoutMs, expectedSeq } = read.data;
+  const faults = [...inBody, ...('faults' in asked ? asked.faults : []), ...headerId.faults];
+  if ('faults' in asked || !inBody.every(isOfEntry)) return { faults };
+  const { w, timeoutMs, expectedSeq } = body as Terms;
   const entry = body as NewEntry;
   const { data: inQuery } = asked;
   const theId = agreed('id', [entry.id ?? undefined, inQuery.id, headerId.id ?? undefined], faults);
@@ -75,14 +70,25 @@ export function parseAppendRequest(
 }
 
 /** In the order of the body's schema, with unknown names last. */
-function bodyFaults(body: unknown, error: z.ZodError | undefined): readonly RequestFault[] {
-  const isObject = typeof body === 'object' && body !== null && !Array.isArray(body);
-  const faults = [...(isObject ? fieldFaults(body) : []), ...(error === undefined ? [] : requestFaults(error, TERMS))];
-  return faults.sort((a, b) => rankOf(a) - rankOf(b));
+function bodyFaults(body: unknown): readonly RequestFault[] {
+  if (typeof body !== 'object' || body === null || Array.isArray(body))
+    return [{ path: '', message: `the body must be a JSON object${Array.isArray(body) ? ARRAY_HINT : ''}` }];
+  if (isValidBody(body)) return [];
+  const faults = [...fieldFaults(body), ...termFaults(body)].sort(
+    (a, b) => NAMES.indexOf(a.path) - NAMES.indexOf(b.path),
+  );
+  const unknown = Object.keys(body).filter((name) => !KNOWN.has(name));
+  return [...faults, ...unknownNames(unknown, NAMES)];
 }
 
-function rankOf({ path }: RequestFault): number {
-  return NAMES.includes(path) ? NAMES.indexOf(path) : NAMES.length;
+/** Whether the object is the body of a single append. Explaining why it is not costs far more. */
+export function isValidBody(body: object): boolean {
+  for (const name in body) if (!KNOWN.has(name)) return false;
+  return fieldFaults(body).length === 0 && termFaults(body).length === 0;
+}
+
+function isOfEntry({ path }: RequestFault): boolean {
+  return Object.hasOwn(FIELD_RULES, path);
 }
 
 /** What was given in the body, the query or a header; undefined where it was given in none. */

@@ -1,17 +1,39 @@
 /** The body and the query of `POST /messages`. A master serves the route, and both roles describe it. */
 import { z } from 'zod';
 import { WHOLE } from '#http/openapi/schemas';
+import type { RequestFault } from '#http/problem';
 import { idField } from '#http/query';
 import { type EveryField, ID_LENGTH_MAX, type NewEntry } from '#protocol/entry';
 import { HEADER_NAME, HEADERS_BYTES_MAX, HEADERS_MAX, STREAM_NAME } from '#protocol/stream';
+import type { WriteConcern } from '#protocol/write-concern';
 import { appendSchema, EXPECTED_SEQ_RULE, TIMEOUT_RULE, W_RULE } from './wait-query';
 
 /** The members of a body that are not part of the entry. */
-export const TERM_FIELDS = {
-  w: z.union([z.int({ error: W_RULE }).min(1, W_RULE), z.literal(['majority', 'all'])], { error: W_RULE }).optional(),
-  timeoutMs: z.int({ error: TIMEOUT_RULE }).min(0, TIMEOUT_RULE).optional(),
-  expectedSeq: z.int({ error: EXPECTED_SEQ_RULE }).min(0, EXPECTED_SEQ_RULE).optional(),
-};
+export interface Terms {
+  readonly w?: WriteConcern | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly expectedSeq?: number | undefined;
+}
+
+const TERM_FIELDS = {
+  w: z.union([z.int().min(1), z.literal(['majority', 'all'])]).optional(),
+  timeoutMs: z.int().min(0).optional(),
+  expectedSeq: z.int().min(0).optional(),
+} satisfies EveryField<Terms>;
+
+/** The terms that are wrong in a client's object, as `fieldFaults` finds those of the entry. */
+export function termFaults(value: object): RequestFault[] {
+  const { w = 1, timeoutMs = 0, expectedSeq = 0 } = value as EveryField<Terms>;
+  const faults: RequestFault[] = [];
+  if (w !== 'majority' && w !== 'all' && !isWhole(w, 1)) faults.push({ path: 'w', message: W_RULE });
+  if (!isWhole(timeoutMs, 0)) faults.push({ path: 'timeoutMs', message: TIMEOUT_RULE });
+  if (!isWhole(expectedSeq, 0)) faults.push({ path: 'expectedSeq', message: EXPECTED_SEQ_RULE });
+  return faults;
+}
+
+function isWhole(value: unknown, min: number): boolean {
+  return Number.isSafeInteger(value) && (value as number) >= min;
+}
 
 const PRINTABLE = z.string().min(1).max(ID_LENGTH_MAX);
 

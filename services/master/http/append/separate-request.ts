@@ -13,9 +13,10 @@ import type { Query } from '#http/query';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { WAIT_MS_MAX } from '#http/wait-signal';
 import { messageTooLarge } from '#master/appends/answer';
-import { parseAppendRequest } from '#master/appends/request';
+import { isValidBody, parseAppendRequest } from '#master/appends/request';
 import type { AppendRequest, AppendTerms, Section } from '#master/core/append';
-import { contentLength, fieldFaults, NEW_ENTRY_FIELDS, type NewEntry, newEntryOf } from '#protocol/entry';
+import type { Terms } from '#node/append/request-schemas';
+import { contentLength, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BULK_LINES_MAX, isLarger } from './bulk-request';
 import { everyLine, FAULTS_EXPLAINED_MAX, type ParsedLine } from './lines';
@@ -90,21 +91,19 @@ class SeparateReader implements SeparateLines {
   private readObject(value: object): void {
     const terms = this.plainTerms(value);
     if (terms !== null) return this.take(value as NewEntry, terms);
-    if (!this.explains && isClearlyInvalid(value)) return this.refuse(UNEXPLAINED);
+    if (!this.explains && !isValidBody(value)) return this.refuse(UNEXPLAINED);
     const { query, defaultWriteConcern } = this.defaults;
     const parsed = parseAppendRequest(value, query, { id: null, faults: [] }, defaultWriteConcern);
     if ('faults' in parsed) this.refuse(this.explains ? invalidRequest(parsed.faults) : UNEXPLAINED);
     else this.take(parsed.request, parsed.request);
   }
 
-  /** The line's terms, if its members are known to be good without a look at the schema; null: ask it. */
-  private plainTerms(value: object): AppendTerms | null {
-    for (const name in value) if (!MEMBERS.has(name)) return null;
-    const given = value as NewEntry & Readonly<Record<string, unknown>>;
-    const { id, w, timeoutMs } = given;
+  /** The terms of a valid line that says no more than a bulk append's; otherwise null. */
+  private plainTerms(value: Terms & { readonly id?: unknown }): AppendTerms | null {
     // Here `"id": null` is no id.
-    const faults = fieldFaults(id === null ? { ...given, id: undefined } : given);
-    if (faults.length > 0 || !isConcern(w) || !isTimeout(timeoutMs)) return null;
+    if (!isValidBody(value.id === null ? { ...value, id: undefined } : value)) return null;
+    const { w, timeoutMs, expectedSeq } = value;
+    if (expectedSeq !== undefined || (timeoutMs ?? 0) > WAIT_MS_MAX) return null;
     if (!agrees(w, this.defaults.writeConcern) || !agrees(timeoutMs, this.defaults.timeoutMs)) return null;
     return this.concern(w, timeoutMs);
   }
@@ -181,25 +180,7 @@ const AFTER_BAD_LINE: Problem = {
   members: MAYBE_STORED_BEFORE,
 };
 
-const MEMBERS: ReadonlySet<string> = new Set([...NEW_ENTRY_FIELDS, 'w', 'timeoutMs']);
-
 const UNEXPLAINED = fault(`the line is invalid; only the first ${FAULTS_EXPLAINED_MAX} invalid lines are explained`);
-
-/** Finds most invalid lines without the schema, whose errors are expensive. */
-function isClearlyInvalid(value: object): boolean {
-  for (const name in value) if (!MEMBERS.has(name) && name !== 'expectedSeq') return true;
-  const { w, timeoutMs = 0, expectedSeq = 0 } = value as Readonly<Record<string, unknown>>;
-  const areCounts = [timeoutMs, expectedSeq].every((count) => Number.isSafeInteger(count) && (count as number) >= 0);
-  return !areCounts || !isConcern(w) || fieldFaults(value).length > 0;
-}
-
-function isConcern(w: unknown): w is WriteConcern | undefined {
-  return w === undefined || w === 'majority' || w === 'all' || (Number.isSafeInteger(w) && (w as number) >= 1);
-}
-
-function isTimeout(ms: unknown): ms is number | undefined {
-  return ms === undefined || (Number.isSafeInteger(ms) && (ms as number) >= 0 && (ms as number) <= WAIT_MS_MAX);
-}
 
 function agrees(inLine: unknown, inQuery: unknown): boolean {
   return inLine === undefined || inQuery === null || inLine === inQuery;
