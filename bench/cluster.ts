@@ -123,8 +123,17 @@ class BenchNode {
    * does not say.
    */
   memoryBytes(): number {
+    return this.statusBytes('RssAnon');
+  }
+
+  /** The largest resident set since its start, mapped files included. 0 where the system does not say. */
+  peakRssBytes(): number {
+    return this.statusBytes('VmHWM');
+  }
+
+  private statusBytes(field: string): number {
     try {
-      const line = /RssAnon:\s+([0-9]+) kB/.exec(readFileSync(`/proc/${this.pid}/status`, 'utf8'));
+      const line = new RegExp(`${field}:\\s+([0-9]+) kB`).exec(readFileSync(`/proc/${this.pid}/status`, 'utf8'));
       return Number(line?.[1] ?? 0) * 1024;
     } catch (error) {
       if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return 0;

@@ -34,7 +34,8 @@ const EXIT_NOT_COMPARED = 3;
 
 async function main(options: Options): Promise<number> {
   if (options.hosts.length > 0) return measureOutages(options);
-  return options.peers.length > 0 ? comparePeers(options) : measureRows(options);
+  const isSavedComparison = options.from !== null && 'systems' in read<object>(options.from);
+  return options.peers.length > 0 || isSavedComparison ? comparePeers(options) : measureRows(options);
 }
 
 /** @returns the exit code: 1 when a measurement failed */
@@ -53,14 +54,18 @@ async function measureOutages(options: Options): Promise<number> {
 /** @returns the exit code: 1 when a system failed; one that is not installed is no failure */
 async function comparePeers(options: Options): Promise<number> {
   const path = join(options.out, 'peers.json');
-  const comparison = new PeerComparison(options, say);
-  endOnSignal(() => comparison.end());
-  const run =
-    options.from === null ? await comparison.run((soFar) => writeJson(path, soFar)) : read<PeersRun>(options.from);
-  if (options.docs) writePeersDocs(run, ROOT);
+  let run: PeersRun;
+  let hasFailed = false;
+  if (options.from === null) {
+    const comparison = new PeerComparison(options, say);
+    endOnSignal(() => comparison.end());
+    run = await comparison.run((soFar) => writeJson(path, soFar));
+    ({ hasFailed } = comparison);
+  } else run = read<PeersRun>(options.from);
   process.stdout.write(`\n${peersParts(run).join('\n\n')}\n`);
   if (options.from === null) say(`written to ${path}`);
-  return comparison.hasFailed ? 1 : 0;
+  if (options.docs) writePeersDocs(run, ROOT);
+  return hasFailed ? 1 : 0;
 }
 
 /** @returns the exit code */

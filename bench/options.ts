@@ -5,6 +5,7 @@ import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program
 import { positiveField, textField, wholeNumberField, wordField, wordsField } from '#process/setting-fields';
 import { HOST_GROUPS, type HostGroup } from './hosts/rows';
 import { PEER_NAMES, type PeerName } from './peers/peer';
+import { PEER_ROWS } from './peers/ratios';
 
 export interface Options {
   readonly isQuick: boolean;
@@ -12,6 +13,8 @@ export interface Options {
   readonly rows: readonly string[];
   /** Peers to compare with instead of measuring rows; empty: none. */
   readonly peers: readonly PeerName[];
+  /** Beside the peers, also read from a log with ten times the streams. */
+  readonly hasLargeLog: boolean;
   /** Measurements on three hosts to make instead of the rows; empty: none. */
   readonly hosts: readonly HostGroup[];
   /** How often each measurement on three hosts is made. */
@@ -24,7 +27,7 @@ export interface Options {
   /** Another compiled product, and another Node executable, to compare with; null: none. */
   readonly otherDist: string | null;
   readonly otherNode: string | null;
-  /** Length of a measurement. Each side of an interleaved round takes half of it. */
+  /** Length of a measurement. Each side of a row's round takes half of it; a peer's turn, all. */
   readonly seconds: number;
   /** Folder for what was measured: run.json and the plots. */
   readonly out: string;
@@ -57,7 +60,8 @@ export const PROGRAM = defineProgram({
       'of the rows soak and retention, which only run when they are named (60)',
       positiveField(60),
     ),
-    '--peers': option('a,b', `no rows, but our cluster beside these: ${PEER_NAMES.join(',')}`, wordsField(PEER_NAMES)),
+    '--peers': option('a,b', `compare our cluster with these: ${PEER_NAMES.join(',')}`, wordsField(PEER_NAMES)),
+    '--large-log': flag('with --peers: also measure the row read in a log ten times as large'),
     '--hosts': option('a,b', `no rows, but outages on three hosts: ${HOST_GROUPS.join(',')}`, wordsField(HOST_GROUPS)),
     '--repeat': option(
       'N',
@@ -76,18 +80,27 @@ export const PROGRAM = defineProgram({
     '--dist': option('DIR', 'the compiled product to measure (dist)', textField(null)),
     '--other-dist': option('DIR', 'add the row other-dist, against this compiled product', textField(null)),
     '--other-node': option('FILE', 'add the row other-node, with the nodes on this Node executable', textField(null)),
-    '--seconds': option('S', 'length of a measurement (3)', positiveField(3)),
-    '--profile': option('DIR', 'write a CPU profile of each node of the shared cluster', textField(null)),
+    '--seconds': option('S', 'length of a measurement (3; with --peers 2, or 0.3 if --quick)', positiveField(0)),
+    '--profile': option(
+      'DIR',
+      'write a CPU profile of each node of the shared cluster; with --peers, for each row',
+      textField(null),
+    ),
   },
-  notes: `Exit codes: 0 measured; 1 a ratio has fallen too far, or a row failed; 2 wrong use;
+  notes: `Rows of --peers:
+${PEER_ROWS.map(({ id }) => id).join(', ')}.
+
+Exit codes: 0 measured; 1 a ratio has fallen too far, or a row failed; 2 wrong use;
 3 measured, and --baseline found nothing to compare with.`,
 });
 
 export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Options {
+  const peerSeconds = values['--quick'] ? 0.3 : 2;
   return {
     isQuick: values['--quick'],
     rows: (values['--rows'] ?? '').split(',').filter((row) => row !== ''),
     peers: values['--peers'],
+    hasLargeLog: values['--large-log'],
     hosts: values['--hosts'],
     repeat: values['--repeat'],
     overloadMinutes: values['--overload-minutes'],
@@ -95,7 +108,7 @@ export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Optio
     dist: values['--dist'] ?? join(root, 'dist'),
     otherDist: values['--other-dist'],
     otherNode: values['--other-node'],
-    seconds: values['--seconds'],
+    seconds: values['--seconds'] || (values['--peers'].length === 0 ? 3 : peerSeconds),
     out: values['--out'] ?? join(root, '.cache', 'bench'),
     compare: values['--compare'],
     check: values['--check'],

@@ -1,135 +1,156 @@
 /**
- * Measures our cluster and its peers side by side, in rounds: each system is started alone, warmed
- * up, measured and stopped, and the next round goes through them in the opposite order, so that
- * what the machine does meanwhile meets all of them. A peer that is not installed is skipped with
- * the reason; one that fails is skipped for good, and the others go on.
+ * Measures our cluster and its peers side by side. All systems stay up, and one at a time is under
+ * load. For each load, every system gets the same warm-up time and then one turn in each round. The
+ * order is reversed from round to round, so that what the machine does meanwhile meets all of them.
  */
-import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
-import { Histogram } from '../load/histogram';
-import { inClosedLoop } from '../load/load';
+import { digits } from '../digits';
+import { median } from '../load/histogram';
 import type { Options } from '../options';
-import { describeCommit, describeMachine, systemLoad } from '../report/report';
+import { describeCommit, describeMachine, shown, systemLoad } from '../report/report';
+import { Contender, type Side } from './contender';
 import { etcd } from './etcd';
+import { syncOnce, untilQuiet } from './machine';
 import { nats } from './nats';
-import { installOfficialClients, versionOfOfficialClient } from './official/install';
+import { installOfficialClients } from './official/install';
 import { ownSystem } from './own';
-import {
-  type Access,
-  type AccessResult,
-  LOADS,
-  type Load,
-  type LoadName,
-  type PeerName,
-  type PeersRun,
-  type RoundMeasured,
-  type System,
-  type SystemResult,
-} from './peer';
-import { NotInstalled, PeerSandbox } from './peer-sandbox';
+import { LARGE_LOG, LOAD_NAMES, LOADS, type LoadName, type PeerName, type PeersRun, type System } from './peer';
+import { NotInstalled } from './peer-sandbox';
 import { postgres } from './postgres';
+import { profiled } from './profiles';
 import { rabbitmq } from './rabbitmq';
+import { type PeerRow, peerRowsOf } from './ratios';
 import { redis } from './redis';
-import { linesOfRound } from './report';
 
 const PEERS: Readonly<Record<PeerName, System>> = { nats, etcd, redis, postgres, rabbitmq };
 
-/** The loads in the order in which they run, with the warm-up of each relative to its measurement. */
-const WARM_UP: Readonly<Record<LoadName, number>> = { single: 2, one: 0.1, bulk: 0.7, plain: 0.3 };
+const TERMS = {
+  full: { rounds: 5, streams: 25_000, quietMsMax: 2_000 },
+  quick: { rounds: 1, streams: 200, quietMsMax: 0 },
+};
 
-/** More than any stall that is still worth a number. */
-const STALL_MS_MAX = 60_000;
+/** A profile covers so many turns' time. */
+const PROFILE_TURNS = 3;
 
-interface Progress {
-  readonly system: System;
-  result: SystemResult;
+interface Turn {
+  readonly contender: Contender;
+  readonly side: Side;
+  /** Absent for a peer. */
+  readonly row?: PeerRow;
 }
 
 export class PeerComparison {
-  hasFailed = false;
-  private readonly rounds: number;
-  private readonly progress: readonly Progress[];
+  private readonly terms: (typeof TERMS)['full'];
+  private readonly rows: readonly PeerRow[];
+  private readonly ours: readonly Contender[];
+  private readonly contenders: readonly Contender[];
   private readonly syncMs: number[] = [];
+  private readonly busyShares: number[] = [];
   private readonly load = systemLoad();
-  private sandbox: PeerSandbox | null = null;
   private installed: Promise<void> | null = null;
   private running: Promise<PeersRun> | null = null;
   private hasEnded = false;
 
+  /** @throws Error for the name of a row that does not exist */
   constructor(
     private readonly options: Options,
     private readonly say: (text: string) => void,
   ) {
-    this.rounds = options.isQuick ? 1 : 3;
-    const systems = [ownSystem(options), ...options.peers.map((name) => PEERS[name])];
-    this.progress = systems.map((system) => ({ system, result: { title: system.title, accesses: [] } }));
+    this.terms = TERMS[options.isQuick ? 'quick' : 'full'];
+    this.rows = peerRowsOf(options);
+    const { streams } = this.terms;
+    const large = options.hasLargeLog ? [new Contender(ownSystem(options, LARGE_LOG), streams * 10, say)] : [];
+    this.ours = [new Contender(ownSystem(options), streams, say), ...large];
+    this.contenders = [...this.ours, ...options.peers.map((name) => new Contender(PEERS[name], streams, say))];
   }
 
-  /**
-   * @param onProgress after each system of each round, so that a run which is stopped has said
-   * something
-   */
+  /** A peer that is not installed is no failure. */
+  get hasFailed(): boolean {
+    return this.contenders.some(({ failure }) => failure !== null && !(failure instanceof NotInstalled));
+  }
+
+  /** @param onProgress after each load, so that a run which is stopped has said something */
   run(onProgress: (run: PeersRun) => void): Promise<PeersRun> {
-    this.running = this.runRounds(onProgress);
+    this.running = this.runLoads(onProgress).finally(() => this.stopSystems());
     return this.running;
   }
 
   /** Stops whatever runs; returns when nothing of it is left. */
   async end(): Promise<void> {
     this.hasEnded = true;
-    await this.sandbox?.stop();
+    await this.stopSystems();
     await this.running?.catch(() => 'it says so itself');
   }
 
-  private async runRounds(onProgress: (run: PeersRun) => void): Promise<PeersRun> {
-    for (let round = 1; round <= this.rounds; round += 1) {
-      this.say(`round ${round} of ${this.rounds}`);
-      for (const progress of round % 2 === 1 ? this.progress : this.progress.toReversed()) {
-        if (progress.result.missing !== undefined) continue;
-        await this.measureIn(progress);
-        if (this.hasEnded) throw new Error('the benchmark was stopped');
-        onProgress(this.soFar());
-      }
+  private async stopSystems(): Promise<void> {
+    await Promise.all(this.contenders.map(({ sandbox }) => sandbox.stop()));
+  }
+
+  private async runLoads(onProgress: (run: PeersRun) => void): Promise<PeersRun> {
+    for (const contender of this.contenders) await this.attempt(contender, () => this.start(contender));
+    for (const load of LOAD_NAMES.filter((name) => this.rows.some((row) => row.load === name))) {
+      await this.measure(load);
+      onProgress(this.soFar());
     }
     return this.soFar();
   }
 
-  private async measureIn(progress: Progress): Promise<void> {
-    const { title, officialClient } = progress.system;
-    this.say(`${title} …`);
-    const sandbox = new PeerSandbox();
-    this.sandbox = sandbox;
-    try {
-      if (progress === this.progress[0]) this.syncMs.push(syncOnce(sandbox.directory));
-      if (officialClient !== undefined) await this.officialClients(sandbox.signal);
-      const running = await progress.system.start(sandbox);
-      const accesses: AccessResult[] = [];
-      for (const [at, access] of running.accesses.entries()) {
-        const measured = await measureRound(access, this.options.seconds);
-        const version = officialClient === undefined ? '' : ` ${versionOfOfficialClient(officialClient)}`;
-        const rounds = [...(progress.result.accesses[at]?.rounds ?? []), measured];
-        accesses.push({ name: access.name + version, durable: access.durable, rounds });
-        this.say(`    ${access.name}: ${linesOfRound(measured)}`);
-      }
-      progress.result = { title, ...running, accesses };
-    } catch (error) {
-      if (!(error instanceof NotInstalled)) this.hasFailed = true;
-      progress.result = { ...progress.result, missing: error instanceof Error ? error.message : String(error) };
-      this.say(`    ${title} is skipped: ${progress.result.missing}`);
-      if (!(error instanceof NotInstalled)) this.say(sandbox.lastWords());
-    } finally {
-      await sandbox.stop();
-    }
+  private async attempt(contender: Contender, work: () => Promise<unknown>): Promise<void> {
+    await contender.attempt(work);
+    if (this.hasEnded) throw new Error('the benchmark was stopped');
   }
 
-  /** Installs them once in a run, also when it fails. @throws NotInstalled */
-  private officialClients(signal: AbortSignal): Promise<void> {
-    this.installed ??= installOfficialClients(this.say, signal);
-    return this.installed;
+  private async start(contender: Contender): Promise<void> {
+    const { system, sandbox } = contender;
+    this.say(`${system.title} …`);
+    if (contender === this.ours[0]) this.syncMs.push(syncOnce(sandbox.directory));
+    if (system.officialClient !== undefined) {
+      this.installed ??= installOfficialClients(this.say, sandbox.signal);
+      await this.installed;
+    }
+    await contender.start();
+  }
+
+  private async measure(load: LoadName): Promise<void> {
+    const { seconds } = this.options;
+    const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
+    this.say(`${LOADS[load].title} …`);
+    for (const { contender, side } of turns) {
+      const accesses = turns.filter((turn) => turn.contender === contender).length;
+      await this.attempt(contender, () => contender.turn(side, load, seconds / accesses));
+    }
+    for (let round = 0; round < this.terms.rounds; round += 1)
+      for (const turn of round % 2 === 0 ? turns : turns.toReversed())
+        await this.attempt(turn.contender, () => this.record(turn, load, round));
+    for (const turn of turns) await this.attempt(turn.contender, () => this.profile(turn));
+  }
+
+  private turnsOf(contender: Contender, load: LoadName): Turn[] {
+    return contender.sides.flatMap((side): Turn[] => {
+      if (!this.ours.includes(contender))
+        return LOADS[load].operation === 'append' || side.access.hasStreams ? [{ contender, side }] : [];
+      const rows = this.rows.filter((row) => row.load === load && row.access === side.access.name);
+      const row = rows.find(({ isLarge = false }) => isLarge === (contender.system.title === LARGE_LOG));
+      return row === undefined ? [] : [{ contender, side, row }];
+    });
+  }
+
+  private async record({ contender, side }: Turn, load: LoadName, round: number): Promise<void> {
+    this.busyShares.push(await untilQuiet(this.terms.quietMsMax));
+    const value = await contender.turn(side, load, this.options.seconds);
+    side.rounds[round] = { ...side.rounds[round], [load]: value };
+    this.say(`    round ${round + 1}, ${contender.system.title}, ${side.access.name}: ${shown(value)}`);
+  }
+
+  /** An extra turn, so that the profiler does not slow the measured ones. */
+  private async profile({ contender, side, row }: Turn): Promise<void> {
+    const { profile: directory, seconds } = this.options;
+    if (directory === null || row === undefined) return;
+    const work = (): Promise<number> => contender.turn(side, row.load, seconds * PROFILE_TURNS);
+    await profiled({ directory, name: row.id }, contender.running?.nodes ?? [], work);
+    this.say(`    profiles are in ${directory}/${row.id}`);
   }
 
   private soFar(): PeersRun {
-    const systems = this.progress.map(({ result }) => result);
     return {
       at: new Date().toISOString(),
       ...describeCommit(),
@@ -138,51 +159,9 @@ export class PeerComparison {
       load: [this.load, systemLoad()],
       secondsEach: this.options.seconds,
       syncMs: this.syncMs,
-      systems,
+      streams: this.terms.streams,
+      busyShare: digits(median(this.busyShares)),
+      systems: this.contenders.map(({ result }) => result),
     };
   }
-}
-
-async function measureRound(access: Access, seconds: number): Promise<RoundMeasured> {
-  const clients = await Promise.all(Array.from({ length: LOADS.single.clients }, () => access.connect()));
-  const measure = async (load: Load, warmUpSeconds: number): Promise<number> => {
-    const asks = clients.slice(0, load.clients).map((client) => () => client.append(load));
-    const { latencyMs, perSecond } = await inBound(inClosedLoop(asks, { seconds, warmUpSeconds }), seconds);
-    return load.clients === 1 ? latencyMs.p50 : perSecond * load.lines;
-  };
-  try {
-    const round: RoundMeasured = {};
-    for (const name of Object.keys(WARM_UP) as LoadName[])
-      if (LOADS[name].hasIds || access.areIdsOptional)
-        round[name] = await measure(LOADS[name], seconds * WARM_UP[name]);
-    return round;
-  } finally {
-    await Promise.allSettled(clients.map(async (client) => client.close()));
-  }
-}
-
-/** A system that does not answer must not hold up the others. */
-async function inBound<T>(done: Promise<T>, seconds: number): Promise<T> {
-  let late: NodeJS.Timeout | undefined;
-  const tooLate = new Promise<never>((_, reject) => {
-    late = setTimeout(() => reject(new Error('it stopped answering')), seconds * 1000 + STALL_MS_MAX);
-  });
-  return Promise.race([done, tooLate]).finally(() => clearTimeout(late));
-}
-
-const SYNC_BYTES = Buffer.alloc(128, 97);
-const SYNCS = 300;
-
-/** What the disk asks for: the median of a short write at a file's end and its fdatasync, in ms. */
-function syncOnce(directory: string): number {
-  const file = openSync(join(directory, 'sync'), 'a');
-  const histogram = new Histogram();
-  for (let at = 0; at < SYNCS; at += 1) {
-    const from = performance.now();
-    writeSync(file, SYNC_BYTES);
-    fdatasyncSync(file);
-    histogram.record(performance.now() - from);
-  }
-  closeSync(file);
-  return histogram.percentiles.p50;
 }

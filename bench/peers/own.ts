@@ -1,68 +1,84 @@
 /**
  * Our own cluster, as one more system: a master and two secondaries over a broker of its own, w=2.
  */
+import { randomUUID } from 'node:crypto';
+import { basename } from 'node:path';
+import type { RlogClient } from '#client/index';
 import { provideBroker } from '#launcher/broker/provide';
 import { BenchCluster } from '../cluster';
-import { appendRequests, EVENT } from '../load/events';
-import { appendLines } from '../load/fill';
-import { HttpConnection, targetOf } from '../load/http-connection';
+import { EVENT } from '../load/events';
 import { libraryClient } from '../load/library';
-import { warmUp } from '../load/session';
 import type { Options } from '../options';
-import { type AppendClient, LOADS, type Load, type RunningSystem, type System } from './peer';
+import { extendOverHttp, openOfficialHttp, UNDICI_VERSION } from './official/undici';
+import { type AppendClient, HTTP, LIBRARY, type RunningSystem, type StreamClient, type System } from './peer';
+import { profilerEnvironment } from './profiles';
 
-const CREATED = 201;
-
-export function ownSystem({ dist, way }: Pick<Options, 'dist' | 'way'>): System {
+export function ownSystem(
+  { dist, way, profile }: Pick<Options, 'dist' | 'way' | 'profile'>,
+  title: string = 'replicated-log',
+): System {
   return {
-    title: 'replicated-log',
+    title,
     async start(sandbox): Promise<RunningSystem> {
       const { signal } = sandbox;
       const ways = way === null ? undefined : [way];
-      const name = `bench-${process.pid}`;
+      const name = basename(sandbox.directory).toLowerCase();
       const broker = await provideBroker({ name, env: process.env, log: () => undefined, ways, signal });
       sandbox.onStop(() => broker.stop());
+      const { amqpUrl } = broker;
       const directory = sandbox.folder('cluster');
-      const cluster = new BenchCluster({ amqpUrl: broker.amqpUrl, dist, directory, logName: name, secondaries: 2 });
+      const env = profile === null ? {} : profilerEnvironment(profile);
+      const cluster = new BenchCluster({ amqpUrl, dist, directory, logName: name, secondaries: 2, env });
       sandbox.onStop(() => cluster.stop());
       await cluster.start();
-      // Unlike the peers' servers, the nodes are compiled while they run.
-      await appendLines(cluster, 200_000);
-      await warmUp(cluster, 12_000);
       const { url } = cluster.master;
-      const library = sharedClient(dist, url);
+      const library = sharedClient(libraryClient(dist, url), url);
       const durable = 'fsync on 2 of 3';
       return {
         version: `over ${broker.describe().split(',')[0]}`,
-        configuration:
-          'Defaults and `w=2`, after 224,000 extra warm-up entries for V8 to compile the nodes. HTTP is a minimal client; all callers of the library share one `RlogClient`.',
+        configuration: `Defaults and \`w=2\`. Each HTTP client is a connection of undici ${UNDICI_VERSION}. All callers of the library share one \`RlogClient\`, which reads from the master.`,
         accesses: [
-          { name: 'HTTP', durable, areIdsOptional: true, connect: () => openHttp(url) },
-          { name: 'client library', durable, connect: async () => library },
+          { name: LIBRARY, durable, hasStreams: true, connect: async () => library },
+          { name: HTTP, durable, connect: async () => openOfficialHttp(url) },
         ],
+        afterFill: async () => void (await cluster.agreed()),
+        nodes: cluster.nodes,
       };
     },
   };
 }
 
-const REQUESTS = new Map(Object.values<Load>(LOADS).map((load) => [load, appendRequests(load)]));
-
-async function openHttp(url: string): Promise<AppendClient> {
-  const connection = await HttpConnection.open(targetOf(url));
+function sharedClient(log: RlogClient, url: string): AppendClient {
   return {
-    append: async (load) => {
-      const { status, text } = await connection.ask((REQUESTS.get(load) ?? appendRequests(load))(0));
-      if (status !== CREATED) throw new Error(`an append was answered ${status}: ${text.slice(0, 500)}`);
+    streams: streamsOf(log, url),
+    append: async ({ lines }) => {
+      const entries = Array.from({ length: lines }, () => ({ id: randomUUID(), message: EVENT }));
+      const receipt = await (lines === 1
+        ? log.append(EVENT, { id: entries[0]?.id, w: 2 })
+        : log.appendMany(entries, { w: 2 }));
+      if (receipt.repeated || receipt.acks.length < 2 || ('count' in receipt && receipt.count !== lines))
+        throw new Error(`an append of ${lines} got the receipt ${JSON.stringify(receipt)}`);
     },
-    close: () => connection.close(),
+    close: () => undefined,
   };
 }
 
-function sharedClient(dist: string, url: string): AppendClient {
-  const log = libraryClient(dist, url);
+function streamsOf(log: RlogClient, url: string): StreamClient {
   return {
-    append: ({ lines }) =>
-      lines === 1 ? log.append(EVENT, { w: 2 }) : log.appendMany(Array<string>(lines).fill(EVENT), { w: 2 }),
-    close: () => undefined,
+    read: async (stream, evolve) => {
+      let state = 0;
+      for await (const entry of log.read({ stream })) state = evolve(state, entry);
+      return state;
+    },
+    update: async (stream, evolve, decide) => {
+      const result = await log.update({
+        streams: [stream],
+        initial: () => 0,
+        evolve,
+        decide: ([state]) => [{ message: decide(state) }],
+      });
+      if (result.receipt?.count !== 1) throw new Error(`an update of ${stream} gave ${JSON.stringify(result)}`);
+    },
+    extend: (streams, version) => extendOverHttp(url, streams, version),
   };
 }

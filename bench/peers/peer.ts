@@ -1,7 +1,7 @@
 /**
- * What is compared: systems that keep a log, or can be used as one, on three nodes. Each is started
- * alone, appended to by the same closed loops with the same events, and stopped. Each is configured
- * to sync two copies before it answers, if it can be; the configuration is part of its result.
+ * What is compared: systems that keep a log, or can be used as one, on three nodes. Each is filled
+ * with the same events and driven by the same closed loops. Each is configured to sync two copies
+ * before it answers, if it can be; the configuration is part of its result.
  */
 import type { PeerSandbox } from './peer-sandbox';
 
@@ -9,27 +9,61 @@ export const PEER_NAMES = ['nats', 'etcd', 'redis', 'postgres', 'rabbitmq'] as c
 
 export type PeerName = (typeof PEER_NAMES)[number];
 
+/** The names of our two accesses. */
+export const LIBRARY = 'client library';
+export const HTTP = 'HTTP';
+
+/** The title of a second cluster of ours, which only takes the load `read`. */
+export const LARGE_LOG = 'replicated-log, ten times the streams';
+
 export interface Load {
   readonly title: string;
-  /** With one client the result is the median latency in ms; otherwise it is entries a second. */
+  readonly operation: 'read' | 'update' | 'append';
+  /** With one client the result is the median latency in ms; otherwise it is a rate per second. */
   readonly clients: number;
-  /** Events in a request. */
+  /** What an operation counts for in the rate: the events of an append, otherwise 1. */
   readonly lines: number;
-  readonly hasIds: boolean;
 }
 
+export const CLIENTS = 64;
+
+/** In the order in which they run: reads come first, because updates lengthen the streams. */
 export const LOADS = {
-  one: { title: '1 client, p50 ms', clients: 1, lines: 1, hasIds: true },
-  single: { title: '64 clients', clients: 64, lines: 1, hasIds: true },
-  bulk: { title: '64 × 100', clients: 64, lines: 100, hasIds: true },
-  plain: { title: '64 × 100, no ids', clients: 64, lines: 100, hasIds: false },
+  read: { title: '64 readers', operation: 'read', clients: CLIENTS, lines: 1 },
+  readOne: { title: '1 reader, p50 ms', operation: 'read', clients: 1, lines: 1 },
+  update: { title: '64 updaters', operation: 'update', clients: CLIENTS, lines: 1 },
+  updateOne: { title: '1 updater, p50 ms', operation: 'update', clients: 1, lines: 1 },
+  single: { title: '64 clients', operation: 'append', clients: CLIENTS, lines: 1 },
+  one: { title: '1 client, p50 ms', operation: 'append', clients: 1, lines: 1 },
+  bulk: { title: '64 × 100', operation: 'append', clients: CLIENTS, lines: 100 },
 } as const satisfies Record<string, Load>;
 
 export type LoadName = keyof typeof LOADS;
 
 export const LOAD_NAMES = Object.keys(LOADS) as readonly LoadName[];
 
+/** The fields of an event that are checked. A client hands over all that `read()` returns. */
+export interface StreamEvent {
+  readonly stream?: string;
+  readonly version?: number;
+  readonly message: string;
+}
+
+/** Folds an event into the state of its stream, which starts at 0. */
+export type Evolve = (state: number, event: StreamEvent) => number;
+
+export interface StreamClient {
+  /** Resolves with the state after all events of the stream. */
+  read(stream: string, evolve: Evolve): Promise<number>;
+  /** Reads the stream, and appends the message that `decide` returns as its next version. */
+  update(stream: string, evolve: Evolve, decide: (state: number) => string): Promise<void>;
+  /** Appends the event with this version to each of the streams, in one request. */
+  extend(streams: readonly string[], version: number): Promise<void>;
+}
+
 export interface AppendClient {
+  /** Present if the access has streams. */
+  readonly streams?: StreamClient;
   /** Sends one request of the load, and resolves when all of its events are acknowledged. */
   append(load: Load): Promise<unknown>;
   /** Errors of a connection that is gone already are of no interest. */
@@ -41,8 +75,8 @@ export interface Access {
   readonly name: string;
   /** What is on which disks before the answer, in a few words. */
   readonly durable: string;
-  /** Also measure it without ids. */
-  readonly areIdsOptional?: true;
+  /** Its clients have `streams`, and the system's other accesses lead to the same log. */
+  readonly hasStreams?: true;
   /** One client, with a connection of its own unless its package shares them. */
   connect(): Promise<AppendClient>;
 }
@@ -52,6 +86,10 @@ export interface RunningSystem {
   /** How it is configured and appended to. */
   readonly configuration: string;
   readonly accesses: readonly Access[];
+  /** Finishes the background work that the fill has caused. */
+  afterFill?(): Promise<void>;
+  /** Our nodes' processes. */
+  readonly nodes?: readonly { readonly id: string; readonly pid: number; peakRssBytes(): number }[];
 }
 
 export interface System {
@@ -68,9 +106,11 @@ export interface AccessResult extends Pick<Access, 'name' | 'durable'> {
   readonly rounds: readonly RoundMeasured[];
 }
 
-export interface SystemResult extends Partial<Omit<RunningSystem, 'accesses'>> {
+export interface SystemResult extends Partial<Pick<RunningSystem, 'version' | 'configuration'>> {
   readonly title: string;
   readonly accesses: readonly AccessResult[];
+  /** By node, since its start. */
+  readonly peakRssMiB?: Readonly<Record<string, number>>;
   /** Why it was not measured, or not to the end. */
   readonly missing?: string;
 }
@@ -86,6 +126,10 @@ export interface PeersRun {
   readonly secondsEach: number;
   /** Median of one appended write and fdatasync, in each round. */
   readonly syncMs: readonly number[];
+  /** Streams in each system's log. */
+  readonly streams?: number;
+  /** Median share of the machine's CPU time that was in use just before a turn, from 0 to 1. */
+  readonly busyShare?: number;
   /** Ours first. */
   readonly systems: readonly SystemResult[];
 }

@@ -37,19 +37,24 @@ export const postgres: System = {
     for (const [at, own] of standbyPorts.entries())
       await startStandby(sandbox, programs, { name: `standby_${at + 1}`, port: own, primaryPort: port });
     await standbysStream(sandbox, port);
-    const admin = await connectPostgres(port);
-    await admin.query(TABLES);
-    await admin.end();
+    await administer(port, TABLES);
     return {
       version,
       configuration:
-        'Two synchronous standbys with `ANY 1`, otherwise the defaults. Each request is one prepared `INSERT`, with a unique index on the UUID where ids are sent.',
+        'Two synchronous standbys with `ANY 1`, otherwise the defaults. One table has the fields of our entries, and unique indexes on the id and on (stream, version). Each caller has a connection and prepared statements. A read is one `SELECT`, an append or bulk is one `INSERT`, and an update is one of each. The table is vacuumed and analyzed after the fill.',
       accesses: [
-        { name: 'pg', durable: 'fsync on 2 of 3', areIdsOptional: true, connect: () => openOfficialPostgres(port) },
+        { name: 'pg', durable: 'fsync on 2 of 3', hasStreams: true, connect: () => openOfficialPostgres(port) },
       ],
+      afterFill: () => administer(port, 'VACUUM ANALYZE log', 'CHECKPOINT'),
     };
   },
 };
+
+async function administer(port: number, ...commands: readonly string[]): Promise<void> {
+  const admin = await connectPostgres(port);
+  for (const command of commands) await admin.query(command);
+  await admin.end();
+}
 
 function findPrograms(): Programs {
   const folders = versionsIn(DEBIAN_FOLDER).map((version) => `${DEBIAN_FOLDER}/${version}/bin`);

@@ -1,31 +1,90 @@
-/** Our cluster against PostgreSQL: the median of our rounds, divided by the median of its rounds. */
+/** The rows of the comparison: our cluster against PostgreSQL, as the median of the rounds' ratios. */
 import { digits } from '../digits';
 import { median } from '../load/histogram';
+import type { Options } from '../options';
 import type { RowResult } from '../row';
-import { type AccessResult, LOADS, type LoadName, type SystemResult } from './peer';
+import { type AccessResult, HTTP, LARGE_LOG, LIBRARY, LOADS, type LoadName, type SystemResult } from './peer';
 
-const TARGETS = [
-  { access: 'HTTP', load: 'bulk', floor: 0.75, goal: 1.2 },
-  { access: 'HTTP', load: 'plain', floor: 0.8, goal: 1.2 },
-  { access: 'client library', load: 'single', floor: 2.5, goal: 4 },
-  { access: 'HTTP', load: 'single', floor: 0.8, goal: 1 },
-] as const;
+export const BASELINE = 'PostgreSQL';
+
+/** Follows the title of a row in which our client batches. */
+export const BATCHED = '†';
+
+export interface PeerRow extends Pick<RowResult, 'id' | 'title' | 'floor' | 'goal'> {
+  readonly load: LoadName;
+  /** Of ours. */
+  readonly access: string;
+  /** Compares the large log with the usual one. */
+  readonly isLarge?: true;
+}
+
+const library = (id: string, load: LoadName, title: string): PeerRow => ({ id, load, title, access: LIBRARY });
+const http = (id: string, load: LoadName, title: string): PeerRow => ({ id, load, title, access: HTTP });
+
+export const PEER_ROWS: readonly PeerRow[] = [
+  { ...library('read', 'read', '`read({ stream })`, 64 callers'), floor: 0.5, goal: 1.2 },
+  { ...library('read-one', 'readOne', '`read({ stream })`, one caller, p50'), floor: 3, goal: 1.3 },
+  { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.6, goal: 1.5 },
+  { ...library('update-one', 'updateOne', '`update()`, one caller, p50'), floor: 3, goal: 2 },
+  { ...library('bulk', 'bulk', `\`appendMany()\` of 100, 64 callers ${BATCHED}`), floor: 0.7, goal: 1.2 },
+  { ...http('bulk-http', 'bulk', 'HTTP appends of 100, 64 clients'), floor: 0.8, goal: 1.2 },
+  { ...library('append', 'single', `\`append()\`, 64 callers ${BATCHED}`), floor: 2.5, goal: 4 },
+  { ...http('append-http', 'single', 'HTTP appends, 64 clients'), floor: 0.8, goal: 1 },
+  library('append-one', 'one', '`append()`, one caller, p50'),
+  http('append-one-http', 'one', 'HTTP appends, one client, p50'),
+];
+
+const LARGE_ROW: PeerRow = {
+  ...library('read-large', 'read', '`read({ stream })`, 64 callers, in a log ten times as large'),
+  isLarge: true,
+  floor: 0.7,
+  goal: 0.7,
+};
+
+/** The rows to measure. @throws Error for the name of a row that does not exist */
+export function peerRowsOf({ rows, hasLargeLog }: Pick<Options, 'rows' | 'hasLargeLog'>): PeerRow[] {
+  const ids = PEER_ROWS.map(({ id }) => id);
+  const unknown = rows.filter((name) => !ids.includes(name));
+  if (unknown.length > 0)
+    throw new Error(`no row of --peers is named ${unknown.join(', ')}; there are ${ids.join(', ')}`);
+  const wanted = PEER_ROWS.filter(({ id }) => rows.length === 0 || rows.includes(id) || (hasLargeLog && id === 'read'));
+  return hasLargeLog ? [...wanted, LARGE_ROW] : wanted;
+}
 
 /** 0: not measured, or no answer in time. */
 export function medianOf(access: AccessResult | undefined, load: LoadName): number {
   return median((access?.rounds ?? []).flatMap((round) => round[load] ?? []));
 }
 
-/** Omits a ratio if either side was not measured. */
-export function ratiosOf([own, ...peers]: readonly SystemResult[]): RowResult[] {
-  const what = 'PostgreSQL';
-  const postgres = peers.find(({ title }) => title === what)?.accesses[0];
-  return TARGETS.flatMap(({ access, load, ...bounds }): RowResult[] => {
-    const ours = own?.accesses.find(({ name }) => name === access);
-    const [value, theirs] = [medianOf(ours, load), medianOf(postgres, load)];
-    if (value === 0 || theirs === 0) return [];
-    const title = `${access}, ${LOADS[load].title}`;
-    const compared = { value, ratio: digits(value / theirs), limit: { what, value: theirs } };
-    return [{ id: title, title, unit: 'entries/s', judged: 'ratio', ...compared, ...bounds }];
+/** Omits a row if either side was not measured, or the baseline never answered in time. */
+export function ratiosOf(systems: readonly SystemResult[]): RowResult[] {
+  const titled = (wanted: string): SystemResult | undefined => systems.find(({ title }) => title === wanted);
+  return [...PEER_ROWS, LARGE_ROW].flatMap((row) => {
+    const accessOf = (system?: SystemResult) => system?.accesses.find(({ name }) => name === row.access);
+    if (row.isLarge) return compared(row, accessOf(titled(LARGE_LOG)), 'the usual log', accessOf(systems[0]));
+    return compared(row, accessOf(systems[0]), BASELINE, titled(BASELINE)?.accesses[0]);
   });
+}
+
+function compared(row: PeerRow, ours: AccessResult | undefined, what: string, theirs?: AccessResult): RowResult[] {
+  const { load, access: _, isLarge: __, ...described } = row;
+  const [value, limit] = [medianOf(ours, load), medianOf(theirs, load)];
+  const ratios = (ours?.rounds ?? []).flatMap((round, at) => {
+    const [own, other] = [round[load], theirs?.rounds[at]?.[load]];
+    return own === undefined || other === undefined || other === 0 ? [] : [own / other];
+  });
+  if (ratios.length === 0) return [];
+  const { clients, operation } = LOADS[load];
+  const rate = operation === 'append' ? 'entries/s' : `${operation}s/s`;
+  return [
+    {
+      ...described,
+      ...(clients === 1 ? { unit: 'ms', lessIsBetter: true } : { unit: rate }),
+      value,
+      limit: { what, value: limit },
+      ratio: digits(median(ratios)),
+      judged: 'ratio',
+      notes: [`ratios of the rounds: ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}`],
+    },
+  ];
 }

@@ -3,23 +3,43 @@
  * configured. Of several rounds the medians.
  */
 
-import { shown, tableLines, tableOf } from '../report/report';
-import { LOAD_NAMES, LOADS, type PeersRun, type RoundMeasured } from './peer';
-import { medianOf, ratiosOf } from './ratios';
+import { notesOf, shown, tableLines, tableOf } from '../report/report';
+import type { RowResult } from '../row';
+import { LARGE_LOG, LOADS, type PeersRun } from './peer';
+import { BATCHED, medianOf, ratiosOf } from './ratios';
+import { EVENTS_PER_STREAM } from './workload';
 
-/** All of it: the facts, the ratios, the numbers behind them, the notes. */
+const RSS_MIB_MAX = 200;
+
+const APPEND_LOADS = ['one', 'single', 'bulk'] as const;
+
+export const BATCHING_NOTE = `${BATCHED} Our client library can combine concurrent calls into one request. \`pg\`, the other peers' clients and the HTTP clients do not combine the calls of different callers.`;
+
+/** All of it: the facts, the ratios with their targets, the appends of all systems, the notes. */
 export function peersParts(run: PeersRun): string[] {
   const ratios = ratiosOf(run.systems);
-  return [peersFacts(run), ...(ratios.length === 0 ? [] : [tableOf(ratios)]), peersTable(run), peersNotes(run)];
+  const rows = [...ratios, ...memoryRows(run)];
+  const compared = rows.length === 0 ? [] : [tableOf(rows), BATCHING_NOTE, notesOf(ratios)];
+  return [peersFacts(run), ...compared, peersTable(run), peersNotes(run)];
+}
+
+function memoryRows({ systems }: PeersRun): RowResult[] {
+  return systems.flatMap(({ title: system, peakRssMiB = {} }) =>
+    Object.entries(peakRssMiB).map(([node, value]) => {
+      const title = `peak RSS of ${node}${system === LARGE_LOG ? ', large log' : ''}`;
+      return { id: title, title, value, unit: 'MiB', lessIsBetter: true, floor: RSS_MIB_MAX, goal: RSS_MIB_MAX };
+    }),
+  );
 }
 
 /** A row for each way to append to each system. */
 export function peersTable({ systems }: PeersRun): string {
-  const head = ['System', 'Through', ...LOAD_NAMES.map((load) => LOADS[load].title), 'Before the response'];
+  const head = ['System', 'Through', ...APPEND_LOADS.map((load) => LOADS[load].title), 'Before the response'];
   const rows = systems.flatMap(({ title, version, accesses }) =>
-    accesses.map((access) => {
-      const numbers = LOAD_NAMES.map((load) => cellOf(medianOf(access, load)));
-      return [`${title} ${version}`, access.name, ...numbers, access.durable];
+    accesses.flatMap((access) => {
+      const numbers = APPEND_LOADS.map((load) => medianOf(access, load));
+      if (numbers.every((value) => value === 0)) return [];
+      return [[`${title} ${version}`, access.name, ...numbers.map(cellOf), access.durable]];
     }),
   );
   return tableLines(head, rows);
@@ -27,7 +47,8 @@ export function peersTable({ systems }: PeersRun): string {
 
 /** How the systems were configured, and what was skipped: Markdown list items. */
 export function peersNotes({ systems }: PeersRun): string {
-  const notes = systems.map(({ title, configuration, accesses, missing }) => {
+  const described = systems.filter(({ title, missing }) => title !== LARGE_LOG || missing !== undefined);
+  const notes = described.map(({ title, configuration, accesses, missing }) => {
     const skipped = `${accesses.length === 0 ? 'Not measured' : 'Rounds are missing'}: ${missing}.`;
     return [`* **${title}.**`, configuration ?? [], missing === undefined ? [] : skipped].flat().join(' ');
   });
@@ -35,17 +56,14 @@ export function peersNotes({ systems }: PeersRun): string {
 }
 
 /** When, where, how long, and what the disk asks for. */
-export function peersFacts({ at, machine, load, secondsEach, syncMs, systems }: PeersRun): string {
+export function peersFacts({ at, machine, load, secondsEach, syncMs, streams, busyShare, systems }: PeersRun): string {
   const rounds = Math.max(0, ...systems.map(({ accesses }) => accesses[0]?.rounds.length ?? 0));
   return [
     `${at.slice(0, 10)}, ${machine}; system load ${load[0]} at the start, ${load[1]} at the end (the benchmark's own processes included).`,
-    `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}, ${secondsEach} s for each number; one short write with its fdatasync took ${syncMs.join(', ')} ms (median, in each round).`,
+    `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}, ${secondsEach} s for each number; one short write with its fdatasync took ${syncMs.join(', ')} ms (median).`,
+    ...(streams === undefined ? [] : [`Each log began with ${shown(streams)} streams of ${EVENTS_PER_STREAM} events.`]),
+    ...(busyShare === undefined ? [] : [`Between turns, ${Math.round(busyShare * 100)}% of the CPU time was in use.`]),
   ].join(' ');
-}
-
-/** One round, for whoever watches. */
-export function linesOfRound(round: RoundMeasured): string {
-  return LOAD_NAMES.map((load) => `${LOADS[load].title}: ${cellOf(round[load] ?? 0)}`).join('; ');
 }
 
 function cellOf(value: number): string {

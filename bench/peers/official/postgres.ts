@@ -1,7 +1,7 @@
 /** PostgreSQL through node-postgres (pg), the usual client for Node: PostgreSQL has none itself. */
 import { randomUUID } from 'node:crypto';
 import { EVENT } from '#bench/load/events';
-import type { AppendClient, Load } from '../peer';
+import type { AppendClient, StreamClient, StreamEvent } from '../peer';
 import { loadOfficialClient } from './install';
 
 interface Query {
@@ -11,10 +11,15 @@ interface Query {
   readonly values: readonly unknown[];
 }
 
+interface Result {
+  readonly rows: readonly unknown[];
+  readonly rowCount: number;
+}
+
 interface Client {
   on(event: 'error', listener: (error: Error) => void): this;
   connect(): Promise<unknown>;
-  query(query: Query | string): Promise<{ readonly rows: readonly unknown[] }>;
+  query(query: Query | string): Promise<Result>;
   end(): Promise<void>;
 }
 
@@ -29,14 +34,26 @@ interface Pg {
 
 export const USER = 'postgres';
 
-const COLUMNS = 'seq bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, message text NOT NULL';
-export const TABLES = `CREATE TABLE log (${COLUMNS}, id uuid NOT NULL UNIQUE); CREATE TABLE plain (${COLUMNS})`;
+/** The fields of our entries. As in our log, an event without a stream costs no stream index entry. */
+export const TABLES = `
+  CREATE TABLE log (
+    seq bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, epoch integer NOT NULL DEFAULT 1, id uuid NOT NULL UNIQUE,
+    ts timestamptz NOT NULL DEFAULT now(), stream text, version integer, message text NOT NULL);
+  CREATE UNIQUE INDEX ON log (stream, version) WHERE stream IS NOT NULL`;
 
-const INSERT = {
+const STATEMENTS = {
   one: 'INSERT INTO log (id, message) VALUES ($1, $2) RETURNING seq',
-  many: 'INSERT INTO log (id, message) SELECT * FROM unnest($1::uuid[], $2::text[]) RETURNING seq',
-  plain: 'INSERT INTO plain (message) SELECT unnest($1::text[]) RETURNING seq',
+  // Our receipt for a bulk names a range, not each entry.
+  many: `WITH added AS (INSERT INTO log (id, message) SELECT * FROM unnest($1::uuid[], $2::text[]) RETURNING seq)
+    SELECT min(seq), max(seq), count(*)::integer FROM added`,
+  // The time is text, as ours is: pg would parse a timestamp into a Date.
+  read: 'SELECT seq, epoch, id, ts::text, stream, version, message FROM log WHERE stream = $1 ORDER BY version',
+  next: 'INSERT INTO log (id, stream, version, message) VALUES ($1, $2, $3, $4) RETURNING seq',
+  extend: `INSERT INTO log (id, stream, version, message)
+    SELECT id, stream, $3, $4 FROM unnest($1::uuid[], $2::text[]) AS given (id, stream)`,
 };
+
+type Run = (name: keyof typeof STATEMENTS, ...values: readonly unknown[]) => Promise<Result>;
 
 export async function connectPostgres(port: number): Promise<Client> {
   const { Client } = loadOfficialClient<Pg>('pg');
@@ -49,18 +66,36 @@ export async function connectPostgres(port: number): Promise<Client> {
 /** A connection of its own. */
 export async function openOfficialPostgres(port: number): Promise<AppendClient> {
   const client = await connectPostgres(port);
+  const run: Run = (name, ...values) => client.query({ name, text: STATEMENTS[name], values });
   return {
-    append: async (load) => {
-      const { rows } = await client.query(insertOf(load));
-      if (rows.length !== load.lines) throw new Error(`postgres inserted ${rows.length} rows of ${load.lines}`);
+    streams: streamsOf(run),
+    append: async ({ lines }) => {
+      if (lines === 1) return expectInserted((await run('one', randomUUID(), EVENT)).rowCount, 1);
+      const ids = Array.from({ length: lines }, () => randomUUID());
+      const { rows } = await run('many', ids, Array<string>(lines).fill(EVENT));
+      expectInserted((rows[0] as { readonly count: number }).count, lines);
     },
     close: () => client.end(),
   };
 }
 
-function insertOf({ lines, hasIds }: Load): Query {
-  const events = Array<string>(lines).fill(EVENT);
-  if (!hasIds) return { name: 'plain', text: INSERT.plain, values: [events] };
-  if (lines === 1) return { name: 'one', text: INSERT.one, values: [randomUUID(), EVENT] };
-  return { name: 'many', text: INSERT.many, values: [events.map(() => randomUUID()), events] };
+function streamsOf(run: Run): StreamClient {
+  const eventsOf = async (stream: string) => (await run('read', stream)).rows as readonly StreamEvent[];
+  return {
+    read: async (stream, evolve) => (await eventsOf(stream)).reduce(evolve, 0),
+    // The unique index on (stream, version) refuses a conflict, so no transaction is needed.
+    update: async (stream, evolve, decide) => {
+      const events = await eventsOf(stream);
+      const message = decide(events.reduce(evolve, 0));
+      expectInserted((await run('next', randomUUID(), stream, events.length + 1, message)).rowCount, 1);
+    },
+    extend: async (streams, version) => {
+      const ids = streams.map(() => randomUUID());
+      expectInserted((await run('extend', ids, streams, version, EVENT)).rowCount, streams.length);
+    },
+  };
+}
+
+function expectInserted(rows: number, expected: number): void {
+  if (rows !== expected) throw new Error(`postgres inserted ${rows} rows of ${expected}`);
 }

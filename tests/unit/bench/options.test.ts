@@ -17,6 +17,12 @@ describe('the options of the benchmark', () => {
     expect(read('--peers=etcd,')?.peers).toEqual(['etcd']);
   });
 
+  it('give the turns of peers a length of their own, unless one is asked for', () => {
+    const secondsOf = (...argv: string[]) => read(...argv)?.seconds;
+    expect([secondsOf(), secondsOf('--peers=etcd'), secondsOf('--peers=etcd', '--quick')]).toEqual([3, 2, 0.3]);
+    expect(secondsOf('--peers=etcd', '--quick', '--seconds=2.5')).toBe(2.5);
+  });
+
   it('refuse a peer that is not known, and say which are', () => {
     expect(() => read('--peers', 'nats,kafka')).toThrow(
       `--peers must be of ${PEER_NAMES.join(', ')}, not "nats,kafka"`,

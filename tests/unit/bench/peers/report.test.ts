@@ -1,5 +1,6 @@
-import { ratiosOf } from '#bench/peers/ratios';
-import { peersFacts, peersNotes, peersTable } from '#bench/peers/report';
+import { LARGE_LOG } from '#bench/peers/peer';
+import { peerRowsOf, ratiosOf } from '#bench/peers/ratios';
+import { peersFacts, peersNotes, peersParts, peersTable } from '#bench/peers/report';
 
 const round = (factor) => ({ one: factor, single: 1_000 * factor, bulk: 20_000 * factor });
 const access = (name, ...factors) => ({ name, durable: 'synced', rounds: factors.map(round) });
@@ -23,12 +24,23 @@ const run = {
 };
 
 describe('the ratios to PostgreSQL', () => {
-  it('are of medians, for the loads that both sides ran', () => {
-    expect(ratiosOf(run.systems).map(({ title, ratio }) => [title, ratio])).toEqual([
-      ['HTTP, 64 × 100', 0.8],
-      ['client library, 64 clients', 4],
-      ['HTTP, 64 clients', 0.8],
+  it('are medians of the ratios of the rounds, for the loads that both sides ran', () => {
+    const theirs = { ...postgres, accesses: [access('pg', 2, 1, 4)] };
+    expect(ratiosOf([ours, absent, theirs]).map(({ id, ratio, lessIsBetter }) => [id, ratio, lessIsBetter])).toEqual([
+      ['bulk', 5, undefined],
+      ['bulk-http', 0.5, undefined],
+      ['append', 5, undefined],
+      ['append-http', 0.5, undefined],
+      ['append-one', 5, true],
+      ['append-one-http', 0.5, true],
     ]);
+  });
+
+  it('compare the large log with the usual one, and show a rate of 0 as a loss', () => {
+    const reading = (title, read) => ({ title, accesses: [{ ...access('client library'), rounds: [{ read }] }] });
+    const ratiosWith = (large) => ratiosOf([reading('ours', 500), reading(LARGE_LOG, large)]);
+    expect(ratiosWith(400)).toMatchObject([{ id: 'read-large', value: 400, ratio: 0.8, limit: { value: 500 } }]);
+    expect(ratiosWith(0)).toMatchObject([{ id: 'read-large', ratio: 0 }]);
   });
 
   it('are none if a side was not measured or never answered', () => {
@@ -38,10 +50,33 @@ describe('the ratios to PostgreSQL', () => {
   });
 });
 
+describe('the rows of a comparison', () => {
+  const idsOf = (rows, hasLargeLog = false) => peerRowsOf({ rows, hasLargeLog }).map(({ id }) => id);
+
+  it('are those that are named; the large log brings the row that it is compared with', () => {
+    expect(idsOf([])).toHaveLength(10);
+    expect(idsOf(['bulk-http', 'update'])).toEqual(['update', 'bulk-http']);
+    expect(idsOf(['update'], true)).toEqual(['read', 'update', 'read-large']);
+  });
+
+  it('refuse an unknown name, and list the known ones', () => {
+    expect(() => idsOf(['single'])).toThrow('no row of --peers is named single; there are read, read-one');
+  });
+});
+
 describe('the comparison with peers', () => {
+  it("judges each node's peak memory, and says where our client batches", () => {
+    const systems = [{ ...ours, peakRssMiB: { master: 201, second: 200 } }, postgres];
+    const text = peersParts({ ...run, systems }).join('\n');
+    expect(text).toMatch(/peak RSS of master .* 201 MiB .* SHORT/);
+    expect(text).toMatch(/peak RSS of second .* 200 MiB .* goal/);
+    expect(text).toContain('`append()`, 64 callers †');
+    expect(text).toContain('† Our client library can combine concurrent calls');
+  });
+
   it('shows the median of the rounds', () => {
     const [, , first] = peersTable(run).replace(/ +/g, ' ').split('\n');
-    expect(first).toBe('| ours 1 | HTTP | 2 | 2,000 | 40,000 | – | synced |');
+    expect(first).toBe('| ours 1 | HTTP | 2 | 2,000 | 40,000 | synced |');
   });
 
   it('says how each was configured, and what is missing', () => {

@@ -1,0 +1,74 @@
+/**
+ * The operations on one system's log, and the checks of their results. The log holds streams of 20
+ * interleaved events. Each read or update takes another stream, never one that is in use, so the
+ * version that it must find is known.
+ */
+import { EVENT } from '../load/events';
+import { type AppendClient, type Evolve, LOADS, type Load, type StreamClient } from './peer';
+
+export const EVENTS_PER_STREAM = 20;
+
+/** A prime, so that all streams get their turn and consecutive ones lie far apart in the log. */
+const STRIDE = 7_919;
+
+const nameOf = (stream: number): string => `order-${stream}`;
+
+export class Workload {
+  private readonly versions: Uint32Array;
+  private readonly inUse = new Set<number>();
+  private last = 0;
+
+  /** @param streams more than there are clients, and a multiple of the lines of a bulk */
+  constructor(private readonly streams: number) {
+    this.versions = new Uint32Array(streams).fill(EVENTS_PER_STREAM);
+  }
+
+  /** Appends one version of all streams at a time. A client without streams appends as many events. */
+  async fill(clients: readonly AppendClient[]): Promise<void> {
+    const { lines } = LOADS.bulk;
+    for (let version = 1; version <= EVENTS_PER_STREAM; version += 1) {
+      let next = 0;
+      const fillThrough = async (client: AppendClient): Promise<void> => {
+        while (next < this.streams) {
+          const names = Array.from({ length: lines }, (_, at) => nameOf(next + at));
+          next += lines;
+          await (client.streams?.extend(names, version) ?? client.append(LOADS.bulk));
+        }
+      };
+      await Promise.all(clients.map(fillThrough));
+    }
+  }
+
+  /** One operation of the load. @throws Error for a wrong result */
+  perform(load: Load, client: AppendClient): Promise<unknown> {
+    if (load.operation === 'append') return client.append(load);
+    if (client.streams === undefined) throw new Error(`a client without streams cannot ${load.operation}`);
+    return this.onNextStream(load.operation, client.streams);
+  }
+
+  private async onNextStream(operation: 'read' | 'update', client: StreamClient): Promise<void> {
+    const at = this.take();
+    const [stream, expected = 0] = [nameOf(at), this.versions[at]];
+    const evolve: Evolve = (version, event) => {
+      if (event.stream === stream && event.version === version + 1 && event.message === EVENT) return version + 1;
+      throw new Error(`version ${version + 1} of ${stream} was read as ${JSON.stringify(event)}`);
+    };
+    const decide = (version: number): string => {
+      if (version !== expected) throw new Error(`${version} events of ${stream} were read, not ${expected}`);
+      return EVENT;
+    };
+    if (operation === 'read') decide(await client.read(stream, evolve));
+    else {
+      await client.update(stream, evolve, decide);
+      this.versions[at] = expected + 1;
+    }
+    this.inUse.delete(at);
+  }
+
+  private take(): number {
+    do this.last = (this.last + STRIDE) % this.streams;
+    while (this.inUse.has(this.last));
+    this.inUse.add(this.last);
+    return this.last;
+  }
+}
