@@ -73,7 +73,7 @@ export const PROGRAM = defineProgram({
     '--compare': option('FILE', 'compare with a saved run.json', textField(null)),
     '--check': flag('exit 1 when a ratio has fallen by more than a half against --compare'),
     '--baseline': option('FILE', "check against this CPU's runs in FILE, or else the former build", textField(null)),
-    '--docs': flag('write the run into docs/performance.md and docs/images, named rows into a table of their own'),
+    '--docs': flag('write the run into docs/performance.md and docs/images; with --peers, also into README.md'),
     '--into': option('FILE', "show the rows in the place of a saved run's, with its others", textField(null)),
     '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),
     '--broker': option('WAY', `one of ${WAYS.join(', ')} (as npm start)`, wordField(WAYS, null)),

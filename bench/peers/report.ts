@@ -5,8 +5,8 @@
 
 import { notesOf, shown, tableLines, tableOf } from '../report/report';
 import type { RowResult } from '../row';
-import { LARGE_LOG, LOADS, type PeersRun } from './peer';
-import { BATCHED, medianOf, ratiosOf } from './ratios';
+import { LARGE_LOG, LOADS, type PeersRun, type SystemResult } from './peer';
+import { BASELINE, BATCHED, medianOf, ratiosOf } from './ratios';
 import { EVENTS_PER_STREAM } from './workload';
 
 const RSS_MIB_MAX = 200;
@@ -30,6 +30,36 @@ function memoryRows({ systems }: PeersRun): RowResult[] {
       return { id: title, title, value, unit: 'MiB', lessIsBetter: true, floor: RSS_MIB_MAX, goal: RSS_MIB_MAX };
     }),
   );
+}
+
+/** The rows against PostgreSQL, without targets. Words say which side is ahead: a low p50 is good. */
+export function ratiosTable({ systems }: PeersRun): string {
+  const major = systems.find(({ title }) => title === BASELINE)?.version?.split('.')[0];
+  const rows = ratiosOf(systems).flatMap(({ title, value, unit, limit, ratio = 1, lessIsBetter = false }) => {
+    if (limit?.what !== BASELINE) return [];
+    const rounded = ratio.toFixed(ratio < 10 ? 2 : 1);
+    const verdict = Number(rounded) === 1 ? 'level' : ratio < 1 === lessIsBetter ? 'faster' : 'slower';
+    return [[title, `${shown(value)} ${unit}`, shown(limit.value), `${rounded}, ${verdict}`]];
+  });
+  return tableLines(['Measurement', 'replicated-log', `${BASELINE} ${major}`, 'Ratio'], rows);
+}
+
+/** The nodes' peak memory, and the reads in the large log if they were measured. */
+export function readsAndMemory({ systems }: PeersRun): string {
+  const peaksOf = (system: SystemResult | undefined): string =>
+    Object.entries(system?.peakRssMiB ?? {})
+      .map(([node, mib]) => `${node} ${mib} MiB`)
+      .join(', ');
+  const usual = `Peak RSS: ${peaksOf(systems[0])}.`;
+  const large = ratiosOf(systems).find(({ limit }) => limit?.what !== BASELINE);
+  if (large === undefined) return usual;
+  const peaks = peaksOf(systems.find(({ title }) => title === LARGE_LOG));
+  return `${usual}\nIn a log with ten times the streams, 64 callers read at ${large.ratio?.toFixed(2)} times the rate. Peak RSS there: ${peaks}.`;
+}
+
+/** Without them, `peersTable` only repeats figures of `ratiosTable`. */
+export function hasOtherPeers({ systems: [, ...others] }: PeersRun): boolean {
+  return others.some(({ title, accesses }) => title !== BASELINE && title !== LARGE_LOG && accesses.length > 0);
 }
 
 /** A row for each way to append to each system. */

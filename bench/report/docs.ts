@@ -1,14 +1,23 @@
 /**
  * Writes a run into docs/performance.md and its plots into docs/images. The full run, named rows,
- * the soak, the host outages and the peer comparison each have their own block. Targets and
- * per-round details appear only in the terminal report.
+ * the soak, the host outages and the peer comparison each have their own block, and the comparison
+ * has another in the README. Targets and per-round details appear only in the terminal report.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
 import { type HostsRun, hostsTable } from '../hosts/report';
 import type { PeersRun } from '../peers/peer';
-import { peersFacts, peersNotes, peersTable } from '../peers/report';
+import { BASELINE, PEER_ROWS, ratiosOf } from '../peers/ratios';
+import {
+  BATCHING_NOTE,
+  hasOtherPeers,
+  peersFacts,
+  peersNotes,
+  peersTable,
+  ratiosTable,
+  readsAndMemory,
+} from '../peers/report';
 import type { RowResult } from '../row';
 import { budgetPlot, budgetTable } from './budget';
 import { nameOf, type Plot, plotsOf } from './plot';
@@ -46,10 +55,22 @@ export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly
   return [...plotsOf(series), ...budget.map((plot) => [nameOf(plot.title), plot] as const)];
 }
 
-/** @param root of the checkout */
+/**
+ * Writes the comparison, and the README's table of all rows against PostgreSQL.
+ *
+ * @param root of the checkout
+ * @throws Error if the run lacks one of those rows: a selection could hide a loss
+ */
 export function writePeersDocs(run: PeersRun, root: string): void {
-  const parts = [`${commitOf(run)}, ${peersFacts(run)}`, peersTable(run), peersNotes(run)];
+  const rows = ratiosOf(run.systems);
+  const missing = PEER_ROWS.map(({ id }) => id).filter((id) => !rows.some((row) => row.id === id));
+  if (missing.length > 0)
+    throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
+  const table = [ratiosTable(run), BATCHING_NOTE];
+  const others = hasOtherPeers(run) ? [peersTable(run)] : [];
+  const parts = [`${commitOf(run)}, ${peersFacts(run)}`, ...table, readsAndMemory(run), ...others, peersNotes(run)];
   replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, parts);
+  replace(join(root, 'README.md'), PEERS_PLACE, [...(run.isQuick ? ['A quick run, with a short log:'] : []), ...table]);
 }
 
 /** @param root of the checkout */
