@@ -7,23 +7,21 @@ import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { readRawBody, tooLarge } from '#http/body/raw';
 import type { Sliced } from '#http/body/sliced';
-import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
+import { invalidRequest, type Problem, type RequestFault } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
 import { ID_HEADER } from '#master/appends/request';
 import type { AppendRequest, Outcome } from '#master/core/append';
 import { type BulkQuery, parseBulkQuery } from '#node/append/wait-query';
 import { sendBulkOutcome } from './bulk-answer';
-import { BULK_LINES_MAX, type BulkBody, type BulkLines, type LineFault, NO_LINE, parseBulkBody } from './bulk-request';
+import { badLines, tooLargeLines, tooManyLines } from './bulk-problems';
+import { BULK_LINES_MAX, NO_LINE, parseBulkBody } from './bulk-request';
 import { hasMoreContent, hasSeveralLines, importBoundsOf, isImport } from './import-size';
-import { FAULTS_EXPLAINED_MAX, formatFault } from './lines';
+import { formatFault } from './lines';
 import { type AppendOptions, boundsOf } from './options';
 import { readOrderHeader } from './order-header';
 import { LineAnswers, sendAnswers } from './separate-answer';
 import { parseSeparateBody } from './separate-request';
-
-/** Largest number of faults in the sentence for people. */
-const FAULTS_SAID_MAX = 10;
 
 /** The core never sees an invalid line, so it would accept the successor of a request that has one. */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
@@ -94,7 +92,7 @@ function* beginAll(
   const parsed = yield* parseBulkBody(body, options.messageBytesMax);
   if ('faults' in parsed) return { problem: badLines([...faults, ...parsed.faults]) };
   if ('faults' in wait || faults.length > 0) return { problem: invalidRequest(faults) };
-  if (!('entries' in parsed)) return { problem: problemOf(parsed, options) };
+  if (!('entries' in parsed)) return { problem: tooLargeLines(parsed, options.messageBytesMax) };
   const { bodyBytesMax } = options;
   if (body.length > bodyBytesMax && (yield* hasMoreContent(parsed.entries, bodyBytesMax)))
     return { problem: tooLarge(bodyBytesMax) };
@@ -137,35 +135,4 @@ function* beginEach(
 function headerFaults(ctx: Context): readonly RequestFault[] {
   if (ctx.headers['idempotency-key'] === undefined) return [];
   return [{ path: ID_HEADER, message: 'is for one entry: give each line its own id' }];
-}
-
-function problemOf(
-  parsed: Exclude<BulkBody, BulkLines | { readonly faults: unknown }>,
-  { messageBytesMax: bytesMax }: AppendOptions,
-): Problem {
-  if ('tooMany' in parsed) return tooManyLines(parsed.tooMany);
-  const { largeLines: lines } = parsed;
-  const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
-  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { lines, bytesMax } };
-}
-
-function tooManyLines(linesMax: number): Problem {
-  const detail = `the body has more than ${linesMax} lines; split it into several requests`;
-  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { linesMax } };
-}
-
-function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
-  const lines = [...new Set(faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])))];
-  const { detail, ...problem } = invalidRequest(faults.slice(0, FAULTS_SAID_MAX));
-  const more = faults.length - FAULTS_SAID_MAX;
-  const errors = faults.slice(0, FAULTS_EXPLAINED_MAX);
-  const said = more > 0 ? `${detail}; and ${more} more` : detail;
-  return { ...problem, detail: said, members: lines.length === 0 ? { errors } : { errors, lines } };
-}
-
-/** "line 3", "lines 3, 5 and 9 more". */
-function saidLines(lines: readonly number[]): string {
-  const shown = lines.slice(0, FAULTS_SAID_MAX).join(', ');
-  const more = lines.length - FAULTS_SAID_MAX;
-  return `${lines.length === 1 ? 'line' : 'lines'} ${shown}${more > 0 ? ` and ${more} more` : ''}`;
 }

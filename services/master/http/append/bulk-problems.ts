@@ -1,0 +1,38 @@
+/** Forms the problems of a bulk append whose lines are invalid or too large. */
+import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
+import type { BulkBody, BulkLines, LineFault } from './bulk-request';
+import { FAULTS_EXPLAINED_MAX } from './lines';
+
+/** Largest number of faults in the sentence for people. */
+const FAULTS_SAID_MAX = 10;
+
+export function tooLargeLines(
+  parsed: Exclude<BulkBody, BulkLines | { readonly faults: unknown }>,
+  bytesMax: number,
+): Problem {
+  if ('tooMany' in parsed) return tooManyLines(parsed.tooMany);
+  const { largeLines: lines } = parsed;
+  const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
+  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { lines, bytesMax } };
+}
+
+export function tooManyLines(linesMax: number): Problem {
+  const detail = `the body has more than ${linesMax} lines; split it into several requests`;
+  return { kind: PROBLEM_KINDS.tooLarge, detail, members: { linesMax } };
+}
+
+export function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
+  const lines = [...new Set(faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])))];
+  const { detail, ...problem } = invalidRequest(faults.slice(0, FAULTS_SAID_MAX));
+  const more = faults.length - FAULTS_SAID_MAX;
+  const errors = faults.slice(0, FAULTS_EXPLAINED_MAX);
+  const said = more > 0 ? `${detail}; and ${more} more` : detail;
+  return { ...problem, detail: said, members: lines.length === 0 ? { errors } : { errors, lines } };
+}
+
+/** "line 3", "lines 3, 5 and 9 more". */
+function saidLines(lines: readonly number[]): string {
+  const shown = lines.slice(0, FAULTS_SAID_MAX).join(', ');
+  const more = lines.length - FAULTS_SAID_MAX;
+  return `${lines.length === 1 ? 'line' : 'lines'} ${shown}${more > 0 ? ` and ${more} more` : ''}`;
+}
