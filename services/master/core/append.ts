@@ -199,6 +199,8 @@ export interface Encoded {
 export interface Section extends BulkRequest {
   /** Number of the first line in its request, from 0; empty lines do not count. */
   readonly at: number;
+  /** The entries are one line, and one append. Left out: each is a line. */
+  readonly isUnit?: true;
 }
 
 /** Learns how the lines of one request end. */

@@ -56,8 +56,9 @@ export class LineRequest {
   private submit(section: Section): readonly Section[] {
     const { events, tracing, dispatch } = this.parts;
     const { entries } = section;
-    const event = events.appendOf(entries, section, entries.length > 1);
-    const wait = this.wait(event.request, section, entries.length);
+    const count = section.isUnit ? 1 : entries.length;
+    const event = events.appendOf(entries, section, count > 1);
+    const wait = this.wait(event.request, section, count);
     tracing?.begin(event.request, this.client);
     dispatch(event);
     if (wait.split !== null) return piecesOf(section, wait.split.lines);

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { answersJson, type Operation } from '#http/openapi/operation';
 import { ACKS, ENTRY, WHOLE } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
-import { APPEND_BODY, APPEND_QUERY } from './request-schemas';
+import { APPEND_BODY, APPEND_QUERY, UNIT_LINE } from './request-schemas';
 import { BULK_QUERY } from './wait-query';
 
 const W = WHOLE.describe('The number of nodes that the write concern resolved to.');
@@ -32,9 +32,10 @@ const BULK_RECEIPT = z
 const LINE_RECEIPT = z
   .union([
     z.strictObject({ ...RECEIPT.shape, status: z.literal([200, 201]) }),
+    z.strictObject({ ...BULK_RECEIPT.shape, epoch: WHOLE.exactOptional(), status: z.literal([200, 201]) }),
     z.strictObject({ ...TRIMMED_RECEIPT.shape, status: z.literal(200) }),
   ])
-  .meta({ id: 'LineReceipt', description: 'The result of one line, with the status that a single append would get.' });
+  .meta({ id: 'LineReceipt', description: 'The result of one line, with the status that it would get alone.' });
 
 const RECEIPT_MEMBERS = z
   .strictObject({ ...TRIMMED_RECEIPT.shape, ...BULK_RECEIPT.shape, ...RECEIPT.shape, status: WHOLE })
@@ -65,14 +66,14 @@ export const BAD_BODY = [PROBLEM_KINDS.tooLarge, PROBLEM_KINDS.unsupportedMediaT
 export const APPEND_OPERATION = {
   summary: 'Append an entry, or many',
   description:
-    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line.',
+    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line, and with `atomic=lines` that append may have several `entries`.',
   query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape }),
   headers: {
     'Idempotency-Key': 'Another way to give the `id`.',
     'Rlog-Import': '`true`: the NDJSON lines come from an export, whose additions do not count against the body limit.',
     'Rlog-Order': 'Keeps the overlapping requests of a producer in order: `producer=NAME, request=7, after=6`.',
   },
-  body: { 'application/json': APPEND_BODY, 'application/x-ndjson': z.union([APPEND_BODY, z.string()]) },
+  body: { 'application/json': APPEND_BODY, 'application/x-ndjson': z.union([APPEND_BODY, z.string(), UNIT_LINE]) },
   answers: {
     201: {
       ...answersJson('`w` nodes hold it.', receipt(z.union([RECEIPT, BULK_RECEIPT]))),

@@ -61,6 +61,20 @@ export const APPEND_BODY = z
     dependentRequired: { expectedVersion: ['stream'], position: ['expectedVersion'] },
   });
 
+/** Largest number of entries in a line that is a bulk append. */
+export const UNIT_LINE_ENTRIES_MAX = 1_000;
+
+/** Describes a line that is a bulk append, with `atomic=lines`. */
+export const UNIT_LINE = z
+  .strictObject({
+    entries: z
+      .array(z.union([APPEND_BODY, z.string()]))
+      .min(1)
+      .max(UNIT_LINE_ENTRIES_MAX),
+    ...TERM_FIELDS,
+  })
+  .meta({ id: 'BulkLine', description: 'With `atomic=lines`: a bulk append in one line. `entries` are its lines.' });
+
 /** The query of a single append. */
 export const APPEND_QUERY = appendSchema.extend({
   id: idField.optional().describe('Idempotency key: a retry with the same id is not appended again.'),

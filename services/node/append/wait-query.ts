@@ -45,6 +45,8 @@ export interface BulkQuery {
   readonly expectedSeq: number | null;
   /** False: each line is an append of its own. */
   readonly atomic: boolean;
+  /** `atomic=lines`: such an append may have several entries. */
+  readonly takesUnits: boolean;
   /** `w` and `timeoutMs` as they were given. */
   readonly query: Query;
 }
@@ -52,9 +54,11 @@ export interface BulkQuery {
 /** The query of a bulk append. */
 export const BULK_QUERY = appendSchema.extend({
   atomic: z
-    .enum(['true', 'false'], { error: 'must be true or false' })
+    .enum(['true', 'false', 'lines'], { error: 'must be true, false or lines' })
     .default('true')
-    .describe('For an NDJSON body: append all lines or none. With false, each line is a separate append.'),
+    .describe(
+      'For an NDJSON body: append all lines or none. With false, each line is a separate append. With lines, a line may also be a bulk append.',
+    ),
 });
 
 const FOR_ONE_APPEND = 'is for one append: with atomic=false give it to the lines that need it';
@@ -67,7 +71,13 @@ export function parseBulkQuery(query: Query): BulkQuery | { readonly faults: rea
   const { expectedSeq = null } = read.data;
   const atomic = read.data.atomic === 'true';
   if (!atomic && expectedSeq !== null) return { faults: [{ path: 'expectedSeq', message: FOR_ONE_APPEND }] };
-  return { ...waitOf(read.data), expectedSeq, atomic, query: { w, timeoutMs } };
+  return {
+    ...waitOf(read.data),
+    expectedSeq,
+    atomic,
+    takesUnits: read.data.atomic === 'lines',
+    query: { w, timeoutMs },
+  };
 }
 
 /** The query of `GET /messages/:seq/replication`. */

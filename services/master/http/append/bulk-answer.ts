@@ -1,9 +1,9 @@
 /** Answers a bulk append: its receipt has the first and the last seq, and its problems name lines. */
 import type { Context } from 'koa';
-import { sendProblem } from '#http/problem';
+import { problemBody, sendProblem } from '#http/problem';
 import { answerText } from '#http/text-answer';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
-import type { Outcome } from '#master/core/append';
+import type { Failure, Outcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { reignRunAt } from '#protocol/resume-token';
 
@@ -15,17 +15,31 @@ const JSON_TYPE = ['Content-Type', 'application/json'];
 export function sendBulkOutcome(ctx: Context, outcome: Outcome, lines: readonly number[], master: Master): void {
   if (outcome.outcome !== 'acknowledged' && outcome.outcome !== 'trimmed')
     return sendProblem(ctx, problemOfOutcome(outcome, committedAt(master), lines));
-  const { first, seq: last } = outcome;
-  const count = lines.length;
-  if (outcome.outcome === 'trimmed') {
-    const text = JSON.stringify({ first, last, count, trimmed: true, compared: outcome.compared });
-    return answerText(ctx, { status: 200, headers: JSON_TYPE, text });
+  const text = JSON.stringify(receiptOf(outcome, lines.length));
+  if (outcome.outcome === 'trimmed') return answerText(ctx, { status: 200, headers: JSON_TYPE, text });
+  const { repeated, first, seq } = outcome;
+  const position = ['Rlog-Position', `${seq}:${epochOf(seq, master)}`];
+  const headers = ['Location', `/messages?from=${first}&limit=${lines.length}`, ...position, ...JSON_TYPE];
+  answerText(ctx, { status: repeated ? 200 : 201, headers, text });
+}
+
+/** The same answer as one line of JSON, for a unit of `count` entries. A receipt gains what the headers say. */
+export function unitAnswerOf(outcome: Outcome, count: number, master: Master): string {
+  if (outcome.outcome === 'trimmed') return JSON.stringify({ ...receiptOf(outcome, count), status: 200 });
+  if (outcome.outcome === 'acknowledged') {
+    const head = { epoch: epochOf(outcome.seq, master), status: outcome.repeated ? 200 : 201 };
+    return JSON.stringify(Object.assign(receiptOf(outcome, count), head));
   }
-  const { repeated, w, acks } = outcome;
-  const position = ['Rlog-Position', `${last}:${reignRunAt(master.reader.outline, last)?.epoch}`];
-  answerText(ctx, {
-    status: repeated ? 200 : 201,
-    headers: ['Location', `/messages?from=${first}&limit=${count}`, ...position, ...JSON_TYPE],
-    text: JSON.stringify({ first, last, count, w, acks }),
-  });
+  const lines = Array.from({ length: count }, (_, at) => at + 1);
+  return problemBody(problemOfOutcome(outcome, committedAt(master), lines));
+}
+
+function receiptOf(outcome: Exclude<Outcome, Failure>, count: number): object {
+  const { first, seq: last } = outcome;
+  if (outcome.outcome === 'trimmed') return { first, last, count, trimmed: true, compared: outcome.compared };
+  return { first, last, count, w: outcome.w, acks: outcome.acks };
+}
+
+function epochOf(seq: number, { reader }: Master): number | undefined {
+  return reignRunAt(reader.outline, seq)?.epoch;
 }

@@ -10,7 +10,7 @@ import type { Sliced } from '#http/body/sliced';
 import type { RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import { FIELD_RULES, fieldFaults, NEW_ENTRY_FIELDS, type NewEntry, newEntryOf } from '#protocol/entry';
-import { everyLine, FAULTS_EXPLAINED_MAX, type ParsedLine } from './lines';
+import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine } from './lines';
 
 /** Largest number of entries in one request. One step of the core adds all of them to the log. */
 export const BULK_LINES_MAX = 100_000;
@@ -44,7 +44,20 @@ export function* parseBulkBody(body: Buffer, messageBytesMax: number): Sliced<Bu
   if (!isUtf8(body)) return { faults: [{ path: '', message: 'the body is not UTF-8' }] };
   const reader = new LineReader(messageBytesMax);
   if (!(yield* everyLine(body, (parsed, line) => reader.read(line, parsed)))) return { tooMany: BULK_LINES_MAX };
-  const { entries, lines, faults, largeLines } = reader;
+  return resultOf(reader);
+}
+
+/**
+ * As `parseBulkBody`, for lines that are the elements of an array.
+ * @param explainedMax number of faults after which a line is only called invalid
+ */
+export function readBulkValues(values: readonly unknown[], messageBytesMax: number, explainedMax: number): BulkBody {
+  const reader = new LineReader(messageBytesMax, explainedMax);
+  for (let at = 0; at < values.length; at += 1) reader.read(at + 1, lineOfValue(values[at]));
+  return resultOf(reader);
+}
+
+function resultOf({ entries, lines, faults, largeLines }: LineReader): BulkBody {
   if (faults.length > 0) return { faults };
   if (entries.length === 0) return { faults: [NO_LINE] };
   return largeLines.length > 0 ? { largeLines } : { entries, lines };
@@ -59,7 +72,10 @@ class LineReader implements BulkLines {
   private readonly idLines = new Map<string, number>();
   private count = 0;
 
-  constructor(private readonly messageBytesMax: number) {}
+  constructor(
+    private readonly messageBytesMax: number,
+    private readonly explainedMax: number = FAULTS_EXPLAINED_MAX,
+  ) {}
 
   /** @returns false when the body has too many lines */
   read(line: number, parsed: ParsedLine): boolean {
@@ -76,7 +92,7 @@ class LineReader implements BulkLines {
     const faults = fieldFaults(value);
     const given = value as NewEntry;
     if (unknown.length + faults.length === 0) this.take(line, newEntryOf(given, given.id ?? null));
-    else if (this.faults.length >= FAULTS_EXPLAINED_MAX) this.fault(line, '', 'is invalid');
+    else if (this.faults.length >= this.explainedMax) this.fault(line, '', 'is invalid');
     else
       for (const { path, message } of [...unknownNames(unknown, NEW_ENTRY_FIELDS), ...faults])
         this.fault(line, path, message);

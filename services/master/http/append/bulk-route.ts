@@ -1,7 +1,8 @@
 /**
  * Serves `POST /messages` with `Content-Type: application/x-ndjson`: appends many consecutive
  * entries, all of them or none. Behind the edge it is an append like a single one; its records
- * become durable together. With `atomic=false` each line is an append of its own.
+ * become durable together. With `atomic=false` each line is an append of its own, and with
+ * `atomic=lines` that may be a bulk append.
  */
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
@@ -114,20 +115,29 @@ function bulkQueryOf(ctx: Context): ReturnType<typeof parseBulkQuery> {
 function* beginEach(
   ctx: Context,
   body: Buffer,
-  { query, writeConcern, timeoutMs }: BulkQuery,
+  { query, writeConcern, timeoutMs, takesUnits }: BulkQuery,
   order: AppendRequest['order'],
   options: AppendOptions,
 ): Sliced<Begun> {
   if (order?.isFailStop === true && order.after > 0) return { problem: invalidRequest([OVERLAPPING_FAIL_STOP]) };
   const { defaultWriteConcern, messageBytesMax, bodyBytesMax } = options;
-  if (body.length > bodyBytesMax && hasSeveralLines(body)) return { problem: tooLarge(bodyBytesMax) };
+  if (body.length > bodyBytesMax && (takesUnits || hasSeveralLines(body))) return { problem: tooLarge(bodyBytesMax) };
   const requestId = requestIdOf(ctx);
-  const defaults = { query, writeConcern, timeoutMs, order, defaultWriteConcern, messageBytesMax, requestId };
+  const defaults = {
+    query,
+    writeConcern,
+    timeoutMs,
+    takesUnits,
+    order,
+    defaultWriteConcern,
+    messageBytesMax,
+    requestId,
+  };
   const lines = yield* parseSeparateBody(body, defaults);
   if (lines === null) return { problem: tooManyLines(BULK_LINES_MAX) };
   if (lines.count === 0) return { problem: invalidRequest([NO_LINE]) };
-  const { count, ids, problems } = lines;
-  const answers = new LineAnswers({ count, ids }, problems, options.master);
+  const { count, ids, units, problems } = lines;
+  const answers = new LineAnswers({ count, ids, units }, problems, options.master);
   options.master.appendEach(lines.sections, new HttpClient(ctx.res), answers);
   return { answers };
 }

@@ -117,9 +117,14 @@ function parseLine(text: string): ParsedLine | null {
   } catch (error) {
     return { fault: `is ${jsonFault(error)}${hintFor(trimmed)}` };
   }
+  return lineOfValue(value, trimmed);
+}
+
+/** @param text of the line, for a hint */
+export function lineOfValue(value: unknown, text = ''): ParsedLine {
   if (typeof value === 'string') return { value };
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return { value: unquoteNumbers(value) };
-  return { fault: `must be a JSON object with a message, or a JSON string${hintFor(trimmed)}` };
+  return { fault: `must be a JSON object with a message, or a JSON string${hintFor(text)}` };
 }
 
 function hintFor(line: string): string {

@@ -16,6 +16,7 @@ import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import type { LineListener, Outcome, OutcomeOf } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { generatedId, parseGeneratedId } from '#protocol/entry';
+import { unitAnswerOf } from './bulk-answer';
 import type { SeparateLines } from './separate-request';
 
 /** Media type of the answer. */
@@ -26,7 +27,8 @@ const LINE_FEED = 0x0a;
 
 interface Ended {
   readonly count: number;
-  readonly outcome: Outcome | Problem;
+  /** A string is the finished line of a unit. */
+  readonly outcome: Outcome | Problem | string;
 }
 
 /** How the lines of one request have ended, until the client has been told. */
@@ -41,7 +43,7 @@ export class LineAnswers implements LineListener {
   private wake: (() => void) | null = null;
 
   constructor(
-    private readonly lines: Pick<SeparateLines, 'count' | 'ids'>,
+    private readonly lines: Pick<SeparateLines, 'count' | 'ids' | 'units'>,
     problems: SeparateLines['problems'],
     private readonly master: MasterPort,
   ) {
@@ -49,7 +51,9 @@ export class LineAnswers implements LineListener {
   }
 
   told(at: number, count: number, outcome: Outcome): void {
-    this.ended.set(at, { count, outcome });
+    const entries = this.lines.units.get(at);
+    const ended = entries === undefined ? outcome : `${unitAnswerOf(outcome, entries, this.master)}\n`;
+    this.ended.set(at, { count, outcome: ended });
     this.epoch ??= this.master.reader.position().epoch;
     if (at === this.at) this.wake?.();
   }
@@ -76,9 +80,10 @@ export class LineAnswers implements LineListener {
     const texts: Buffer[] = [];
     let bytes = 0;
     for (let end = this.joined(); end !== undefined && bytes < CHUNK_BYTES; end = this.joined()) {
-      const text = await this.textOf(this.at, end.count, end.outcome);
+      const { count, outcome } = end;
+      const text = typeof outcome === 'string' ? Buffer.from(outcome) : await this.textOf(this.at, count, outcome);
       this.ended.delete(this.at);
-      this.at += end.count;
+      this.at += count;
       texts.push(text);
       bytes += text.length;
     }
@@ -149,7 +154,7 @@ function continues({ outcome: first }: Ended, { outcome: next, count }: Ended): 
 }
 
 function isRepeat(outcome: Ended['outcome']): outcome is OutcomeOf<'acknowledged'> {
-  return 'outcome' in outcome && outcome.outcome === 'acknowledged' && outcome.repeated;
+  return typeof outcome === 'object' && 'outcome' in outcome && outcome.outcome === 'acknowledged' && outcome.repeated;
 }
 
 function lineOf(problem: Problem): string {

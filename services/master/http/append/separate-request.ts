@@ -20,22 +20,18 @@ import { contentLength, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BULK_LINES_MAX, isLarger } from './bulk-request';
 import { everyLine, FAULTS_EXPLAINED_MAX, type ParsedLine } from './lines';
+import { agrees, readUnitLine, type UnitDefaults, type UnitLine } from './unit-line';
 
 /** Bounds of a section: what one outcome answers, and what one gate lets in, stay small. */
 const SECTION_LINES_MAX = 1_024;
 const SECTION_UNITS_MAX = 256 * 1024;
 
 /** What the request says for all its lines. */
-export interface LineDefaults extends Pick<AppendRequest, 'order'> {
+export interface LineDefaults extends UnitDefaults, Pick<AppendRequest, 'order'> {
   /** `w` and `timeoutMs` as the query has them. */
   readonly query: Query;
-  /** The same, parsed; null: not given. */
-  readonly writeConcern: WriteConcern | null;
-  readonly timeoutMs: number | null;
-  /** Of a line without `w`, when the query has none either. */
-  readonly defaultWriteConcern: WriteConcern;
-  /** Largest message, in UTF-8 bytes. */
-  readonly messageBytesMax: number;
+  /** A line may be a bulk append (unit-line.ts). */
+  readonly takesUnits: boolean;
   /** X-Request-Id of the request. */
   readonly requestId: string;
 }
@@ -49,14 +45,16 @@ export interface SeparateLines {
   readonly problems: ReadonlyMap<number, Problem>;
   /** The client's id of each line; null or nothing: none. */
   readonly ids: readonly (string | null)[];
+  /** The number of entries of each line that is a bulk append. */
+  readonly units: ReadonlyMap<number, number>;
 }
 
-/** @returns null when the body has more than `BULK_LINES_MAX` lines */
+/** @returns null when the body has more than `BULK_LINES_MAX` lines, or entries */
 export function* parseSeparateBody(body: Buffer, defaults: LineDefaults): Sliced<SeparateLines | null> {
   const reader = new SeparateReader(defaults);
   const isWithinLimit = yield* everyLine(body, (parsed) => {
     reader.read(parsed);
-    return reader.count <= BULK_LINES_MAX;
+    return reader.size <= BULK_LINES_MAX;
   });
   return isWithinLimit ? reader : null;
 }
@@ -70,22 +68,59 @@ interface OpenSection extends Section {
 
 class SeparateReader implements SeparateLines {
   count = 0;
-  readonly sections: OpenSection[] = [];
+  readonly sections: Section[] = [];
+  readonly units = new Map<number, number>();
   readonly problems = new Map<number, Problem>();
   readonly ids: (string | null)[] = [];
   private open: OpenSection | null = null;
+  /** What units have beyond one entry, and one fault, each. */
+  private readonly further = { entries: 0, faults: 0 };
 
   constructor(private readonly defaults: LineDefaults) {}
 
+  /** Number of entries, valid or not. */
+  get size(): number {
+    return this.count + this.further.entries;
+  }
+
   private get explains(): boolean {
-    return this.problems.size < FAULTS_EXPLAINED_MAX;
+    return this.faults < FAULTS_EXPLAINED_MAX;
+  }
+
+  private get faults(): number {
+    return this.problems.size + this.further.faults;
   }
 
   read(parsed: ParsedLine): void {
     if ('fault' in parsed) return this.refuse(this.explains ? fault(`the line ${parsed.fault}`) : UNEXPLAINED);
     const { value } = parsed;
     if (typeof value === 'string') return this.take({ message: value, id: null }, this.concern(undefined, undefined));
-    return this.readObject(value);
+    return this.defaults.takesUnits && 'entries' in value ? this.readUnit(value) : this.readObject(value);
+  }
+
+  private readUnit(line: UnitLine): void {
+    const { requestId, order } = this.defaults;
+    const read = readUnitLine(line, this.defaults, FAULTS_EXPLAINED_MAX - this.faults);
+    if (Array.isArray(line.entries)) this.further.entries += Math.max(0, line.entries.length - 1);
+    if ('problem' in read) {
+      this.further.faults += read.faults - 1;
+      return this.refuse(read.problem);
+    }
+    if (order?.isFailStop === true && this.problems.size > 0) return this.refuse(AFTER_BAD_LINE);
+    const { entries, writeConcern, timeoutMs, expectedSeq = null } = read;
+    this.sections.push({
+      at: this.count,
+      isUnit: true,
+      entries,
+      writeConcern,
+      timeoutMs,
+      expectedSeq,
+      requestId,
+      order,
+    });
+    this.units.set(this.count, entries.length);
+    this.open = null;
+    this.count += 1;
   }
 
   private readObject(value: object): void {
@@ -181,10 +216,6 @@ const AFTER_BAD_LINE: Problem = {
 };
 
 const UNEXPLAINED = fault(`the line is invalid; only the first ${FAULTS_EXPLAINED_MAX} invalid lines are explained`);
-
-function agrees(inLine: unknown, inQuery: unknown): boolean {
-  return inLine === undefined || inQuery === null || inLine === inQuery;
-}
 
 function fault(message: string): Problem {
   return invalidRequest([{ path: '', message }]);

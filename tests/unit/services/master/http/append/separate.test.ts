@@ -61,9 +61,9 @@ const shapes = () => master.sections.map(({ at, entries }) => [at, entries.lengt
 
 describe('a request with atomic=false', () => {
   it.each([
-    ['?atomic=no', 'atomic: must be true or false'],
-    ['?atomic=', 'atomic: must be true or false'],
-    ['?atomic=false&atomic=false', 'atomic: must be true or false'],
+    ['?atomic=no', 'atomic: must be true, false or lines'],
+    ['?atomic=', 'atomic: must be true, false or lines'],
+    ['?atomic=false&atomic=false', 'atomic: must be true, false or lines'],
     ['?atomc=false', 'atomc: did you mean atomic?'],
     ['?atomic=false&timeoutMS=5', 'timeoutMS: did you mean timeoutMs?'],
     ['?atomic=false&w=0', 'w: must be a whole number of 1 or more, "majority" or "all"'],
