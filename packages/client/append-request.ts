@@ -1,4 +1,4 @@
-/** One `POST /messages` in flight: gathered appends with `atomic=false`, or one bulk append. */
+/** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
 import type { BulkReceipt, Receipt } from './answers';
 import { ATTEMPT_MS_MIN } from './call';
 import { cutOffError, errorOf, type Problem, RlogError } from './errors';
@@ -10,6 +10,9 @@ import type { Reply } from './reply';
 const REFUSED_PAUSE_MS = 1_000;
 
 type Outcome = Receipt | BulkReceipt | RlogError;
+
+/** The parameter `atomic`. Masters of earlier releases refuse a request with `lines` as a whole. */
+export type Form = 'true' | 'false' | 'lines';
 
 export class AppendRequest {
   readonly sentAt: number = performance.now();
@@ -23,6 +26,7 @@ export class AppendRequest {
     /** Position among the requests of its client, from 1. */
     readonly number: number,
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
+    readonly form: Form,
     private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { content }) => sum + content.body.length + 1, 0);
@@ -30,6 +34,12 @@ export class AppendRequest {
 
   get first(): PendingAppend {
     return this.appends[0];
+  }
+
+  /** Whether a smaller request could carry the appends that have no answer. */
+  get canShrink(): boolean {
+    const unanswered = this.appends.length - this.answered;
+    return unanswered > 1 || (this.form === 'lines' && this.first.content.isBulk);
   }
 
   /**
@@ -53,7 +63,7 @@ export class AppendRequest {
         tell(append, outcome);
         return true;
       };
-      if (this.first.content.isBulk) take(await bulkAnswerOf(reply));
+      if (this.form === 'true') take(await bulkAnswerOf(reply));
       else await reply.eachValue(take);
       return this.answered < this.appends.length ? cutOffError(reply.base, new Error('the answer lacks lines')) : null;
     } catch (error) {
@@ -63,18 +73,19 @@ export class AppendRequest {
   }
 
   private ask(order: string): Ask {
-    const { isBulk, options } = this.first.content;
-    const { w, expectedSeq } = options;
+    const { form } = this;
+    const { w, expectedSeq } = this.first.content.options;
     const { leftMs } = this.first.call;
     const hasOneDeadline =
       leftMs > Number.MAX_SAFE_INTEGER / 2 || this.appends.every((append) => this.lagOf(append) === 0);
     // A line that timed out before its deadline would be resent, and all later requests with it.
     const timed = (append: PendingAppend): string =>
-      `{"timeoutMs":${Math.ceil(leftMs) + this.lagOf(append)},${append.content.body.slice(1)}`;
+      `{"timeoutMs":${Math.max(0, Math.ceil(leftMs) + this.lagOf(append))},${append.line.slice(1)}`;
+    const lines = (): string => this.appends.map(hasOneDeadline ? ({ line }) => line : timed).join('\n');
     const ask: Ask = {
       method: 'POST',
       path: '/messages',
-      query: isBulk ? { w, expectedSeq } : { atomic: false, w },
+      query: form === 'true' ? { w, expectedSeq } : { atomic: form, w },
       headers: {
         'Content-Type': 'application/x-ndjson',
         'Rlog-Order': order,
@@ -82,18 +93,18 @@ export class AppendRequest {
       },
       isForMaster: true,
       isIdempotent: true,
-      body: this.appends.map(hasOneDeadline ? ({ content }) => content.body : timed).join('\n'),
+      body: form === 'true' ? this.first.content.body : lines(),
     };
     return hasOneDeadline ? withTimeout(ask, leftMs) : ask;
   }
 
   /**
-   * How much later than the first append this one times out; they have equal timeouts. Rounded down,
-   * because the master decides consecutive lines with one timeout together.
+   * How much later than the first append this one times out. Rounded down, because the
+   * master decides consecutive lines with one timeout together.
    */
-  private lagOf({ calledAt }: PendingAppend): number {
+  private lagOf({ deadline }: PendingAppend): number {
     const stepMs = ATTEMPT_MS_MIN / 2;
-    return Math.floor((calledAt - this.first.calledAt) / stepMs) * stepMs;
+    return Math.floor((deadline - this.first.deadline) / stepMs) * stepMs;
   }
 }
 

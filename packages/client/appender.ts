@@ -1,8 +1,9 @@
 /**
  * Sends the appends of one producer so that they are stored in call order, and gathers concurrent ones
- * into one request.
+ * into one request (gathering.ts).
  *
- *     queued     → in flight   when the previous request has ended, or has been waiting for a while
+ *     queued     → in flight   when the previous request has ended or has waited for a while, or when
+ *                             the next one is complete
  *     in flight  → settled     it got a final answer
  *                → queued      after a transient failure, together with all later calls (go-back-N)
  *
@@ -13,15 +14,13 @@
 import type { BulkReceipt, Receipt } from './answers';
 import { AppendRequest } from './append-request';
 import { AbortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from './errors';
+import { Gathering } from './gathering';
 import type { Nodes } from './nodes';
 import type { OwnEntries } from './own-entries';
 import { type AppendContent, type AppendOptions, type NewEntry, PendingAppend } from './pending-append';
 import type { Position } from './position';
-import { RequestSize } from './request-size';
 import { isPassing } from './retries';
 
-/** Of one request. A node takes 100,000 lines. */
-const LINES_MAX = 1_000;
 /** Longer than an append to a busy log takes, shorter than a person notices. */
 const HOLD_MS = 100;
 /** Between requests whose calls have been held already, so that they usually arrive in order. */
@@ -31,10 +30,6 @@ const USUAL_RATE = 1_000;
 const SLOW_RATE = 20;
 /** Time after which a request that the master does not know counts as lost, its upload aside. */
 const OVERDUE_MS = 1_000;
-/** Bulk appends cannot share a request; so many of them overlap to share the master's disk sync. */
-const OVERLAPPING_MAX = 64;
-/** A bulk append overlaps only if at least this many of its size fit into the bytes of one request. */
-const OVERLAPPING_MIN = 16;
 
 /** After all that runs in this turn, so that callers who continue together are gathered. */
 function soon(run: () => void): void {
@@ -45,7 +40,7 @@ function soon(run: () => void): void {
 export class Appender {
   /** Names the producer, and makes its generated ids unique. */
   private readonly name = `c_${randomName()}`;
-  private readonly size = new RequestSize();
+  private readonly gathering = new Gathering();
   /** Both in call order. */
   private queue: PendingAppend[] = [];
   private inFlight: AppendRequest[] = [];
@@ -62,13 +57,11 @@ export class Appender {
   /** Fail-stop: the earliest call that failed, and the newest entry that was acknowledged. */
   private stop: { readonly order: number; readonly error: RlogError } | null = null;
   private newest: Position | null = null;
-  /** The last bulk receipt had an epoch, which masters that ignore `Rlog-Order` do not send. */
-  private isOrderEnforced = false;
 
   constructor(
     private readonly nodes: Nodes,
     private readonly own: OwnEntries,
-    /** No entry is stored after one that failed or was lost. Only bulk appends then overlap. */
+    /** No entry is stored after one that failed or was lost. Requests then never overlap. */
     private readonly isFailStop: boolean = false,
     /** The entries come from an export: `WriterOptions.importing`. */
     private readonly isImport: boolean = false,
@@ -78,7 +71,11 @@ export class Appender {
     const id = options.id ?? this.newId();
     const { expectedSeq, stream, type, headers, expectedVersion, position } = options;
     const body = JSON.stringify({ message, id, expectedSeq, stream, type, headers, expectedVersion, position });
-    return this.enqueue({ body, isBulk: false, options: { ...options } }, [id], id === options.id) as Promise<Receipt>;
+    return this.enqueue(
+      { body, isBulk: false, count: 1, options: { ...options } },
+      [id],
+      id === options.id,
+    ) as Promise<Receipt>;
   }
 
   async appendMany(entries: readonly NewEntry[], options: AppendOptions, follows?: Position): Promise<BulkReceipt> {
@@ -86,7 +83,11 @@ export class Appender {
     // A spread that adds a member is several times slower in Node 20.
     const body = entries.map((entry, at) => JSON.stringify(Object.assign({}, entry, { id: ids[at] }))).join('\n');
     const hasGivenId = entries.some(({ id }, at) => id === ids[at]);
-    const receipt = await this.enqueue({ body, isBulk: true, options: { ...options }, follows }, ids, hasGivenId);
+    const receipt = await this.enqueue(
+      { body, isBulk: true, count: ids.length, options: { ...options }, follows },
+      ids,
+      hasGivenId,
+    );
     return { ...receipt, id: ids.at(-1) } as BulkReceipt;
   }
 
@@ -106,7 +107,7 @@ export class Appender {
       this.fail(append, error);
       this.wake();
     });
-    if (this.timer === undefined) this.wake();
+    if (this.timer === undefined || this.isEager) this.wake();
     return append.receipt;
   }
 
@@ -143,7 +144,7 @@ export class Appender {
       }
       const { order } = next;
       this.recall(({ first }) => first.order > order);
-      void this.send(this.gather(next));
+      void this.send(this.gather());
     }
   }
 
@@ -164,10 +165,10 @@ export class Appender {
   private dueAt(next: PendingAppend): number {
     const last = this.predecessor;
     if (last === undefined) return this.pausedUntil;
-    if (this.isFailStop) return this.mayFollow(last, next) ? this.pausedUntil : Number.POSITIVE_INFINITY;
+    if (this.isFailStop) return Number.POSITIVE_INFINITY;
     // Later requests are about to fail too, and their answers tell more than a recall.
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
-    if (this.mayOverlap(last, next)) return this.pausedUntil;
+    if (this.mayOverlap(last)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
     const rate = this.latestW.since <= last.first.order ? SLOW_RATE : USUAL_RATE;
     const backedOff = this.failedAt + Math.min(this.failedAt - last.sentAt, OVERDUE_MS);
@@ -182,27 +183,27 @@ export class Appender {
     return Math.max(since + HOLD_MS, last.sentAt + GAP_MS);
   }
 
-  /** Fail-stop: a master decides a bulk append in one step, and refuses the successors of a refused one. */
-  private mayFollow(last: AppendRequest, next: PendingAppend): boolean {
-    return this.isOrderEnforced && last.first.order < next.order && this.mayOverlap(last, next);
+  /** Whether requests may overlap before the hold has passed. */
+  private get isEager(): boolean {
+    return this.lastResult === 'delivered' && !this.isFailStop && this.gathering.takesLines;
   }
 
-  private mayOverlap(last: AppendRequest, next: PendingAppend): boolean {
-    const count = Math.max(OVERLAPPING_MIN, this.inFlight.length + 1);
-    const hasRoom = count <= OVERLAPPING_MAX && last.length * count <= this.size.lengthMax;
-    return hasRoom && this.lastResult === 'delivered' && last.first.content.isBulk && next.content.isBulk;
+  private mayOverlap(last: AppendRequest): boolean {
+    return this.isEager && this.gathering.mayOverlap(this.queue, this.inFlight, last);
   }
 
-  /** Takes `first` and the appends that share its request from the queue. */
-  private gather(first: PendingAppend): AppendRequest {
-    let length = 0;
-    const end = this.queue.findIndex((append, at) => {
-      length += append.content.body.length + 1;
-      return at > 0 && (!append.canShareWith(first) || at === LINES_MAX || length > this.size.lengthMax);
-    });
-    const [, ...others] = this.queue.splice(0, end < 0 ? this.queue.length : end);
+  /** Takes the appends of the next request from the queue. */
+  private gather(): AppendRequest {
+    const { gathering, queue, predecessor: last } = this;
+    const count = gathering.countOf(queue, last === undefined ? this.isEager : this.mayOverlap(last));
+    const appends = queue.splice(0, count) as [PendingAppend, ...PendingAppend[]];
     this.counts.requests += 1;
-    return new AppendRequest(this.counts.requests, [first, ...others], this.isImport);
+    return new AppendRequest(
+      this.counts.requests,
+      appends,
+      gathering.formOf(appends, last !== undefined),
+      this.isImport,
+    );
   }
 
   /** Abandons these requests, and queues their open calls again. */
@@ -237,8 +238,8 @@ export class Appender {
     const failure = await request.send(this.nodes, this.orderOf(request, after), tell);
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
-    if (failure instanceof RefusedError && failure.status === 413 && unanswered.length > 1) {
-      this.size.recordRefused(request.length);
+    if (this.gathering.learnFrom(failure, request)) {
+      this.failedAt = performance.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
     if (failures[0] === undefined) this.recordDelivered();
@@ -258,7 +259,6 @@ export class Appender {
 
   private succeed(append: PendingAppend, receipt: Receipt | BulkReceipt): void {
     append.succeed(receipt);
-    if (append.content.isBulk) this.isOrderEnforced = receipt.epoch !== undefined;
     if (this.isFailStop && receipt.epoch !== undefined) {
       const position = this.own.positionOf(receipt);
       if (position.seq > (this.newest?.seq ?? 0)) this.newest = position;
@@ -281,14 +281,14 @@ export class Appender {
   private recordDelivered(): void {
     this.lastResult = 'delivered';
     this.counts.overdue = 0;
-    this.size.recordDelivered();
+    this.gathering.size.recordDelivered();
   }
 
   private recordFailure(error: RlogError, { request, after, turns }: Attempt): void {
     this.lastResult = 'failed';
     this.failedAt = performance.now();
     if (isOutOfOrder(error)) return after && this.recallOverdue(after);
-    if (error instanceof UnreachableError && error.stored !== false) this.size.recordLost(request.length);
+    if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);
     if (turns !== this.nodes.turns) return;
     this.nodes.turn(turns);
     // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.

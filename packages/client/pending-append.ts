@@ -39,10 +39,15 @@ export interface AppendContent {
   /** NDJSON: one line, or all lines of a bulk append. */
   readonly body: string;
   readonly isBulk: boolean;
+  /** Number of entries. */
+  readonly count: number;
   readonly options: AppendOptions;
   /** Of a bulk append: it is refused with `predecessor-lost` unless the log holds this entry. */
   readonly follows?: Position | undefined;
 }
+
+/** A bulk append shares the request of another whose deadline is at most so far from its own. */
+const DEADLINES_APART_MS_MAX = 50;
 
 export class PendingAppend {
   readonly receipt: Promise<Receipt | BulkReceipt>;
@@ -63,10 +68,28 @@ export class PendingAppend {
     });
   }
 
-  /** A line that waits delays the answers behind it, so only lines that wait alike share a request. */
-  canShareWith({ content: other }: PendingAppend): boolean {
-    const { isBulk, options } = this.content;
-    return !isBulk && !other.isBulk && this.waitsLike(other.options) && options.timeoutMs === other.options.timeoutMs;
+  /** On the clock of `calledAt`; infinite without a timeout. */
+  get deadline(): number {
+    return this.calledAt + (this.content.options.timeoutMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** The call as one line of a request. */
+  get line(): string {
+    const { body, isBulk, options } = this.content;
+    if (!isBulk) return body;
+    const condition = options.expectedSeq === undefined ? '' : `,"expectedSeq":${JSON.stringify(options.expectedSeq)}`;
+    return `{"entries":[${body.replaceAll('\n', ',')}]${condition}}`;
+  }
+
+  /**
+   * A line that waits delays the answers behind it, so only lines that wait alike share a request. Each
+   * update has a timeout of its own: the time that its reads have left.
+   */
+  canShareWith(other: PendingAppend): boolean {
+    const { isBulk, options, follows } = this.content;
+    if (!this.waitsLike(other.content.options) || follows !== other.content.follows) return false;
+    if (options.timeoutMs === other.content.options.timeoutMs) return true;
+    return isBulk && Math.abs(this.deadline - other.deadline) <= DEADLINES_APART_MS_MAX;
   }
 
   waitsLike({ w }: AppendOptions): boolean {

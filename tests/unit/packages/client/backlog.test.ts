@@ -62,5 +62,5 @@ it('a queued append keeps the options that it was called with', async () => {
   const options = { w: 1, expectedSeq: 0 };
   for (; options.expectedSeq < 2; options.expectedSeq += 1) void log.appendMany(['a'], options);
   await jest.advanceTimersByTimeAsync(500);
-  expect(sent.map(({ expectedSeq }) => expectedSeq)).toEqual(['0', '1']);
+  expect(sent.map(({ expectedSeq }) => expectedSeq)).toEqual([0, 1]);
 });

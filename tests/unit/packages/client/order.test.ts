@@ -75,8 +75,16 @@ const numbered = (count, length = 0) => Array.from({ length: count }, (_, at) =>
 describe('the appends of a client are stored in call order', () => {
   it('when a request overtakes an earlier one', async () => {
     const log = connect(overtaking());
-    await Promise.all([log.append('a'), log.appendMany(['b', 'c']), log.append('d')]);
+    await Promise.all([log.append('a'), log.appendMany(['b', 'c'], { w: 1 }), log.append('d')]);
     expect(await master.messages()).toEqual(['a', 'b', 'c', 'd']);
+  });
+
+  it('when early requests overtake each other', async () => {
+    const link = overtaking();
+    const log = connect((send, number) => (number === 1 ? send() : link(send, number - 1)));
+    await log.append('first');
+    await Promise.all(numbered(80, 1_000).map((message) => log.appendMany([message])));
+    expect(await master.messages()).toEqual(['first', ...numbered(80, 1_000)]);
   });
 
   it('when the overtaken request ends with an id that is in the log already', async () => {
@@ -143,9 +151,8 @@ describe('a writer', () => {
     expect(await master.messages()).toEqual(['old', 'a']);
   });
 
-  it('pipelines bulk appends, and keeps their order when one overtakes', async () => {
-    const link = overtaking();
-    const writer = connect((send, number) => (number === 1 ? send() : link(send, number - 1))).writer();
+  it('gathers bulk appends in their order', async () => {
+    const writer = connect((send, number) => (number === 1 ? send() : lost())).writer();
     await Promise.all(numbered(40).map((message) => writer.appendMany([message])));
     expect(await master.messages()).toEqual(numbered(40));
   });
@@ -154,7 +161,7 @@ describe('a writer', () => {
     ['too-large', { message: 'x'.repeat(3_000) }],
     ['id-conflict', { message: 'other', id: 'a' }],
     ['wrong-expected-version', { message: 'x', stream: 's', expectedVersion: 5 }],
-  ])('stores nothing behind a pipelined bulk append that is refused as %s', async (kind, bad) => {
+  ])('stores nothing behind a gathered bulk append that is refused as %s', async (kind, bad) => {
     const writer = connect().writer();
     const bulks = [{ message: 'a', id: 'a' }, 'b', bad, 'c', 'd'].map((entry) => writer.appendMany([entry]));
     const ends = await Promise.allSettled([...bulks, writer.append('e')]);

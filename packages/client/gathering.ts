@@ -1,0 +1,87 @@
+/**
+ * Decides which queued appends form the next request, in which form, and whether it may overlap the
+ * requests in flight.
+ *
+ * A small bulk append travels as one line (`atomic=lines`), and so does every request that overlaps
+ * another. A master of an earlier release refuses that form as a whole. It can therefore neither split a
+ * unit nor let a request overtake, and for a while it gets bulk appends alone and no early requests.
+ */
+import type { AppendRequest, Form } from './append-request';
+import { RefusedError, type RlogError } from './errors';
+import type { PendingAppend } from './pending-append';
+import { RequestSize } from './request-size';
+
+/** Of one request. */
+const LINES_MAX = 1_000;
+/** Of one line: the limit of a node. */
+const LINE_ENTRIES_MAX = 1_000;
+/** Requests in flight beyond which the next one is held. */
+const OVERLAPPING_MAX = 64;
+/** So many overlapping requests, or units, fit into the bytes of one request. A larger one would be overtaken. */
+const OVERLAPPING_MIN = 16;
+/** An upgrade of the master is noticed after this time. */
+const OLD_MASTER_MS = 10_000;
+
+export class Gathering {
+  readonly size: RequestSize = new RequestSize();
+  private oldMasterUntil = 0;
+
+  /** Whether the master is not known to refuse `atomic=lines`. */
+  get takesLines(): boolean {
+    return this.oldMasterUntil <= performance.now();
+  }
+
+  /**
+   * The number of appends at the start of `queue` that form a request, at least one.
+   * @param isEager later requests may overlap this one, so it is kept short
+   */
+  countOf(queue: readonly PendingAppend[], isEager: boolean): number {
+    const first = queue[0] as PendingAppend;
+    const { takesLines } = this;
+    if (!this.isLine(first, takesLines)) return 1;
+    const lengthMax = this.size.lengthMax / (isEager ? OVERLAPPING_MIN : 1);
+    let length = 0;
+    const end = queue.findIndex((append, at) => {
+      length += append.content.body.length + 1;
+      const isFull = at === LINES_MAX || length > lengthMax;
+      return at > 0 && (isFull || !this.isLine(append, takesLines) || !append.canShareWith(first));
+    });
+    return end < 0 ? queue.length : end;
+  }
+
+  formOf(appends: AppendRequest['appends'], isOverlapping: boolean): Form {
+    const [first] = appends;
+    const hasUnits = appends.some(({ content }) => content.isBulk);
+    if (hasUnits && appends.length > 1) return 'lines';
+    if (isOverlapping && this.takesLines && this.isLine(first, true)) return 'lines';
+    return hasUnits ? 'true' : 'false';
+  }
+
+  /** Whether the next request should leave while `last` is in flight: waiting would add nothing to it. */
+  mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
+    const next = queue[0] as PendingAppend;
+    const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
+    if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
+    return !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+  }
+
+  /** @returns true when the refusal is due to the size or form of the request, and its appends fit another */
+  learnFrom(failure: RlogError | null, request: AppendRequest): boolean {
+    if (!(failure instanceof RefusedError)) return false;
+    if (failure.status === 413 && request.canShrink) this.size.recordRefused(request.length);
+    else if (request.form === 'lines' && isOfForm(failure)) this.oldMasterUntil = performance.now() + OLD_MASTER_MS;
+    else return false;
+    return true;
+  }
+
+  private isLine({ content }: PendingAppend, takesLines: boolean): boolean {
+    if (!content.isBulk) return true;
+    return (
+      takesLines && content.count <= LINE_ENTRIES_MAX && content.body.length * OVERLAPPING_MIN <= this.size.lengthMax
+    );
+  }
+}
+
+function isOfForm({ status, problem: { errors } }: RefusedError): boolean {
+  return status === 400 && Array.isArray(errors) && errors.some((error) => Object(error).path === 'atomic');
+}
