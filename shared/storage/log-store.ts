@@ -223,6 +223,12 @@ export interface LogStore extends StreamLookups {
   seqOfId(id: string): number | null;
 
   /**
+   * Runs lookups of streams so that the event loop does not wait for the disk. `find` may run several
+   * times, each time on the log as it is then, and must pass on an error that it does not know.
+   */
+  lookUp<T>(find: () => T): Promise<T>;
+
+  /**
    * Whether the entry with this id has this text, by a hash of it that outlives the entry. Null when
    * it cannot be told: the id was generated, or there is no such entry. Throws as `seqOfId`.
    */

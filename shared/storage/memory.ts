@@ -208,6 +208,10 @@ export class MemoryLogStore implements LogStore {
     return records;
   }
 
+  async lookUp<T>(find: () => T): Promise<T> {
+    return find();
+  }
+
   async readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
     return joinEntries(await this.read(from, limits), separator);
   }

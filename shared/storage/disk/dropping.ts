@@ -9,7 +9,7 @@ import { keepSpare, writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { forgottenIndexOf, type StoreIndexes } from './indexes';
-import { POINT_SPACING_BYTES } from './segments/frame';
+import { SPACING_BYTES_MAX } from './segments/read-points';
 import type { SegmentedLog } from './segments/segmented-log';
 import type { SetAsideKeeper } from './set-aside/keeper';
 
@@ -78,7 +78,7 @@ export class Dropping {
       try {
         await inTurn(() => log.splitToward(index, bytesMax, invalidateReads));
       } catch (error) {
-        if (!isOutOfSpace(error) || bytes <= POINT_SPACING_BYTES) throw error;
+        if (!isOutOfSpace(error) || bytes <= SPACING_BYTES_MAX) throw error;
         bytes /= 2;
       }
     }

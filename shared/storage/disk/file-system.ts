@@ -13,6 +13,8 @@ import { nullIfMissing, systemErrorCode } from '#process/system-error';
 
 /** An open file. Sizes and positions are in bytes from the start of the file. */
 export interface OpenFile {
+  /** The system's descriptor, which another thread can read; absent in a test double. */
+  readonly descriptor?: number;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /** Fills `into` as far as the file goes; resolves with the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
@@ -74,6 +76,10 @@ const SMALL_WRITE_BYTES = 64 * 1024;
 class NodeFile implements OpenFile {
   constructor(protected readonly fd: number) {}
 
+  get descriptor(): number {
+    return this.fd;
+  }
+
   async write(bytes: Uint8Array, position: number): Promise<void> {
     if (bytes.length <= SMALL_WRITE_BYTES) return this.writeSync(bytes, position);
     for (let done = 0; done < bytes.length; ) {
@@ -129,7 +135,7 @@ class NodeFile implements OpenFile {
 
 /**
  * A file that is only read. Opening and closing it takes a few microseconds in place, and a round
- * trip to the thread pool thirty; a reader of the log pays both for each chunk.
+ * trip to the thread pool thirty.
  */
 class ReadFile extends NodeFile {
   override async close(): Promise<void> {

@@ -16,6 +16,8 @@ import type { StreamLookups, StreamRange } from '#protocol/stream-index';
 import { isLost, lostFault } from '../storage-fault';
 import type { LogBase } from './base';
 import { isUpgraded } from './files';
+import type { Gatherer } from './gathering/gatherer';
+import { BlockCache } from './ids/block-cache';
 import type { KeyHash } from './ids/hash';
 import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './ids/place-index';
 import type { Found } from './ids/places';
@@ -46,18 +48,25 @@ export class StoreIndexes implements StreamLookups {
     private readonly outline: OutlineView,
     readonly ids: PlaceIndex,
     readonly streams: PlaceIndex,
+    /** Of the streams. An id is seldom asked for twice. */
+    readonly blocks: BlockCache,
   ) {}
 
   /** `options.directory` is the store's folder; the store keeps `outline` current. */
-  static async open(options: PlaceIndexOptions, outline: OutlineView, base: LogBase): Promise<StoreIndexes> {
+  static async open(
+    options: PlaceIndexOptions & { readonly gatherer: Gatherer },
+    outline: OutlineView,
+    base: LogBase,
+  ): Promise<StoreIndexes> {
     const { fileSystem, directory } = options;
     const { lastIndex } = base.outline;
     await fileSystem.makeDirectory(join(directory, IDS));
     const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex });
     try {
       const neededTo = isUpgraded(base) ? lastIndex : 0;
-      const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS), neededTo });
-      return new StoreIndexes(directory, outline, ids, streams);
+      const blocks = new BlockCache(options.gatherer);
+      const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS), neededTo, blocks });
+      return new StoreIndexes(directory, outline, ids, streams, blocks);
     } catch (error) {
       await ids.close();
       throw error;

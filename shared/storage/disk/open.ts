@@ -17,6 +17,7 @@ import { keepSpare, type LogBase, type LogPoint, NO_BASE, pointOf, readBase } fr
 import { CheckpointKeeper, readCheckpoint } from './checkpoint';
 import type { FileSystem } from './file-system';
 import { createStore, MANIFEST, MARKER, type Manifest, readManifest, readPromise, StoreFiles } from './files';
+import { Gatherer } from './gathering/gatherer';
 import { IDS, STREAMS } from './ids/runs';
 import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
@@ -94,9 +95,10 @@ export async function openDiskLogStore(options: DiskOptions): Promise<OpenedDisk
     const base = await readBase(options);
     const outline = new LogOutline();
     const salt = () => (base === NO_BASE ? outline.reignAt(1) : base.salt);
-    const indexes = await StoreIndexes.open({ ...options, storeId, salt }, outline, base);
+    const gatherer = new Gatherer();
+    const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer }, outline, base);
     try {
-      return await recoverStore(options, { manifest, files, marker, base, outline, indexes });
+      return await recoverStore(options, { manifest, files, marker, base, outline, indexes, gatherer });
     } catch (error) {
       await indexes.close();
       throw error;
@@ -117,10 +119,11 @@ async function recoverStore(
     /** Is filled. */
     readonly outline: LogOutline;
     readonly indexes: StoreIndexes;
+    readonly gatherer: Gatherer;
   },
 ): Promise<OpenedDiskStore> {
   const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, room, lock } = options;
-  const { manifest, files, marker, outline, indexes } = parts;
+  const { manifest, files, marker, outline, indexes, gatherer } = parts;
   const { storeId } = manifest;
   const opened = new LogOutline();
   const base = pointOf(parts.base);
@@ -153,13 +156,14 @@ async function recoverStore(
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
   await keepSpare(options, parts.base);
-  const log = new SegmentedLog({ fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base }, [
+  const log = new SegmentedLog({ fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer }, [
     ...segments,
   ]);
   const store = new DiskLogStore({
     place: { fileSystem, directory },
     files,
     indexes,
+    gatherer,
     checkpoints: new CheckpointKeeper(options, checkpointBytes, readBytes, coveredIndex),
     setAside: await SetAsideKeeper.open({ fileSystem, directory }, () => ({ outline, commit: files.promised.commit })),
     onDamage: options.onDamage ?? (() => undefined),

@@ -66,10 +66,16 @@ export class StoreReads {
       const index = indexes[records.length];
       if (index === undefined || index <= log.base.index || index > outline.lastIndex) return records;
       const { firstIndex } = cache;
+      const onDisk = {
+        start: records.length,
+        first: log.base.index + 1,
+        last: firstIndex - 1,
+        maxBytes: maxBytes - bytes,
+      };
       const some =
         index >= firstIndex
           ? cache.read(index, { to: index, maxBytes, maxRecords: 1 })
-          : await log.readNear(indexes, { start: records.length, lastIndex: firstIndex - 1 });
+          : await log.readScattered(indexes, onDisk);
       for (const record of some) {
         records.push(record);
         bytes += record.bytes.length;

@@ -40,6 +40,7 @@ import { checkExtends } from '../store-identity';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { Dropping } from './dropping';
 import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
+import type { Gatherer } from './gathering/gatherer';
 import { messageHashOf } from './ids/text-hash';
 import { IndexBacklog } from './index-backlog';
 import type { StoreIndexes } from './indexes';
@@ -65,6 +66,7 @@ interface DiskLogStoreParts {
   readonly openedPart: LogRecord['part'];
   readonly log: SegmentedLog;
   readonly indexes: StoreIndexes;
+  readonly gatherer: Gatherer;
   readonly checkpoints: CheckpointKeeper;
   readonly setAside: SetAsideKeeper;
   readonly onDamage: (error: unknown) => void;
@@ -319,6 +321,10 @@ export class DiskLogStore implements LogStore {
     return this.parts.indexes.streamPlaces(stream, range);
   }
 
+  lookUp<T>(find: () => T): Promise<T> {
+    return this.parts.indexes.blocks.lookUp(find);
+  }
+
   hadText(id: string, content: EntryContent): boolean | null {
     if (this.isClosed) throw closedFault();
     if (seqOfGeneratedId(this.outline, id) !== null) return null;
@@ -430,6 +436,7 @@ export class DiskLogStore implements LogStore {
     await this.parts.room.close();
     if (this.writer.failure === null) await this.parts.checkpoints.saveLast(() => this.makeCheckpoint());
     try {
+      await this.parts.gatherer.close();
       await this.parts.indexes.close();
       await this.parts.log.close();
     } finally {

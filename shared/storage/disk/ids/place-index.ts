@@ -23,6 +23,7 @@ import type { StreamRange } from '#protocol/stream-index';
 import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
 import type { FileSystem } from '../file-system';
 import { openDirectory } from '../small-file';
+import type { BlockCache, RunBlock } from './block-cache';
 import { applyMarks, markDamaged } from './damage-marks';
 import { hashKey, type KeyHash } from './hash';
 import { type Found, PLACE_BYTES, type Places, sorted } from './places';
@@ -39,6 +40,8 @@ export interface PlaceIndexOptions {
   readonly salt: () => string;
   /** The log has dropped the records up to this index, so the runs must reach it. Left out: 0. */
   readonly neededTo?: number;
+  /** Left out: every lookup reads its blocks by itself. */
+  readonly blocks?: BlockCache;
   /** Replaces `RUN_IDS`; for tests. */
   readonly runIds?: number;
 }
@@ -84,6 +87,7 @@ export class PlaceIndex {
     this.runIds = options.runIds ?? RUN_IDS;
     this.flushAt = this.runIds;
     this.recent = new RecentPlaces(2 * this.runIds);
+    for (const run of runs) this.adopt(run);
   }
 
   /**
@@ -284,6 +288,7 @@ export class PlaceIndex {
       // Without the mark, the damage is found again after the next open.
       if (damagedBlock !== null && !isLossy) await markDamaged(this.options, from, damagedBlock).catch(() => undefined);
     }
+    await this.options.blocks?.settled();
     await Promise.all(this.runs.map((run) => run.close()));
   }
 
@@ -361,9 +366,24 @@ export class PlaceIndex {
     for (const each of old) await this.discard(each);
   }
 
-  private write(plan: Omit<RunPlan, 'storeId'>, places: Places): Promise<Run> {
+  private async write(plan: Omit<RunPlan, 'storeId'>, places: Places): Promise<Run> {
     const { fileSystem, directory, storeId } = this.options;
-    return writeRun(fileSystem, directory, { ...plan, storeId }, places);
+    return this.adopt(await writeRun(fileSystem, directory, { ...plan, storeId }, places));
+  }
+
+  private adopt(run: Run): Run {
+    run.beforeRead = (at) => this.options.blocks?.interruptFor(() => [{ run, at }, ...this.blocksBeside(run)]);
+    return run;
+  }
+
+  /** The blocks in the other runs that have the key of the lookup under way. */
+  private blocksBeside(own: Run): RunBlock[] {
+    const blocks: RunBlock[] = [];
+    for (const run of this.runs) {
+      const at = run === own || this.last === null ? null : run.blockOf(this.last.hash);
+      if (at !== null) blocks.push({ run, at });
+    }
+    return blocks;
   }
 
   private async renameCutRuns(): Promise<void> {
@@ -395,6 +415,7 @@ export class PlaceIndex {
   }
 
   private async discard(run: Run): Promise<void> {
+    await this.options.blocks?.settled();
     await run.close();
     await this.options.fileSystem.remove(join(this.options.directory, run.name));
   }

@@ -19,6 +19,7 @@ import { partitionPoint } from '#protocol/partition-point';
 import type { StreamRange } from '#protocol/stream-index';
 import { damagedFault, lostFault } from '#storage/storage-fault';
 import { type OpenFile, readRange } from '../file-system';
+import type { FileRange } from '../gathering/gatherer';
 import { BloomFilter } from './filter';
 import type { KeyHash } from './hash';
 import { type Found, highAt, indexAt, lowAt, PLACE_BYTES, readFound } from './places';
@@ -128,6 +129,10 @@ export class Run {
   damagedBlock: number | null = null;
   /** It was known at open to have damaged blocks, which no repair can bring back. */
   isLossy = false;
+  /** Verified blocks by their number, which block-cache.ts adds and removes. */
+  readonly cached = new Map<number, Buffer>();
+  /** Called before a lookup reads a block from the file. It may throw to prevent that. */
+  beforeRead: (at: number) => void = () => undefined;
   /** The block that a lookup read last, and its number; −1: none. */
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
@@ -195,6 +200,17 @@ export class Run {
       places.push(found);
     }
     return places;
+  }
+
+  /** The block in which the places of the hash begin, unless the filter rules the hash out. */
+  blockOf(hash: KeyHash): number | null {
+    const { fences } = this;
+    if (fences.length === 0 || this.filter?.mayHold(hash) === false) return null;
+    return partitionPoint(1, fences.length, (at) => (fences[at] as number) < hash.high) - 1;
+  }
+
+  rangeOf(block: number): FileRange {
+    return { file: this.file, position: block * BLOCK_BYTES, length: BLOCK_BYTES };
   }
 
   /**
@@ -279,6 +295,9 @@ export class Run {
   private load(at: number): Buffer {
     const { block } = this;
     if (at === this.blockNumber) return block;
+    const cached = this.cached.get(at);
+    if (cached !== undefined) return cached;
+    this.beforeRead(at);
     this.blockNumber = -1;
     // After a short read, the previous block must not pass for this one.
     block.fill(0, this.file.readSync(block, at * BLOCK_BYTES));

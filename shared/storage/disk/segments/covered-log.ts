@@ -53,7 +53,7 @@ export async function confirmedSegments(
     const isLast = at === kept.length - 1;
     const expected = { ...before, storeId: place.storeId, end, readFrom: isLast ? readFrom : null };
     if (names[at] !== segment.name || !(await isSame(place, segment.name, expected))) return null;
-    if (isLast) segment.notePoint(readFrom.index + 1, readFrom.offset, readFrom.running, 1);
+    if (isLast) segment.addPoint(readFrom);
     segment.endAt(end);
     segment.unread = end;
     confirmed.push(segment);

@@ -99,12 +99,14 @@ export function readFrameHeader(buffer: Buffer, at: number, into: Frame): boolea
   return true;
 }
 
-/** A frame in a group from which a reader can start. */
-interface FramePoint {
+/** A frame from which a reader can start. */
+export interface FramePoint {
   readonly index: number;
-  /** Bytes from the start of the group. */
+  /** Bytes from the start of its group or file. */
   readonly offset: number;
   readonly runningBefore: number;
+  /** Bytes of the whole frame. */
+  readonly size: number;
 }
 
 /** Records that are written by one write and made durable by one sync. */
@@ -115,15 +117,12 @@ export interface EncodedGroup {
   readonly runningBefore: number;
   /** Running CRC after the last record. */
   readonly running: number;
-  /** The first frame, and one after every `POINT_SPACING_BYTES`. */
+  /** The first frame, one after every `POINT_SPACING_BYTES`, and those of that size. */
   readonly points: readonly FramePoint[];
 }
 
-/**
- * Distance of the points from which a read starts. A read of one record reads this much on average,
- * half of it unneeded.
- */
-export const POINT_SPACING_BYTES = 64 * 1024;
+/** Distance of the points from which a read starts, unless the log is long (read-points.ts). */
+export const POINT_SPACING_BYTES = 2 * 1024;
 
 /** Records, and the `FrameKind` of each at the same position. */
 export interface KindedRecords {
@@ -145,8 +144,9 @@ export function encodeGroup(appends: readonly KindedRecords[], runningBefore: nu
   for (const { records, kinds } of appends) {
     for (let each = 0; each < records.length; each += 1) {
       const record = records[each] as LogRecord;
-      if (at >= nextPoint) {
-        points.push({ index: record.index, offset: at, runningBefore: running });
+      const size = FRAME_HEADER_BYTES + record.bytes.length;
+      if (at >= nextPoint || size >= POINT_SPACING_BYTES) {
+        points.push({ index: record.index, offset: at, runningBefore: running, size });
         nextPoint = at + POINT_SPACING_BYTES;
       }
       running = crcOf(record.bytes, 0, record.bytes.length, running);
@@ -155,7 +155,7 @@ export function encodeGroup(appends: readonly KindedRecords[], runningBefore: nu
         groupPlace: record.index - firstIndex,
         running,
       });
-      at += FRAME_HEADER_BYTES + record.bytes.length;
+      at += size;
       lastIndex = record.index;
     }
   }

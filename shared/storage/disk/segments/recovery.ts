@@ -16,6 +16,7 @@ import type { FileSystem, OpenFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
 import { type ScanEnd, scanFile } from './frame-scan';
+import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import { NOTHING_SYNCED, type SyncedUpTo } from './sync-marker';
 import { hasUnwrittenSector, judgeTail } from './tail-verdict';
@@ -153,7 +154,10 @@ class LogRecovery {
       const header = Buffer.alloc(Math.min(size, SEGMENT_HEADER_BYTES));
       await file.read(header, 0);
       if (!this.isHeaderGood(header, name, isLast)) return true;
-      const segment = new Segment({ firstIndex: this.lastIndex + 1, running: this.running });
+      const segment = new Segment(
+        { firstIndex: this.lastIndex + 1, running: this.running },
+        spacingFor(this.bytesTotal),
+      );
       await this.recoverFrames(file, segment, size, isLast);
       return false;
     });
@@ -188,7 +192,7 @@ class LogRecovery {
       { offset, index, running },
       size,
       (frame) => {
-        segment.notePoint(frame.index, frame.offset, frame.runningBefore);
+        segment.noteFrame(frame);
         this.takeFrame(frame, name);
         return true;
       },

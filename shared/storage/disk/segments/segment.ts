@@ -5,12 +5,20 @@
  *      0  "RLOGSEG1"     8  store id, 16 characters     24  u48 first index     30  u16 0
  *     32  u32 running CRC before the first record     36  u32 CRC-32 of the 36 bytes before
  *
- * In memory a segment is its end and a few points from which a read can start: one for each 64 KiB,
- * so a log of 100 GB takes some 40 MB and one of 1 GB some 400 kB.
+ * In memory a segment is its end and the points from which a read can start (read-points.ts).
  */
 import { crc32 } from 'node:zlib';
-import { type EncodedGroup, FRAME_HEADER_BYTES, POINT_SPACING_BYTES, readUInt48, writeUInt48 } from './frame';
+import { partitionPoint } from '#protocol/partition-point';
+import {
+  type EncodedGroup,
+  FRAME_HEADER_BYTES,
+  type FramePoint,
+  POINT_SPACING_BYTES,
+  readUInt48,
+  writeUInt48,
+} from './frame';
 import type { ScanPlace } from './frame-scan';
+import { ReadPoints } from './read-points';
 
 /** Bytes of a segment's header. */
 export const SEGMENT_HEADER_BYTES = 40;
@@ -72,6 +80,13 @@ export function startFault(
   return null;
 }
 
+/** Consecutive frames of a segment: those behind `place`, up to the record `lastIndex` and the offset `end`. */
+export interface Span {
+  readonly place: ScanPlace;
+  readonly end: number;
+  readonly lastIndex: number;
+}
+
 /** The positions of the frames in one segment file. It does no I/O. */
 export class Segment {
   readonly firstIndex: number;
@@ -90,20 +105,18 @@ export class Segment {
   /** Number of truncations. While it is the same, each frame keeps its place. */
   cuts = 0;
 
-  /**
-   * Read points, ascending, each as a `ScanPlace` before its frame. Three arrays take less memory
-   * than objects.
-   */
-  private readonly pointIndexes: number[] = [];
-  private readonly pointOffsets: number[] = [];
-  private readonly pointRunnings: number[] = [];
+  private readonly points: ReadPoints;
 
-  constructor({ firstIndex, running }: Omit<SegmentStart, 'storeId'>) {
+  /** @param spacing least distance of the read points, in bytes */
+  constructor(
+    { firstIndex, running }: Omit<SegmentStart, 'storeId'>,
+    private spacing = POINT_SPACING_BYTES,
+  ) {
     this.firstIndex = firstIndex;
     this.name = segmentName(firstIndex);
     this.lastIndex = firstIndex - 1;
     this.running = running;
-    this.addPoint(0, firstIndex, SEGMENT_HEADER_BYTES, running);
+    this.points = new ReadPoints({ index: this.lastIndex, offset: SEGMENT_HEADER_BYTES, running });
   }
 
   get isEmpty(): boolean {
@@ -111,19 +124,30 @@ export class Segment {
   }
 
   /**
-   * Notes that the frame of `index` starts at `offset`. A point is kept when the one before it is
-   * far enough away.
+   * Notes where a frame starts, `shift` bytes further on than it says. It becomes a read point if the
+   * one before is far enough away, or if it is large: a read of its neighbours then leaves it out.
    */
-  notePoint(index: number, offset: number, runningBefore: number, spacing = POINT_SPACING_BYTES): void {
-    const isLast = offset > (this.pointOffsets.at(-1) ?? 0);
-    const at = isLast ? this.pointOffsets.length : this.pointsUpTo(index);
-    if (offset - (this.pointOffsets[at - 1] ?? 0) >= spacing) this.addPoint(at, index, offset, runningBefore);
+  noteFrame({ index, offset, runningBefore, size }: FramePoint, shift = 0): void {
+    const spacing = size < this.spacing ? this.spacing : 1;
+    const at = this.slotFor(index, offset + shift, spacing);
+    if (at !== null) this.points.insert(at, { index: index - 1, offset: offset + shift, running: runningBefore });
+  }
+
+  /** Makes a read point of a place, however near the one before is. */
+  addPoint(place: ScanPlace): void {
+    const at = this.slotFor(place.index + 1, place.offset, 1);
+    if (at !== null) this.points.insert(at, place);
+  }
+
+  /** Keeps the read points at least this far apart from now on. */
+  space(spacing: number): void {
+    if (spacing > this.spacing) this.points.thin(spacing);
+    this.spacing = spacing;
   }
 
   /** Records that the group is on disk after what was there. */
   take(group: EncodedGroup): void {
-    for (const { index, offset, runningBefore } of group.points)
-      this.notePoint(index, this.end + offset, runningBefore);
+    for (const point of group.points) this.noteFrame(point, this.end);
     this.end += group.bytes.length;
     this.lastIndex = group.lastIndex;
     this.running = group.running;
@@ -137,38 +161,38 @@ export class Segment {
     this.lastIndex = index;
     this.end = offset;
     this.running = running;
-    while (this.pointIndexes.length > 1 && (this.pointIndexes.at(-1) ?? 0) > index) {
-      this.pointIndexes.pop();
-      this.pointOffsets.pop();
-      this.pointRunnings.pop();
-    }
+    this.points.cutAfter(index);
+  }
+
+  /** The frames from the nearest read point at or before that of `index` to the next point. */
+  spanOf(index: number): Span {
+    const { points } = this;
+    const next = Math.max(points.countUpTo(index), 1);
+    const place = points.placeAt(next - 1);
+    if (next === points.count) return { place, end: this.end, lastIndex: this.lastIndex };
+    return { place, end: points.offsetAt(next), lastIndex: points.indexAt(next) };
   }
 
   /** The nearest point at or before the frame of `index`. */
   placeBefore(index: number): ScanPlace {
-    const at = Math.max(this.pointsUpTo(index) - 1, 0);
-    return {
-      index: (this.pointIndexes[at] ?? this.firstIndex) - 1,
-      offset: this.pointOffsets[at] ?? SEGMENT_HEADER_BYTES,
-      running: this.pointRunnings[at] ?? 0,
-    };
-  }
-
-  /** The first read point with at most `bytes` behind it, or else the last one. */
-  placeNearEnd(bytes: number): ScanPlace {
-    const at = this.pointOffsets.findIndex((offset) => this.end - offset <= bytes);
-    return this.placeBefore(this.pointIndexes[at] ?? this.lastIndex);
-  }
-
-  /** The last read point with at least `bytes` behind it, or else the first one. */
-  placeKeeping(bytes: number): ScanPlace {
-    const at = this.pointOffsets.findLastIndex((offset) => this.end - offset >= bytes);
-    return this.placeBefore(this.pointIndexes[at] ?? this.firstIndex);
+    return this.spanOf(index).place;
   }
 
   /** An offset, near if possible, that is not before the end of the frame of `index`. */
   offsetBehind(index: number): number {
-    return this.pointOffsets[this.pointsUpTo(index)] ?? this.end;
+    return this.spanOf(index).end;
+  }
+
+  /** The first read point with at most `bytes` behind it, or else the last one. */
+  placeNearEnd(bytes: number): ScanPlace {
+    const { points } = this;
+    return points.placeAt(partitionPoint(0, points.count - 1, (at) => this.end - points.offsetAt(at) > bytes));
+  }
+
+  /** The last read point with at least `bytes` behind it, or else the first one. */
+  placeKeeping(bytes: number): ScanPlace {
+    const { points } = this;
+    return points.placeAt(partitionPoint(1, points.count, (at) => this.end - points.offsetAt(at) >= bytes) - 1);
   }
 
   /**
@@ -176,31 +200,19 @@ export class Segment {
    * most `maxBytes`.
    */
   offsetWithin({ offset, index }: ScanPlace, maxBytes: number): number {
-    let reached = offset;
-    for (let at = this.pointsUpTo(index + 1); at <= this.pointIndexes.length; at += 1) {
-      const next = this.pointOffsets[at] ?? this.end;
-      const frames = (this.pointIndexes[at] ?? this.lastIndex + 1) - 1 - index;
-      if (next - offset - frames * FRAME_HEADER_BYTES > maxBytes) break;
-      reached = next;
-    }
-    return reached;
+    const { points } = this;
+    const offsetAt = (at: number) => (at < points.count ? points.offsetAt(at) : this.end);
+    const framesTo = (at: number) => (at < points.count ? points.indexAt(at) : this.lastIndex) - index;
+    const fits = (at: number) => offsetAt(at) - offset - framesTo(at) * FRAME_HEADER_BYTES <= maxBytes;
+    const first = points.countUpTo(index + 1);
+    const beyond = partitionPoint(first, points.count + 1, fits);
+    return beyond === first ? offset : offsetAt(beyond - 1);
   }
 
-  private addPoint(at: number, index: number, offset: number, running: number): void {
-    this.pointIndexes.splice(at, 0, index);
-    this.pointOffsets.splice(at, 0, offset);
-    this.pointRunnings.splice(at, 0, running);
-  }
-
-  /** Number of points whose index is not above `index`. */
-  private pointsUpTo(index: number): number {
-    let low = 0;
-    let high = this.pointIndexes.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.pointIndexes[middle] ?? 0) <= index) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  /** Where the frame's point belongs; null when the one before it is nearer than `spacing`. */
+  private slotFor(index: number, offset: number, spacing: number): number | null {
+    const { points } = this;
+    const at = offset > points.offsetAt(points.count - 1) ? points.count : points.countUpTo(index);
+    return offset - points.offsetAt(at - 1) >= spacing ? at : null;
   }
 }

@@ -3,7 +3,7 @@
  * promises, queues or ids.
  *
  * One writer calls `appendGroup`, `truncateAfter` and `splitToward`, never two at once. Reads may come at any
- * moment (segment-reader.ts).
+ * moment (segment-reader.ts, scattered-reader.ts).
  *
  * A segment is made for the first group that needs it, and only after the last group of the segment
  * before was synced; so only the last segment can have a torn tail. While groups are small the last
@@ -24,12 +24,16 @@ import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, Trim
 import { fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import type { FileSystem, OpenDirectory, OpenFile } from '../file-system';
+import type { Gatherer } from '../gathering/gatherer';
 import { openDirectory } from '../small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
 import type { EncodedGroup } from './frame';
 import type { ScanPlace } from './frame-scan';
+import { OpenSegments } from './open-segments';
+import { spacingFor } from './read-points';
+import { ScatteredReader, type Selection } from './scattered-reader';
 import { encodeSegmentHeader, Segment } from './segment';
-import { type NearRange, SegmentReader } from './segment-reader';
+import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
 import { UnreadFrames } from './unread-frames';
@@ -49,6 +53,7 @@ interface SegmentedLogOptions {
   /** By how much the file of the last segment is extended ahead of small groups; 0 for never. */
   readonly aheadBytes: number;
   readonly marker: SyncMarker;
+  readonly gatherer: Gatherer;
   /** Where the first segment begins. */
   readonly base: LogPoint;
 }
@@ -59,7 +64,9 @@ export class SegmentedLog {
   private active: OpenFile | null = null;
   /** Size of that file, at least. */
   private activeBytes = 0;
+  private readonly files: OpenSegments;
   private readonly reader: SegmentReader;
+  private readonly scattered: ScatteredReader;
   /** The truncation under way, or the last one. */
   private cutting: Promise<void> = Promise.resolve();
   /** What the open has not read. */
@@ -74,14 +81,19 @@ export class SegmentedLog {
     private readonly options: SegmentedLogOptions,
     private readonly segments: Segment[],
   ) {
-    const { fileSystem, directory, base } = options;
+    const { fileSystem, directory, base, gatherer } = options;
     this.base = base;
-    this.reader = new SegmentReader({ fileSystem, directory }, (segment, from) => this.unread.approach(segment, from));
-    this.unread = new UnreadFrames(segments, {
-      pathOf: (segment) => this.reader.pathOf(segment),
-      withSegment: (segment, read) => this.reader.withSegment(segment, read),
+    this.spacePoints();
+    const files = new OpenSegments({ fileSystem, directory });
+    const unread = new UnreadFrames(segments, {
+      pathOf: (segment) => files.pathOf(segment),
+      withSegment: (segment, read) => files.withSegment(segment, read),
       cutEnds: () => this.cutting.catch(() => undefined),
     });
+    this.files = files;
+    this.unread = unread;
+    this.reader = new SegmentReader(files, unread);
+    this.scattered = new ScatteredReader({ files, unread, gatherer, segmentOf: (index) => this.segmentOf(index) });
   }
 
   /** Last durable record; 0 for none. */
@@ -163,9 +175,9 @@ export class SegmentedLog {
     return this.reader.read(segment, rangeOf(segment, from, limits));
   }
 
-  /** The record at `indexes[start]`, which must be durable, and the next ones that share its read point. */
-  async readNear(indexes: readonly number[], within: NearRange): Promise<readonly LogRecord[]> {
-    return this.reader.readNear(this.segmentOf(indexes[within.start] as number), indexes, within);
+  /** As `ScatteredReader.read`. */
+  readScattered(indexes: readonly number[], selection: Selection): Promise<readonly LogRecord[]> {
+    return this.scattered.read(indexes, selection);
   }
 
   /** Like `read`, but only the bytes of the entries, with `separator` behind each. */
@@ -248,19 +260,19 @@ export class SegmentedLog {
 
   /**
    * Forgets the segments up to `base`, which is durable, at once, and then removes their files. A
-   * read under way fails with ENOENT. Rejects with a `StorageError`.
+   * read under way may fail with ENOENT. Rejects with a `StorageError`.
    */
   async beginAfter(base: LogPoint): Promise<void> {
-    const { fileSystem, directory } = this.options;
     this.base = base;
     const count = this.segments.filter(({ firstIndex }) => firstIndex <= base.index).length;
     const dropped = this.segments.splice(0, count);
     await this.fatalIfFails(`the log up to record ${base.index} could not be removed`, async () => {
-      for (const { name } of dropped) await fileSystem.remove(join(directory, name));
+      for (const segment of dropped) await this.remove(segment);
     });
   }
 
   async close(): Promise<void> {
+    await this.files.close();
     await this.cutAhead();
     await this.active?.close();
     await this.options.marker.close();
@@ -334,7 +346,13 @@ export class SegmentedLog {
     this.active = file;
     this.activeBytes = segment.end;
     this.segments.push(segment);
+    this.spacePoints();
     return { segment, file };
+  }
+
+  private spacePoints(): void {
+    const spacing = spacingFor(this.bytes);
+    for (const segment of this.segments) segment.space(spacing);
   }
 
   /** Makes the file. When the disk is full it is removed again. */
@@ -379,12 +397,16 @@ export class SegmentedLog {
   }
 
   private async removeAfter(kept: Segment, folder: OpenDirectory): Promise<void> {
-    const { fileSystem, directory } = this.options;
     for (let last = this.segments.at(-1); last !== undefined && last !== kept; last = this.segments.at(-1)) {
-      await fileSystem.remove(join(directory, last.name));
+      await this.remove(last);
       await folder.sync();
       this.segments.pop();
     }
+  }
+
+  private async remove(segment: Segment): Promise<void> {
+    await this.files.forget(segment);
+    await this.options.fileSystem.remove(this.files.pathOf(segment));
   }
 
   private async cut(kept: Segment, place: ScanPlace): Promise<void> {
@@ -411,7 +433,7 @@ export class SegmentedLog {
   }
 
   private open(segment: Segment, mode: 'create' | 'read' | 'write'): Promise<OpenFile> {
-    return this.options.fileSystem.open(this.pathOf(segment), mode);
+    return this.options.fileSystem.open(this.files.pathOf(segment), mode);
   }
 
   /** For writing. Rejects with a `StorageError`, `full` when no descriptor is free. */
@@ -421,10 +443,6 @@ export class SegmentedLog {
     } catch (cause) {
       throw storageFault(what, cause);
     }
-  }
-
-  private pathOf(segment: Segment): string {
-    return join(this.options.directory, segment.name);
   }
 
   private async fatalIfFails<T>(what: string, operation: () => Promise<T>): Promise<T> {

@@ -115,8 +115,8 @@ async function readPiece(
   const frames = content.subarray(SEGMENT_HEADER_BYTES);
   const count = await file.read(frames, at.offset);
   const shift = at.offset - SEGMENT_HEADER_BYTES;
-  const end = scanBuffer(frames.subarray(0, count), at, ({ index, offset, runningBefore }) => {
-    next.notePoint(index, offset - shift, runningBefore);
+  const end = scanBuffer(frames.subarray(0, count), at, (frame) => {
+    next.noteFrame(frame, -shift);
     return true;
   });
   if (end.index !== segment.lastIndex) throw damageAt(join(directory, segment.name), end);

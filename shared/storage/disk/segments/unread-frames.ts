@@ -29,6 +29,9 @@ interface SegmentFiles {
 
 /** The `unread` parts of the segments of one log. */
 export class UnreadFrames {
+  /** The last approach in each segment. */
+  private readonly approaches = new WeakMap<Segment, Promise<void>>();
+
   /** @param segments the log's own list */
   constructor(
     private readonly segments: readonly Segment[],
@@ -53,17 +56,31 @@ export class UnreadFrames {
     }
   }
 
+  /** Whether a read of this record should `approach` it first. */
+  isFar(segment: Segment, index: number): boolean {
+    if (segment.unread === null) return false;
+    const { place, end } = segment.spanOf(index);
+    return end - place.offset > AHEAD_BYTES;
+  }
+
   /**
    * Verifies the frames from the nearest read point to the one of `index` and some behind it, and adds
-   * read points. Rejects with a `StorageError`.
+   * read points. Readers take turns, so that they share the work. Rejects with a `StorageError`.
    */
-  async approach(segment: Segment, index: number): Promise<void> {
+  approach(segment: Segment, index: number): Promise<void> {
+    const scan = async () => (this.isFar(segment, index) ? this.scanTo(segment, index) : undefined);
+    const done = this.approaches.get(segment)?.then(scan, scan) ?? scan();
+    this.approaches.set(segment, done);
+    return done;
+  }
+
+  private async scanTo(segment: Segment, index: number): Promise<void> {
     const { cuts } = segment;
     let enough = 0;
     const end = await this.scan(segment, segment.placeBefore(index), segment.offsetBehind(index), (frame) => {
       if (frame.index <= index) enough = frame.offset + frame.size + AHEAD_BYTES;
       if (frame.index <= index || frame.offset < enough) return true;
-      segment.notePoint(frame.index, frame.offset, frame.runningBefore, 1);
+      segment.addPoint({ index: frame.index - 1, offset: frame.offset, running: frame.runningBefore });
       return false;
     });
     if (end.stop === 'bad' && segment.cuts === cuts) throw damageAt(this.files.pathOf(segment), end);
@@ -104,7 +121,7 @@ export class UnreadFrames {
     const { cuts } = segment;
     const visitUncut: FrameVisitor = (frame) => {
       if (segment.cuts !== cuts) return false;
-      segment.notePoint(frame.index, frame.offset, frame.runningBefore);
+      segment.noteFrame(frame);
       return visit(frame);
     };
     return this.files.withSegment(segment, (file) => scanFile(file, from, to, visitUncut, onChunk, CHUNK_BYTES));

@@ -166,7 +166,7 @@ test('a corrupt block is reported, and is rebuilt from the log', async () => {
   checkStreams(opened.store, log);
 });
 
-test('a scattered read opens the file once for each read point, and verifies its records', async () => {
+test('a scattered read opens the file once, and verifies its records', async () => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   const store = await storeOn(fileSystem);
   const log = source.entries(300, () => ({ message: 'x'.repeat(900) }));
@@ -175,7 +175,7 @@ test('a scattered read opens the file once for each read point, and verifies its
   const open = jest.spyOn(fileSystem, 'open');
   const read = await store.readAt(indexes, 1e9);
   expect(plain(read)).toEqual(plain(log.filter(({ index }) => indexes.includes(index))));
-  expect(open.mock.calls.filter(([path]) => path.endsWith('.log'))).toHaveLength(2);
+  expect(open.mock.calls.filter(([path]) => path.endsWith('.log'))).toHaveLength(1);
   fileSystem.flipBit('/log/0000000000000001.log', 500, 1);
   await expect(store.readAt(indexes, 1e9)).rejects.toMatchObject({ code: 'damaged' });
 });

@@ -96,12 +96,15 @@ test('large numbers survive', () => {
   expect(frame).toMatchObject({ index: record.index, epoch: record.epoch, seq: record.seq, length: 3 });
 });
 
-test('a group has a point at its start and one for each 64 KiB', () => {
+test('a group has a point at its start and one for each 2 KiB', () => {
   const source = new RecordSource();
   const records = source.entries(3_000);
   const group = encodeGroup([{ records, kinds: [] }], 0);
   const offsets = group?.points.map(({ offset }) => offset) ?? [];
   expect(offsets[0]).toBe(0);
-  expect(offsets.length).toBe(Math.ceil((group?.bytes.length ?? 0) / (64 * 1024 + 140)));
+  const gaps = [...offsets.slice(1), group?.bytes.length ?? 0].map((end, at) => end - (offsets[at] ?? 0));
+  const frameBytesMax = FRAME_HEADER_BYTES + Math.max(...records.map(({ bytes }) => bytes.length));
+  expect(Math.min(...gaps.slice(0, -1))).toBeGreaterThanOrEqual(2 * 1024);
+  expect(Math.max(...gaps)).toBeLessThan(2 * 1024 + frameBytesMax);
   expect(encodeGroup([{ records: [], kinds: [] }], 7)).toBeNull();
 });

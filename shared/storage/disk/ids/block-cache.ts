@@ -1,0 +1,94 @@
+/**
+ * Caches verified blocks of an index's runs, and lets lookups wait for the disk without blocking.
+ *
+ * Lookups are synchronous, because a core decides in one step. A reader can wait, so `lookUp` runs its
+ * lookups against the cache alone. The first missing block interrupts them; it is fetched together with
+ * the key's block in every other run, and the lookups start again.
+ */
+import type { FileRange, Gatherer } from '../gathering/gatherer';
+import { BLOCK_BYTES, isBlockIntact, type Run } from './run';
+
+/** 16 MiB, for 700,000 places. The oldest block is replaced first. */
+const BLOCKS_MAX = 4_096;
+/** A bisection of the longest stream needs fewer. Beyond it, other readers keep replacing the blocks. */
+const FETCHES_MAX = 128;
+
+/** A block of a run, by its number. */
+export interface RunBlock {
+  readonly run: Run;
+  readonly at: number;
+}
+
+/** Made once: an error with a new stack costs more than the lookup. */
+const INTERRUPTION = new Error('a block of the index is not in memory');
+
+export class BlockCache {
+  /** They do not refer to their runs, whose filters are garbage after a merge. */
+  private readonly slots: { readonly of: Run['cached']; readonly at: number; readonly bytes: Buffer }[] = [];
+  private next = 0;
+  /** The blocks that the running `lookUp` lacks; null outside it. */
+  private missing: RunBlock[] | null = null;
+  private readonly fetches = new Set<Promise<unknown>>();
+
+  constructor(private readonly gatherer: Gatherer) {}
+
+  /**
+   * Resolves with what `find` returns, or rejects with what it throws. `find` may run several times, and
+   * must pass on an error that it does not know.
+   */
+  async lookUp<T>(find: () => T): Promise<T> {
+    for (let fetches = 0; fetches < FETCHES_MAX; fetches += 1) {
+      const missing: RunBlock[] = [];
+      this.missing = missing;
+      try {
+        return find();
+      } catch (error) {
+        if (error !== INTERRUPTION) throw error;
+      } finally {
+        this.missing = null;
+      }
+      if (!(await this.fetch(missing))) break;
+    }
+    // This lookup reads by itself, and reports why a block could not be fetched.
+    return find();
+  }
+
+  /** Interrupts a `lookUp` for want of these blocks. Outside one, it returns. */
+  interruptFor(blocks: () => readonly RunBlock[]): void {
+    if (this.missing === null) return;
+    this.missing.push(...blocks().filter(({ run, at }) => !run.cached.has(at)));
+    throw INTERRUPTION;
+  }
+
+  /** Resolves when the fetches under way have ended, so that a run can be closed. */
+  async settled(): Promise<void> {
+    await Promise.all(this.fetches);
+  }
+
+  /** Resolves with false unless the first block, which interrupted the lookup, is intact. */
+  private async fetch(blocks: readonly RunBlock[]): Promise<boolean> {
+    const ranges = blocks.map((block) => ({ block, ...block.run.rangeOf(block.at) }));
+    let isFetched = false;
+    const keep = (bytes: Buffer, range: FileRange & { readonly block: RunBlock }) => {
+      if (bytes.length < BLOCK_BYTES || !isBlockIntact(bytes)) return;
+      this.keep(range.block, bytes);
+      isFetched ||= range === ranges[0];
+    };
+    const fetching = this.gatherer.read(ranges, keep).catch(() => undefined);
+    this.fetches.add(fetching);
+    await fetching;
+    this.fetches.delete(fetching);
+    return isFetched;
+  }
+
+  private keep({ run, at }: RunBlock, block: Buffer): void {
+    if (run.cached.has(at)) return;
+    const oldest = this.slots[this.next];
+    oldest?.of.delete(oldest.at);
+    const bytes = oldest?.bytes ?? Buffer.allocUnsafeSlow(BLOCK_BYTES);
+    bytes.set(block);
+    run.cached.set(at, bytes);
+    this.slots[this.next] = { of: run.cached, at, bytes };
+    this.next = (this.next + 1) % BLOCKS_MAX;
+  }
+}
