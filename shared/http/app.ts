@@ -78,7 +78,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
     basePath,
     headers,
     guard: guardOf(options),
-    append: appendHandler(router),
+    direct: { POST: directHandler(router, 'POST'), GET: directHandler(router, 'GET') },
     stalledMs,
   };
   app.use((ctx, next) => answer(edge, ctx, next));
@@ -92,7 +92,8 @@ interface Edge extends HttpAppOptions {
   readonly headers: AnswerHeaders;
   readonly basePath: string;
   readonly guard: Guard;
-  readonly append: Middleware | null;
+  /** The handlers of `/messages`, by method. */
+  readonly direct: Readonly<Record<string, Middleware | undefined>>;
   readonly stalledMs: number;
 }
 
@@ -111,13 +112,13 @@ const APPEND_PATH = '/messages';
 const APPEND_URL = /^\/messages(?:\?|$)/;
 
 /**
- * The handler of `POST /messages`, the only request that bypasses the router, which tries
- * every route and composes a chain per request. Null: there is none, or middleware applies to it.
+ * A handler of `/messages`, the only path that bypasses the router, which tries every route and
+ * composes a chain per request. Undefined: there is none, or middleware applies to it.
  */
-function appendHandler(router: Router): Middleware | null {
-  const { route, pathAndMethod } = router.match(APPEND_PATH, 'POST');
+function directHandler(router: Router, method: 'GET' | 'POST'): Middleware | undefined {
+  const { route, pathAndMethod } = router.match(APPEND_PATH, method);
   const chain = pathAndMethod.flatMap(({ stack }) => stack);
-  return route && chain.length === 1 && isQueryReader(chain[0] as Middleware) ? (chain[0] as Middleware) : null;
+  return route && chain.length === 1 && isQueryReader(chain[0] as Middleware) ? (chain[0] as Middleware) : undefined;
 }
 
 /** The id of this request, which its answer carries as X-Request-Id. */
@@ -150,14 +151,15 @@ async function answer(edge: Edge, ctx: Context, next: Next): Promise<void> {
   send(edge, ctx);
 }
 
-function handle({ headers, guard, append }: Edge, ctx: Context, next: Next): unknown {
+function handle({ headers, guard, direct }: Edge, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
   const refusal = guard(ctx);
   if (refusal !== null) return sendRefusal(ctx, refusal);
-  if (append === null || ctx.req.method !== 'POST' || !APPEND_URL.test(ctx.url)) return next();
+  const handler = direct[ctx.method];
+  if (handler === undefined || !APPEND_URL.test(ctx.url)) return next();
   // As the router names the route that it found.
   (ctx as { _matchedRoute?: string | undefined })._matchedRoute = APPEND_PATH;
-  return append(ctx, next);
+  return handler(ctx, next);
 }
 
 /** Writes a text, or sets the headers of the body that Koa writes. A tail has sent its own. */

@@ -85,6 +85,9 @@ export interface LogReader {
   /** Lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces the log. */
   readonly streams: StreamLookup;
 
+  /** Runs lookups of `streams` so that the event loop does not wait for the disk. See `LogStore.lookUp`. */
+  lookUp<T>(find: () => T): Promise<T>;
+
   /** Seq of the visible entry with this id, or null. Rejects with a `StorageError`. */
   findId(id: string): Promise<number | null>;
 

@@ -4,10 +4,9 @@ import { PROBLEM_KINDS, ProblemError } from '../problem';
 import type { LogReader } from './log-reader';
 import type { ReadingQuery } from './query';
 
-/** The page for a query. Rejects with a `ProblemError` (410) or a `StorageError`. */
+/** The page for a query without a stream. Rejects with a `ProblemError` (410) or a `StorageError`. */
 export async function pageOf(query: ReadingQuery, window: ReadWindow, reader: LogReader): Promise<Page> {
-  const { stream, id, order, limit } = query;
-  if (stream !== null) return streamPage(stream, query, window, reader);
+  const { id, order, limit } = query;
   const { first, end } = window;
   const from = order === 'asc' ? (query.from ?? first) : first;
   const to = order === 'asc' ? end : Math.min(query.from ?? end, end);

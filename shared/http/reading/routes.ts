@@ -5,15 +5,18 @@
  * answer continues from there.
  */
 import { createHash } from 'node:crypto';
+import type { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
 import { parseResumePoint, type ResumePoint, type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
+import type { Page, ReadWindow } from '#protocol/stream-lookup';
 import { reportStalledReader, setCommonHeaders } from '../app';
 import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { parseQuery, readsQuery } from '../query';
+import { answerText } from '../text-answer';
 import { highestSeq, type Pin, pinHistory } from './history-check';
 import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { pageOf, streamPage, trimmed } from './page';
@@ -101,7 +104,7 @@ export function noSuchEntry(seq: number, { first, head }: ReaderPosition): Probl
 }
 
 async function sendEntries(ctx: Context, reading: Reading): Promise<void> {
-  const { reader, reads } = reading;
+  const { reader } = reading;
   const format = formatFor(ctx);
   const asked = queryOf(ctx);
   const faults = format === 'events' ? refusedByTails(asked) : [];
@@ -109,40 +112,69 @@ async function sendEntries(ctx: Context, reading: Reading): Promise<void> {
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
   const isStillHeld = await required(ctx, query, reading);
-  if (!isStillHeld()) return sendEntries(ctx, reading);
-  checkLog(query.log, reader);
-  setStaleness(ctx, reader);
-  const position = reader.position();
-  const window = windowOf(position, query);
+  const request = { asked, query, isStillHeld };
+  const isSent = format === 'events' ? sendTail(ctx, request, reading) : await sendPage(ctx, request, format, reading);
+  if (!isSent) return sendEntries(ctx, reading);
+}
+
+/** A read whose waits are over. */
+interface Request {
+  readonly asked: ReadingQuery;
+  /** With what a linearizable read has to show. */
+  readonly query: ReadingQuery;
+  readonly isStillHeld: Pin;
+}
+
+/** Resolves with false when the log has changed under the read, which must then start again. */
+async function sendPage(ctx: Context, request: Request, format: EntryFormat, reading: Reading): Promise<boolean> {
+  const { reader, reads } = reading;
+  const { query } = request;
   const { stream, order } = query;
-  if (format !== 'events' || resumePoint(ctx) === null) {
-    if (stream === null) refuseTrimmedStart(asked, window.first);
-    else if (format === 'events') streamPage(stream, query, window, reader);
-  }
-  if (format === 'events') {
-    setPosition(ctx, position);
-    return sendTail(ctx, query, reading);
-  }
-  const isIntact = pinHistory(reader, window.end);
-  const { from, to, count, next } = await pageOf(query, window, reader);
+  const selected = await reader.lookUp(() => {
+    if (!request.isStillHeld()) return null;
+    const position = positionFor(ctx, query, reader);
+    const window = windowOf(position, query);
+    const page = checkedStart(request, window, reader);
+    return { position, window, page, isIntact: pinHistory(reader, window.end) };
+  });
+  if (selected === null) return false;
+  const { position, window, page, isIntact } = selected;
+  const { from, to, count, next } = page ?? (await pageOf(query, window, reader));
   const body = await entriesBody(reader, { stream, order, from, to, limit: count }, format, reads.begin(ctx.res));
   const isGone = body === format.empty && count > 0;
   // Trimmed or truncated during the read, before anything was sent.
-  if ((isGone && from < reader.position().first) || !isIntact()) return sendEntries(ctx, reading);
+  if ((isGone && from < reader.position().first) || !isIntact()) return false;
   // Otherwise a snapshot is replacing the store's log.
   if (isGone) throw new ProblemError(staleNode('catching-up'));
-  setPosition(ctx, position);
-  ctx.set('Rlog-Count', String(count));
+  const headers = positionHeaders(position);
+  headers.push('Rlog-Count', String(count), 'Vary', 'Accept', 'Content-Type', format.mediaType);
   const newest = count > 0 ? tokenAt(to, position, reader.outline) : null;
-  if (newest !== null) ctx.set('Rlog-Position', tokenText(newest));
-  if (next !== null) {
-    const anchor = tokenAt(Math.max(to, highestSeq(query.holds)), position, reader.outline);
-    ctx.set('Link', nextLink(ctx, next, anchor));
-  }
-  ctx.set('Vary', 'Accept');
-  ctx.set('Content-Type', format.mediaType);
+  if (newest !== null) headers.push('Rlog-Position', tokenText(newest));
+  if (next !== null)
+    headers.push('Link', nextLink(ctx, next, tokenAt(Math.max(to, highestSeq(query.holds)), position, reader.outline)));
+  sendBody(ctx, headers, body);
+  return true;
+}
+
+function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Readable): void {
+  if (Buffer.isBuffer(body)) return answerText(ctx, { status: 200, headers, text: body });
+  setHeaders(ctx, headers);
   ctx.status = 200;
   ctx.body = body;
+}
+
+/** The state of the log that is read. Throws like `checkLog`. */
+function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogReader): ReaderPosition {
+  checkLog(log, reader);
+  setStaleness(ctx, reader);
+  return reader.position();
+}
+
+/** Throws a `ProblemError` (410) if the read begins with a trimmed entry. @returns the page of a stream */
+function checkedStart({ asked, query }: Request, window: ReadWindow, reader: LogReader): Page | null {
+  if (query.stream !== null) return streamPage(query.stream, query, window, reader);
+  refuseTrimmedStart(asked, window.first);
+  return null;
 }
 
 /** An ascending read that waits for an entry, and has no `from`, wants that entry too. */
@@ -160,13 +192,15 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
   const isStillHeld = await required(ctx, query, reading);
-  if (!isStillHeld()) return sendStream(ctx, reading);
-  checkLog(query.log, reader);
-  setStaleness(ctx, reader);
-  const position = reader.position();
-  setPosition(ctx, position);
+  const summary = await reader.lookUp(() => {
+    if (!isStillHeld()) return null;
+    const position = positionFor(ctx, query, reader);
+    setPosition(ctx, position);
+    return reader.streams.summary(stream, windowOf(position, query));
+  });
+  if (summary === null) return sendStream(ctx, reading);
   ctx.set('Cache-Control', 'no-cache');
-  ctx.body = reader.streams.summary(stream, windowOf(position, query));
+  ctx.body = summary;
 }
 
 /** Waits for `minSeq` and `holds`, if the query has them. Throws a `ProblemError`. */
@@ -186,8 +220,19 @@ async function linearized(ctx: Context, query: ReadingQuery, { linearize, waits 
   return { ...query, committed: true, minSeq: Math.max(query.minSeq, confirmed.head) };
 }
 
+/** Returns false when a required entry has been truncated since the wait. */
+function sendTail(ctx: Context, request: Request, reading: Reading): boolean {
+  const { reader } = reading;
+  if (!request.isStillHeld()) return false;
+  const position = positionFor(ctx, request.query, reader);
+  if (resumePoint(ctx) === null) checkedStart(request, windowOf(position, request.query), reader);
+  setPosition(ctx, position);
+  follow(ctx, request.query, reading);
+  return true;
+}
+
 /** Hands the response over to the tail: Koa would wait for the end of the stream. */
-function sendTail(ctx: Context, query: ReadingQuery, { reader, tails }: Reading): void {
+function follow(ctx: Context, query: ReadingQuery, { reader, tails }: Reading): void {
   if (query.log === null && reader.staleness() === 'removed') return sendProblem(ctx, staleNode('removed'));
   const { refusal } = tails;
   if (refusal !== null) return sendProblem(ctx, refusal);
@@ -246,7 +291,8 @@ function etagOf(entry: Uint8Array): string {
 }
 
 function formatFor(ctx: Context): EntryFormat | 'events' {
-  const accepted = ctx.headers.accept === undefined ? JSON_ARRAY.mediaType : ctx.accepts(MEDIA_TYPES);
+  const { accept = JSON_ARRAY.mediaType } = ctx.headers;
+  const accepted = MEDIA_TYPES.includes(accept) ? accept : ctx.accepts(MEDIA_TYPES);
   if (accepted === EVENT_STREAM) return 'events';
   const format = FORMATS.find(({ mediaType }) => mediaType === accepted);
   if (format !== undefined) return format;
@@ -269,12 +315,28 @@ function logOf(ctx: Context): string | null {
 }
 
 /** Says in the headers which state of the log is read. */
-export function setPosition(ctx: Context, { first, head, commit, epoch, log }: ReaderPosition): void {
-  if (log !== null) ctx.set('Rlog-Log', log);
-  ctx.set('Rlog-First', String(first));
-  ctx.set('Rlog-Head', String(head));
-  ctx.set('Rlog-Commit', String(commit));
-  ctx.set('Rlog-Epoch', String(epoch));
+export function setPosition(ctx: Context, position: ReaderPosition): void {
+  setHeaders(ctx, positionHeaders(position));
+}
+
+/** Names and values in turn. */
+function positionHeaders({ first, head, commit, epoch, log }: ReaderPosition): string[] {
+  const headers = [
+    'Rlog-First',
+    `${first}`,
+    'Rlog-Head',
+    `${head}`,
+    'Rlog-Commit',
+    `${commit}`,
+    'Rlog-Epoch',
+    `${epoch}`,
+  ];
+  if (log !== null) headers.push('Rlog-Log', log);
+  return headers;
+}
+
+function setHeaders(ctx: Context, headers: readonly string[]): void {
+  for (let at = 0; at < headers.length; at += 2) ctx.set(headers[at] as string, headers[at + 1] as string);
 }
 
 function setStaleness(ctx: Context, reader: LogReader): void {

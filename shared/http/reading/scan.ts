@@ -22,7 +22,7 @@ export async function readScan(reader: LogReader, scan: EntryScan, maxBytes: num
   const seqs =
     stream === null
       ? Array.from({ length: limit }, (_, at) => (order === 'asc' ? from + at : to - at))
-      : reader.streams.seqs(stream, { from, to, limit, order });
+      : await reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
   return reader.readAt(seqs, maxBytes);
 }
 

@@ -67,20 +67,24 @@ export class StoreReader implements LogReader {
     return this.noticing(this.store.readAt(indexes, maxBytes), []);
   }
 
+  lookUp<T>(find: () => T): Promise<T> {
+    return this.store.lookUp(find);
+  }
+
   private streamIndex(): StreamSource {
     const { store } = this;
     return {
       get baseIndex() {
         return store.baseIndex;
       },
-      streamAt: (stream, index) => this.lookUp(() => store.streamAt(stream, index)),
-      positionAt: (stream, index) => this.lookUp(() => store.positionAt(stream, index)),
-      streamPlaces: (stream, scan) => this.lookUp(() => store.streamPlaces(stream, scan)),
+      streamAt: (stream, index) => this.inOwnLog(() => store.streamAt(stream, index)),
+      positionAt: (stream, index) => this.inOwnLog(() => store.positionAt(stream, index)),
+      streamPlaces: (stream, scan) => this.inOwnLog(() => store.streamPlaces(stream, scan)),
     };
   }
 
   /** The store installs a snapshot before the core learns of it. Until then its index is of another log. */
-  private lookUp<T>(find: () => T): T {
+  private inOwnLog<T>(find: () => T): T {
     const { baseIndex } = this.store;
     if (baseIndex > this.outline.lastIndex || this.outline.seqAt(baseIndex) >= this.look().first) {
       throw new ProblemError(staleNode('catching-up'));

@@ -131,6 +131,10 @@ export class FakeLogReader implements LogReader {
     return seqs.map((seq) => entryRecord(this.outline.indexOf(seq) ?? 0, this.entry(seq)));
   }
 
+  async lookUp<T>(find: () => T): Promise<T> {
+    return find();
+  }
+
   async findId(id: string): Promise<number | null> {
     const seq = Number(/^id-([0-9]+)$/.exec(id)?.[1] ?? 0);
     return seq >= 1 && seq <= this.head ? seq : null;
