@@ -113,8 +113,8 @@ export class Checkpoint {
     const info = await log.streamInfo(name, { linearizable: true, signal });
     if (info.version === this.version) return false;
     if (info.version < this.version) throw otherHistory(name);
-    for await (const { id } of log.range({ from: info.seq, limit: 1, linearizable: true, signal }).entries()) {
-      if (!id.startsWith(this.prefix) || info.position !== position) break;
+    for await (const [entry] of log.range({ from: info.seq, limit: 1, linearizable: true, signal }).batches()) {
+      if (!entry?.id.startsWith(this.prefix) || info.position !== position) break;
       this.version = info.version;
       this.position = position;
       return true;

@@ -15,7 +15,7 @@ import type { BulkReceipt, Entry, Health, History, Member, Receipt, Replication,
 import { Appender } from './appender';
 import type { CallOptions } from './call';
 import { type ConsumeArguments, Consumer, type Handler } from './consumer';
-import { isRefusal, RefusedError } from './errors';
+import { abortedError, isRefusal, RefusedError } from './errors';
 import { holding } from './holding';
 import { JsonLog } from './json-log';
 import { defaultTransport } from './node-transport';
@@ -276,7 +276,12 @@ export class RlogClient {
   }
 
   private async *readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
-    yield* this.rangeOf(options, required).entries();
+    for await (const batch of this.rangeOf(options, required).batches()) {
+      for (const entry of batch) {
+        if (options.signal?.aborted) throw abortedError(options.signal, false);
+        yield entry;
+      }
+    }
   }
 
   private rangeOf(options: ReadOptions, required: readonly Position[]): RangeRead {

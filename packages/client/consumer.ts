@@ -184,7 +184,7 @@ export class Consumer {
     const options = { linearizable: true, signal: this.closed.signal };
     if (stream !== undefined) return (await this.log.streamInfo(stream, options)).seq;
     const empty = this.log.range({ ...options, from: Number.MAX_SAFE_INTEGER });
-    await empty.entries().next();
+    await empty.batches().next();
     return empty.end;
   }
 }

@@ -69,12 +69,12 @@ export class RangeRead {
     private readonly required: readonly Position[],
   ) {}
 
-  /** @throws RlogError */
-  entries(): AsyncGenerator<Entry, void> {
+  /** Yields the entries as they arrive, one or more at a time. @throws RlogError */
+  batches(): AsyncGenerator<readonly Entry[], void> {
     const { signal, timeoutMs } = this.options;
     return this.router.nodes.stream(
       () => this.nextAsk(),
-      (reply) => this.entriesOf(reply),
+      (reply) => this.batchesOf(reply),
       { signal, timeoutMs, wait: 'bounded', exchange: (ask, hangUp) => this.exchange(ask, hangUp) },
     );
   }
@@ -122,32 +122,44 @@ export class RangeRead {
     }
   }
 
-  private async *entriesOf(reply: Reply): AsyncGenerator<Entry, void> {
+  private async *batchesOf(reply: Reply): AsyncGenerator<readonly Entry[], void> {
     const range = this.progress?.range ?? this.rangeOf(reply);
-    let count = this.progress?.count ?? 0;
     try {
-      for await (const entry of reply.values<Entry>()) {
-        if (count === range.count || !this.isNext(entry, range)) break;
-        const { seq, epoch, id, version = 0 } = entry;
-        count += 1;
-        this.progress = { range, last: { seq, epoch, id }, version, count };
-        yield entry;
+      for await (const arrived of reply.values<Entry>()) {
+        const batch = this.takeNext(arrived, range);
+        const isWhole = batch.length === arrived.length;
+        if (batch.length > 0) yield batch;
+        if (!isWhole) break;
       }
     } catch (error) {
-      if (count < range.count) throw error;
+      if (this.count < range.count) throw error;
     }
-    if (count < range.count) throw cutOffError(reply.base, new Error(`the answer lacks ${this.missing(range, count)}`));
+    if (this.count < range.count) throw cutOffError(reply.base, new Error(`the answer lacks ${this.missing(range)}`));
   }
 
-  private missing({ from, count }: Range, received: number): string {
+  /** The entries up to the first one that does not continue the read. They count as handed over. */
+  private takeNext(entries: readonly Entry[], range: Range): readonly Entry[] {
+    const { progress, step, count } = this;
+    const firstVersion = progress === null ? (entries[0]?.version ?? 0) : progress.version + step;
+    const isNext = ({ seq, version }: Entry, at: number): boolean =>
+      range.from === null ? version === firstVersion + step * at : seq === range.from + step * (count + at);
+    const end = entries.findIndex((entry, at) => count + at === range.count || !isNext(entry, at));
+    const batch = end < 0 ? entries : entries.slice(0, end);
+    const last = batch.at(-1);
+    if (last === undefined) return batch;
+    const { seq, epoch, id, version = 0 } = last;
+    this.progress = { range, last: { seq, epoch, id }, version, count: count + batch.length };
+    return batch;
+  }
+
+  private get count(): number {
+    return this.progress?.count ?? 0;
+  }
+
+  private missing({ from, count }: Range): string {
+    const received = this.count;
     if (from === null) return `${count - received} of ${count} entries`;
     return `entry ${from + this.step * received} of ${from} to ${from + this.step * (count - 1)}`;
-  }
-
-  private isNext({ seq, version }: Entry, { from }: Range): boolean {
-    const { progress, step } = this;
-    if (from !== null) return seq === from + step * (progress?.count ?? 0);
-    return progress === null || version === progress.version + step;
   }
 
   private rangeOf(reply: Reply): Range {

@@ -54,23 +54,24 @@ export class Reply {
     for await (const chunk of this.chunks(silentMs)) yield decoder.decode(chunk, { stream: true });
   }
 
-  /** Yields the values of an NDJSON body. The caller checks that none is missing at the end. */
-  async *values<Value>(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Value, void> {
+  /** Yields the values of an NDJSON body, as many at a time as have arrived. The caller checks that none is missing. */
+  async *values<Value>(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Value[], void> {
+    const arrived = this.response.takeArrived?.() ?? null;
     let rest = '';
-    for await (const text of this.texts(silentMs)) {
+    for await (const text of arrived === null ? this.texts(silentMs) : [arrived]) {
       const lines = text.split('\n');
       lines[0] = rest + lines[0];
       rest = lines.pop() ?? '';
-      for (const line of lines) yield this.parse<Value>(line);
+      yield lines.map((line) => this.parse<Value>(line));
     }
-    if (rest !== '') yield this.parse<Value>(rest);
+    if (rest !== '') yield [this.parse<Value>(rest)];
   }
 
   /** Passes the values of an NDJSON body to `take` until it returns false. A body that has arrived needs no stream. */
   async eachValue(take: (value: unknown) => boolean): Promise<void> {
     const arrived = this.response.takeArrived?.() ?? null;
     if (arrived !== null) arrived.split('\n').every((line) => line === '' || take(this.parse(line)));
-    else for await (const value of this.values(null)) if (!take(value)) return;
+    else for await (const values of this.values(null)) if (!values.every(take)) return;
   }
 
   /** The value of a JSON body; null for 204. */

@@ -131,11 +131,12 @@ export class Update<State> {
       const { stream, last } = fold;
       const from = (last?.seq ?? 0) + 1;
       const range = this.log.range({ ...this.call, stream, from, minSeq: last, linearizable: true });
-      for await (const entry of range.entries()) {
-        if (entry.seq > end) break;
-        this.isFound ||= entry.id === this.id;
-        fold.state = this.options.evolve(fold.state, entry);
-        fold.last = entry;
+      for await (const batch of range.batches()) {
+        for (const entry of batch.filter(({ seq }) => seq <= end)) {
+          this.isFound ||= entry.id === this.id;
+          fold.state = this.options.evolve(fold.state, entry);
+          fold.last = entry;
+        }
       }
       end = Math.min(end, range.end);
     }
