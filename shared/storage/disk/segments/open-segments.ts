@@ -112,6 +112,7 @@ export class OpenSegments {
 }
 
 /** Never rejects: a file that was only read loses nothing if it fails to close. */
-async function closeIfUnused({ users, opening }: Lease): Promise<void> {
-  if (users === 0) await opening.then((file) => file.close()).catch(() => undefined);
+async function closeIfUnused({ users, file, opening }: Lease): Promise<void> {
+  // Within the call if possible, so that the descriptor is free before the next file is opened.
+  if (users === 0) await (file?.close() ?? opening.then((opened) => opened.close())).catch(() => undefined);
 }

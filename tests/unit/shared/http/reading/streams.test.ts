@@ -39,6 +39,18 @@ function beforeRead(nth: number, change: () => void): void {
 }
 
 describe('finite reads', () => {
+  test.each([1, 2])('a trim while lookup %i waits for the disk is reported, and shortens no page', async (nth) => {
+    let lookups = 0;
+    log.store.lookUp = async (find) => {
+      find();
+      await nextTurn();
+      lookups += 1;
+      if (lookups === nth) log.trim(3);
+      return find();
+    };
+    expect((await get('/messages?stream=a')).json()).toMatchObject({ status: 410, firstVersion: 2 });
+  });
+
   test.each([
     ['stream=a', [[1, 3, 5]]],
     ['stream=none', [[]]],
