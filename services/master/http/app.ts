@@ -62,7 +62,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const waits = waitingPlaces(readersMax);
   addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
-  addReadingRoutes(router, { reader: master.reader, stopping, waits, linearize, ...http.limits });
+  addReadingRoutes(router, { role: 'master', reader: master.reader, stopping, waits, linearize, ...http.limits });
   addBackupRoute(router, {
     backups: master.backups,
     reader: master.reader,

@@ -41,7 +41,7 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const router = new Router();
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
   const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
-  addReadingRoutes(router, { reader: secondary.reader, stopping, linearize, ...http.limits });
+  addReadingRoutes(router, { role: 'secondary', reader: secondary.reader, stopping, linearize, ...http.limits });
   const differs = () => secondary.health().status === 'differs';
   addBackupRoute(router, { backups: secondary.backups, reader: secondary.reader, linearize, differs, stopping });
   addConsoleRoutes(router, { self: secondary.node, report: () => secondary.report(), stopping, ...settings });

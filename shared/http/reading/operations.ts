@@ -55,6 +55,7 @@ export const READING_OPERATIONS: Operations = {
         headers: {
           ...HEADERS,
           'Rlog-Count': 'Number of entries in the answer. A body with fewer is incomplete.',
+          'Rlog-Role': 'master or secondary.',
           'Rlog-Position': 'Resume token of the newest entry in the answer.',
           Link: 'The next page of the same history, if `limit` was reached.',
         },

@@ -44,6 +44,8 @@ interface ReadingOptions extends Partial<ClientLimits> {
   readonly waits?: Places;
   /** Left out: this node serves no linearizable reads. */
   readonly linearize?: Linearize;
+  /** Sent as `Rlog-Role` with finite reads. */
+  readonly role?: 'master' | 'secondary';
 }
 
 /**
@@ -55,6 +57,7 @@ type Linearize = (ctx: Context) => Promise<{ readonly head: number } | Problem>;
 interface Reading extends ClientLimits {
   readonly reader: LogReader;
   readonly linearize: Linearize;
+  readonly role?: 'master' | 'secondary';
   readonly stopping: AbortSignal;
   readonly tails: EntryTails;
   readonly reads: Reads;
@@ -148,6 +151,7 @@ async function sendPage(ctx: Context, request: Request, format: EntryFormat, rea
   if (isGone) throw new ProblemError(staleNode('catching-up'));
   const headers = positionHeaders(position);
   headers.push('Rlog-Count', String(count), 'Vary', 'Accept', 'Content-Type', format.mediaType);
+  if (reading.role !== undefined) headers.push('Rlog-Role', reading.role);
   const newest = count > 0 ? tokenAt(to, position, reader.outline) : null;
   if (newest !== null) headers.push('Rlog-Position', tokenText(newest));
   if (next !== null)
