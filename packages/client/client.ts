@@ -24,11 +24,12 @@ import { checked, type Names } from './options';
 import { OwnEntries } from './own-entries';
 import type { AppendOptions, BulkOptions, NewEntry } from './pending-append';
 import { type EntryRef, hasIdentity, type Position } from './position';
-import { RangeRead, type ReadOptions } from './read';
+import { RangeRead, type ReadOptions, type Suffices } from './read';
 import { ReadRouter } from './read-router';
 import { Session } from './session';
 import { explainMissingRoute, STREAM_INFO, type StreamInfoOptions, streamInfoOf } from './stream-info';
 import type { StreamLog } from './stream-log';
+import { StreamTurns } from './stream-turns';
 import { type TailEvent, type TailOptions, tailOf } from './tail';
 import type { TokenSource } from './token';
 import { Update, type UpdateOptions, type UpdateResult } from './update';
@@ -90,10 +91,12 @@ export class RlogClient {
   private readonly appender: Appender;
   private readonly router: ReadRouter;
   private readonly own = new OwnEntries();
+  private readonly turns = new StreamTurns();
   private readonly streamLog: StreamLog = {
     appendMany: (lines, options, follows) => this.appender.appendMany(linesOf(lines), options, follows),
     streamInfo: (name, options) => this.streamInfo(name, options),
-    range: (options) => this.rangeOf(options, []),
+    wait: (event, options) => this.nodes.wait(event, options),
+    range: (options, suffices) => this.rangeOf(options, [], suffices),
     tail: (options, anchor) => tailOf(this.router, options, anchor),
   };
 
@@ -154,13 +157,13 @@ export class RlogClient {
 
   /**
    * Folds each stream into a state, and atomically appends what `decide` returns, with `w=majority`,
-   * if no stream has changed meanwhile. Otherwise it decides again.
+   * if no stream has changed meanwhile. Otherwise it decides again. This client's updates of one stream take turns.
    * @throws ConflictError after `attempts` conflicts; whatever a callback throws
    */
   async update<State, const Streams extends readonly string[]>(
     options: UpdateOptions<State, Streams>,
   ): Promise<UpdateResult> {
-    return new Update(this.streamLog, options as unknown as UpdateOptions<State, readonly string[]>).run();
+    return new Update(this.streamLog, options as unknown as UpdateOptions<State, readonly string[]>).run(this.turns);
   }
 
   /**
@@ -284,10 +287,10 @@ export class RlogClient {
     }
   }
 
-  private rangeOf(options: ReadOptions, required: readonly Position[]): RangeRead {
+  private rangeOf(options: ReadOptions, required: readonly Position[], suffices?: Suffices): RangeRead {
     const { minSeq } = checked('read', options, READ);
     const asked = minSeq === undefined ? [] : [this.own.positionOf(minSeq)];
-    return new RangeRead(this.router, options, [...asked, ...required]);
+    return new RangeRead(this.router, options, [...asked, ...required], suffices);
   }
 
   private async orNull<Answer>(ask: Ask, options: RequestOptions): Promise<Answer | null> {

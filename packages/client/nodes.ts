@@ -81,6 +81,16 @@ export class Nodes {
     return new Call(kind, options, new Retries(this.options.retryMs, this.options.urls.length));
   }
 
+  /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
+  async wait(event: Promise<unknown>, options: CallOptions): Promise<void> {
+    const call = this.newCall({ effect: 'read', isTimedByNode: false }, options);
+    try {
+      await Promise.race([event, new Promise((_, reject) => call.watch(reject))]);
+    } finally {
+      call.end();
+    }
+  }
+
   /**
    * After a failure: forgets the master, and turns to the next node. Calls that fail together turn once.
    * @param turns as they were when the attempt began

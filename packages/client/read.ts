@@ -5,12 +5,13 @@
  */
 import type { Entry } from './answers';
 import type { CallOptions } from './call';
-import { cutOffError, TimeoutError, UnreachableError } from './errors';
+import { cutOffError, RefusedError, TimeoutError, UnreachableError } from './errors';
 import { holding } from './holding';
 import type { Ask } from './nodes';
 import { type EntryRef, furthest, hasIdentity, type Position } from './position';
 import type { ReadRouter } from './read-router';
 import type { Reply } from './reply';
+import type { ResponseHeaders } from './transport';
 
 export interface ReadOptions extends CallOptions {
   /** Only the entries of this stream. The read fails (`trimmed`) rather than omit a trimmed one. */
@@ -30,6 +31,9 @@ export interface ReadOptions extends CallOptions {
   /** Deadline for the first entry, in ms. After that the caller sets the pace. */
   readonly timeoutMs?: number | undefined;
 }
+
+/** Whether a plain answer with these headers will do in place of a linearizable one. */
+export type Suffices = (headers: ResponseHeaders) => boolean;
 
 const HEADERS = { Accept: 'application/x-ndjson' };
 /** A node that lags by more than this is left for the next one. */
@@ -67,6 +71,8 @@ export class RangeRead {
     private readonly options: Omit<ReadOptions, 'minSeq'>,
     /** The entries that the node must show. */
     private readonly required: readonly Position[],
+    /** Given: a linearizable read of a stream tries a plain one first. */
+    private readonly suffices?: Suffices,
   ) {}
 
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */
@@ -109,6 +115,8 @@ export class RangeRead {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
+      const plain = this.suffices && (await this.plainReply(ask, hangUp, this.suffices));
+      if (plain) return plain;
       // With a bare seq in `holds` a stale node refuses instead of waiting, which helps if there are others.
       const holds = this.required.filter((each) => hasIdentity(each) || (each.seq > 0 && nodes.known.length > 1));
       return router.route(holding(nodes, holds), this.options.timeoutMs)(ask, hangUp);
@@ -120,6 +128,21 @@ export class RangeRead {
       const message = `the read cannot resume after entry ${progress.last.seq}: ${error.message}`;
       throw new UnreachableError(message, false, { cause: error });
     }
+  }
+
+  /** Null when the node refuses, or its answer does not suffice. */
+  private async plainReply(ask: Ask, hangUp: AbortController, suffices: Suffices): Promise<Reply | null> {
+    try {
+      const reply = await this.router.nodes.exchange(
+        { ...ask, query: { ...ask.query, linearizable: undefined } },
+        hangUp,
+      );
+      if (suffices(reply.headers)) return reply;
+      await reply.discard();
+    } catch (error) {
+      if (!(error instanceof RefusedError)) throw error;
+    }
+    return null;
   }
 
   private async *batchesOf(reply: Reply): AsyncGenerator<readonly Entry[], void> {

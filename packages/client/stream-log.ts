@@ -1,8 +1,9 @@
 /** What consumers and updates use of their client, and how both retry after a conflict. */
 import type { BulkReceipt, StreamInfo } from './answers';
+import type { CallOptions } from './call';
 import type { BulkOptions, NewEntry } from './pending-append';
 import type { Position } from './position';
-import type { RangeRead, ReadOptions } from './read';
+import type { RangeRead, ReadOptions, Suffices } from './read';
 import { pause } from './retries';
 import type { StreamInfoOptions } from './stream-info';
 import type { TailEvent, TailOptions } from './tail';
@@ -11,7 +12,9 @@ export interface StreamLog {
   /** Appends only to a log that holds `follows`, if it is given. */
   appendMany(lines: readonly NewEntry[], options: BulkOptions, follows?: Position): Promise<BulkReceipt>;
   streamInfo(name: string, options: StreamInfoOptions): Promise<StreamInfo>;
-  range(options: ReadOptions): RangeRead;
+  /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
+  wait(event: Promise<unknown>, options: CallOptions): Promise<void>;
+  range(options: ReadOptions, suffices?: Suffices): RangeRead;
   /** Follows only a log that holds `anchor`. */
   tail(options: TailOptions, anchor: Position): AsyncGenerator<TailEvent, void>;
 }

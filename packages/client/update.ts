@@ -2,18 +2,23 @@
  * Reads streams, decides, and appends only if they are unchanged; after a conflict it reads what is new
  * and decides again (optimistic concurrency control).
  *
- * All streams are read up to one commit, so a decision never sees half of an atomic append. In every
- * attempt, the first line for a stream that was read carries the update's id. An attempt that was
- * stored without an answer is therefore found by the next read, or makes the next append fail.
+ * The first read is plain, because an append that passes its conditions proves that read. Every other
+ * outcome of a decision is confirmed by a linearizable read first, and is dropped if that finds more.
+ *
+ * In every attempt, the first line for a stream that was read carries the update's id. An attempt that
+ * was stored without an answer is therefore found by the next read, or makes the next append fail.
  */
 import type { BulkReceipt, Entry } from './answers';
 import { randomName } from './appender';
 import type { CallOptions } from './call';
-import { ConflictError, isRefusal, RlogError, TimeoutError } from './errors';
+import { ConflictError, isRefusal, RefusedError, RlogError, TimeoutError } from './errors';
+import { Folds } from './folds';
 import { checkCounts, checked, checkFunctions, type Names } from './options';
 import type { NewEntry } from './pending-append';
+import { isPassing } from './retries';
 import { checkStreamName } from './stream-info';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog } from './stream-log';
+import type { StreamTurns, Turn } from './stream-turns';
 
 export interface UpdateOptions<State, Streams extends readonly string[], Read = Entry, Line = NewEntry>
   extends CallOptions {
@@ -23,7 +28,8 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
   readonly evolve: (state: State, entry: Read) => State;
   /**
    * Gets the states in the order of `streams`, and must not change them. Returns the entries to append;
-   * their `stream` defaults to the only one. It runs again after each conflict.
+   * their `stream` defaults to the only one. It runs again after each conflict, and when the states
+   * turn out to be outdated.
    */
   readonly decide: (states: { readonly [At in keyof Streams]: State }) => Output<Omit<Line, 'id'>>;
   /** Makes the update idempotent across calls, such as the id of the request that it serves. */
@@ -56,20 +62,22 @@ const UPDATE: Names<Options<unknown>> = {
   timeoutMs: true,
 };
 
-/** A stream as far as it was read. */
-interface Fold<State> {
-  readonly stream: string;
-  state: State;
-  last: Entry | undefined;
+/** A `decide` that takes longer loses its turn. It may itself wait for an update of the same stream. */
+const DECIDING_MS_MAX = 1_000;
+
+/** The lines of a decision, and whether they check every stream. */
+interface Decision {
+  readonly lines: readonly NewEntry[];
+  readonly isChecked: boolean;
 }
 
 /** One call of `update`. */
 export class Update<State> {
   private readonly id: string;
-  private readonly folds: readonly Fold<State>[];
+  private readonly folds: Folds<State>;
   private readonly startedAt = performance.now();
-  private isFound = false;
   private mayBeStored: boolean;
+  private conflicts = 0;
 
   /** @throws TypeError */
   constructor(
@@ -84,36 +92,74 @@ export class Update<State> {
     streams.forEach(checkStreamName);
     this.id = id ?? `u_${randomName()}`;
     this.mayBeStored = id !== undefined;
-    this.folds = streams.map((stream) => ({ stream, state: initial(stream), last: undefined }));
+    this.folds = new Folds(log, options, this.id, () => this.call);
   }
 
-  async run(): Promise<UpdateResult> {
+  async run(turns: StreamTurns): Promise<UpdateResult> {
+    const turn = turns.take(this.options.streams);
     try {
-      return await this.decideUntilStored();
+      if (turn.begun !== null) await this.log.wait(turn.begun, this.call);
+      await this.folds.load();
+      for (;;) {
+        if (this.folds.hasOwnEntry) return { receipt: null, repeated: true, conflicts: this.conflicts };
+        const decision = await this.decide(turn);
+        const result = decision === null ? null : await this.append(decision.lines);
+        if (result !== null) return result;
+      }
     } catch (error) {
       if (!(error instanceof RlogError)) throw error;
+      turn.end(isPassing(error));
       throw error.withStored(error.stored === false && this.mayBeStored ? 'unknown' : error.stored, [this.id]);
+    } finally {
+      turn.end();
     }
   }
 
-  private async decideUntilStored(): Promise<UpdateResult> {
-    const { decide, attempts = ATTEMPTS, signal } = this.options;
-    for (let conflicts = 0; ; conflicts += 1) {
-      await this.read();
-      if (this.isFound) return { receipt: null, repeated: true, conflicts };
-      const lines = linesIn(await decide(this.folds.map(({ state }) => state)), 'decide');
-      if (lines.length === 0) return { receipt: null, repeated: false, conflicts };
-      try {
-        const receipt = await this.log.appendMany(this.conditional(lines), { ...this.call, w: 'majority' });
-        return { receipt, repeated: receipt.repeated, conflicts };
-      } catch (error) {
-        if (['id-conflict', 'ids-known', 'ids-expired'].some((kind) => isRefusal(error, kind))) await this.read();
-        if (this.isFound) return { receipt: null, repeated: true, conflicts };
-        if (!(error instanceof ConflictError) || conflicts + 1 === attempts) throw error;
-        this.mayBeStored ||= error.stored !== false;
-      }
-      await backOff(conflicts, signal);
+  /** Null: the states were outdated, and are current now. */
+  private async decide(turn: Turn): Promise<Decision | null> {
+    let decision: Decision;
+    try {
+      const output = this.options.decide(this.folds.states);
+      decision = this.conditional(linesIn(Array.isArray(output) ? output : await withinTurn(output, turn), 'decide'));
+    } catch (error) {
+      if (await this.wasOutdated()) return null;
+      throw error;
     }
+    return !decision.isChecked && (await this.wasOutdated()) ? null : decision;
+  }
+
+  private async wasOutdated(): Promise<boolean> {
+    return !this.folds.isConfirmed && (await this.folds.confirm()).hasChanged;
+  }
+
+  /** Null: the streams were read again, for another decision. */
+  private async append(lines: readonly NewEntry[]): Promise<UpdateResult | null> {
+    const { conflicts, folds } = this;
+    if (lines.length === 0) return { receipt: null, repeated: false, conflicts };
+    try {
+      const receipt = await this.log.appendMany(lines, { ...this.call, w: 'majority' });
+      return { receipt, repeated: receipt.repeated, conflicts };
+    } catch (error) {
+      if (error instanceof ConflictError) await this.afterConflict(error);
+      else if (['id-conflict', 'ids-known', 'ids-expired'].some((kind) => isRefusal(error, kind))) {
+        await folds.confirm();
+        if (!folds.hasOwnEntry) throw error;
+      } else if (!isAboutLines(error) || !(await this.wasOutdated())) throw error;
+      return null;
+    }
+  }
+
+  /** A conflict that is due to a stale plain read does not count. */
+  private async afterConflict(error: ConflictError): Promise<void> {
+    const { attempts = ATTEMPTS, signal } = this.options;
+    const { folds } = this;
+    const isLast = this.conflicts + 1 === attempts;
+    if (isLast && folds.isConfirmed) throw error;
+    this.mayBeStored ||= error.stored !== false;
+    if (!isLast) await backOff(this.conflicts, signal);
+    if ((await folds.confirm()).wasStale) return;
+    if (isLast && !folds.hasOwnEntry) throw error;
+    this.conflicts += 1;
   }
 
   /** The options of a request, with the time that remains. */
@@ -125,27 +171,11 @@ export class Update<State> {
     return { signal, timeoutMs: leftMs };
   }
 
-  private async read(): Promise<void> {
-    let end = Number.POSITIVE_INFINITY;
-    for (const fold of this.folds) {
-      const { stream, last } = fold;
-      const from = (last?.seq ?? 0) + 1;
-      const range = this.log.range({ ...this.call, stream, from, minSeq: last, linearizable: true });
-      for await (const batch of range.batches()) {
-        for (const entry of batch.filter(({ seq }) => seq <= end)) {
-          this.isFound ||= entry.id === this.id;
-          fold.state = this.options.evolve(fold.state, entry);
-          fold.last = entry;
-        }
-      }
-      end = Math.min(end, range.end);
-    }
-  }
-
   /** Puts the version that was read on the first line of each stream. */
-  private conditional(lines: readonly NewEntry[]): NewEntry[] {
+  private conditional(lines: readonly NewEntry[]): Decision {
+    if (lines.length === 0) return { lines, isChecked: false };
     const { streams, allowUnchecked = false } = this.options;
-    const unchecked = new Map(this.folds.map(({ stream, last }) => [stream, last?.version ?? 0]));
+    const unchecked = this.folds.versions;
     const conditional = lines.map((line) => {
       const stream = line.stream ?? (streams.length === 1 ? streams[0] : undefined);
       if (stream === undefined) throw new TypeError('in an update of several streams, each entry must name its stream');
@@ -159,9 +189,24 @@ export class Update<State> {
       return { ...line, id, stream, expectedVersion: version };
     });
     const isPartial = unchecked.size < streams.length;
-    if (unchecked.size === 0 || (isPartial && allowUnchecked)) return conditional;
+    if (unchecked.size === 0 || (isPartial && allowUnchecked))
+      return { lines: conditional, isChecked: unchecked.size === 0 };
     const remedy = isPartial ? 'add one, or pass allowUnchecked' : 'add one';
     const [name] = unchecked.keys();
     throw new TypeError(`decide returned no entry for "${name}", so its version cannot be checked: ${remedy}`);
   }
+}
+
+async function withinTurn<T>(deciding: T | Promise<T>, turn: Turn): Promise<T> {
+  const timer = setTimeout(() => turn.end(), DECIDING_MS_MAX);
+  try {
+    return await deciding;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/** The master has refused what was decided, as invalid or too large. */
+function isAboutLines(error: unknown): boolean {
+  return error instanceof RefusedError && error.stored === false && error.status < 500 && !isPassing(error);
 }
