@@ -233,3 +233,25 @@ it(
     expect((await cluster.agreed(2)).map(({ message }) => message)).toEqual(['before', 'after']);
   }),
 );
+
+it.each([RELEASE_0_2, RELEASE_0_3])('concurrent bulk appends stay whole and in order at a master of %s', (commit) =>
+  onClusterOf(commit, async (cluster) => {
+    await cluster.start();
+    const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
+    const sent: string[] = [];
+    const appendUnits = async () => {
+      const calls = Array.from({ length: 8 }, async () => {
+        const unit = [`a${sent.length}`, `b${sent.length}`];
+        const last = sent.push(...unit);
+        expect(await client.appendMany(unit, { w: 'majority' })).toMatchObject({ first: last - 1, last });
+      });
+      await Promise.all(calls);
+    };
+    await exchange(cluster, 'master');
+    await appendUnits();
+    await exchange(cluster, 'master', 'old');
+    await appendUnits();
+    await appendUnits();
+    expect((await cluster.agreed(sent.length)).map(({ message }) => message)).toEqual(sent);
+  })(),
+);
