@@ -22,9 +22,48 @@ interface OwnEntry extends Position {
 /** What a receipt, or the problem of an append that timed out, says about its seqs. */
 type Placement = Partial<Pick<Receipt, 'seq' | 'epoch' | 'repeated'> & Pick<BulkReceipt, 'first' | 'last'>>;
 
+/** The entries of one append. */
+interface Run {
+  readonly first: number;
+  readonly ids: readonly string[];
+  readonly epoch: number | undefined;
+  readonly repeated: boolean | undefined;
+}
+
+/** Most appends get higher seqs than all before, and are never asked for. They cost one `Run` each. */
+class Generation {
+  /** Number of entries. */
+  size = 0;
+  /** Ascending. */
+  readonly runs: Run[] = [];
+  /** Those that were asked for, or did not ascend. They take precedence. */
+  readonly entries = new Map<number, OwnEntry>();
+
+  find(seq: number): OwnEntry | undefined {
+    const { runs, entries } = this;
+    if (entries.has(seq)) return entries.get(seq);
+    let [low, high] = [0, runs.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((runs[middle] as Run).first <= seq) low = middle + 1;
+      else high = middle;
+    }
+    const run = runs[low - 1];
+    if (run?.ids[seq - run.first] === undefined) return undefined;
+    return entries.set(seq, entryOf(run, seq - run.first, false)).get(seq);
+  }
+}
+
+function entryOf({ first, ids, epoch, repeated }: Run, at: number, isAmbiguous: boolean): OwnEntry {
+  // The lines of a repeated bulk append may be from several epochs.
+  const known = repeated === true && at < ids.length - 1 ? undefined : epoch;
+  return { seq: first + at, epoch: known, id: ids[at], isReported: false, isAmbiguous };
+}
+
 export class OwnEntries {
-  private current = new Map<number, OwnEntry>();
-  private previous = new Map<number, OwnEntry>();
+  private current = new Generation();
+  private previous = new Generation();
+  private highestSeq = 0;
 
   /** Records the seqs that an append with these ids is given. Call it before others await `outcome`. */
   track(ids: readonly string[], outcome: Promise<Receipt | BulkReceipt>): void {
@@ -64,17 +103,23 @@ export class OwnEntries {
 
   private record(ids: readonly string[], { seq, epoch, repeated, first = seq, last = seq }: Placement): void {
     if (first === undefined || last !== first + ids.length - 1) return;
-    if (this.current.size >= GENERATION_SIZE) [this.previous, this.current] = [this.current, new Map()];
-    ids.forEach((id, at) => {
-      const earlier = this.find(first + at);
+    if (this.current.size >= GENERATION_SIZE) [this.previous, this.current] = [this.current, new Generation()];
+    const run = { first, ids, epoch, repeated };
+    if (first > this.highestSeq) this.current.runs.push(run);
+    else this.recordEach(run);
+    this.current.size += ids.length;
+    this.highestSeq = Math.max(this.highestSeq, last);
+  }
+
+  private recordEach(run: Run): void {
+    run.ids.forEach((id, at) => {
+      const earlier = this.find(run.first + at);
       const isAmbiguous = earlier !== undefined && (earlier.isAmbiguous || (earlier.id !== id && !earlier.isReported));
-      // The lines of a repeated bulk append may be from several epochs.
-      const known = repeated === true && first + at < last ? undefined : epoch;
-      this.current.set(first + at, { seq: first + at, epoch: known, id, isReported: false, isAmbiguous });
+      this.current.entries.set(run.first + at, entryOf(run, at, isAmbiguous));
     });
   }
 
   private find(seq: number): OwnEntry | undefined {
-    return this.current.get(seq) ?? this.previous.get(seq);
+    return this.current.find(seq) ?? this.previous.find(seq);
   }
 }

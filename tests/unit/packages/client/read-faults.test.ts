@@ -167,6 +167,17 @@ describe('a bare seq', () => {
     expect(await log.waitFor(2)).toMatchObject({ committed: true });
   });
 
+  it('is found in whatever order the receipts arrive, and no seq between them is', async () => {
+    const own = new OwnEntries();
+    for (const first of [2, 9, 5, 12]) {
+      const receipt = Promise.resolve({ first, last: first + 1, count: 2, id: 'x', acks: [], repeated: false });
+      own.track([`${first}`, `${first + 1}`], receipt);
+      await receipt;
+    }
+    const ids = Array.from({ length: 14 }, (_, at) => own.positionOf(at + 1).id ?? '-');
+    expect(ids.join(' ')).toBe('- 2 3 - 5 6 - - 9 10 - 12 13 -');
+  });
+
   it('is remembered for a bounded number of entries', async () => {
     const own = new OwnEntries();
     const count = 65_536;
