@@ -23,6 +23,7 @@ import { budget } from './rows/budget';
 import { consolePage } from './rows/console';
 import { consoleMessages } from './rows/console-messages';
 import { failover } from './rows/failover';
+import { importCpu } from './rows/import';
 import { longLog, start } from './rows/length';
 import { oneClient } from './rows/one-client';
 import { overload } from './rows/overload';
@@ -61,6 +62,7 @@ const NAMED_ROWS: readonly Row[] = [
   retention,
   sizing,
   backup,
+  importCpu,
   consolePage,
   consoleMessages,
   amqpAppends,
