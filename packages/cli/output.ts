@@ -23,12 +23,17 @@ export class Output {
    * @param sentence for a terminal, where the cells alone would be a riddle
    */
   row(value: unknown, cells: readonly (string | number)[], sentence?: string): Promise<void> {
-    if (this.isJson) return this.host.write(`${JSON.stringify(value)}\n`);
+    return this.host.write(this.rowText(value, cells, sentence));
+  }
+
+  /** What `row` writes, for a caller that writes many rows at once. */
+  rowText(value: unknown, cells: readonly (string | number)[], sentence?: string): string {
+    if (this.isJson) return `${JSON.stringify(value)}\n`;
     const texts = cells.map((cell) => inOneLine(String(cell)));
-    if (!this.host.isTerminal) return this.host.write(`${texts.join('\t')}\n`);
-    if (sentence !== undefined) return this.host.write(`${inOneLine(sentence)}\n`);
+    if (!this.host.isTerminal) return `${texts.join('\t')}\n`;
+    if (sentence !== undefined) return `${inOneLine(sentence)}\n`;
     const [first = '', ...others] = texts;
-    return this.host.write(`${[first.padStart(SEQ_WIDTH), ...others].join('  ')}\n`);
+    return `${[first.padStart(SEQ_WIDTH), ...others].join('  ')}\n`;
   }
 
   /** All rows at once, under their titles at a terminal; without titles if they are empty. */

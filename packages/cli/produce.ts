@@ -3,11 +3,14 @@
  * client: the log gets a prefix of the input, in order. The first failure stops the input, and is
  * reported once, with its line and with the number of entries that were stored.
  */
+import { setImmediate } from 'node:timers/promises';
 import type { BulkReceipt, Receipt } from '#client/answers';
+import type { Writer } from '#client/client';
 import { AbortedError, RefusedError, RlogError } from '#client/errors';
-import type { AppendOptions } from '#client/pending-append';
-import { contentLength, type EntryContent } from '#protocol/entry';
+import type { AppendOptions, NewEntry } from '#client/pending-append';
+import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
+import type { Batches } from './input/batches';
 import { InputError } from './input/lines';
 import { EXIT, exitCodeOf, lineOf, messageOf } from './outcome';
 import { inOneLine } from './output';
@@ -27,12 +30,22 @@ export type InputUnit = readonly [InputEntry, ...InputEntry[]];
 
 type Outcome = Receipt | BulkReceipt | Error;
 
+/** A unit that was given to the writer, and is not accounted for yet. */
+interface Sent {
+  readonly unit: InputUnit;
+  readonly length: number;
+  /** Null: it has no answer yet. */
+  outcome: Outcome | null;
+}
+
 interface Job {
   readonly options: Pick<AppendOptions, 'w' | 'timeoutMs'>;
   /** The entries come from an export. */
   readonly importing?: boolean;
-  /** Called in input order, for units of one entry. */
-  readonly onStored?: (receipt: Receipt) => Promise<void>;
+  /** Called before each unit is sent. Null: nothing to wait for; a rejection stops the input. */
+  readonly check?: (unit: InputUnit) => Promise<void> | null;
+  /** Called in input order, with the receipts that have arrived for units of one entry. */
+  readonly onStored?: (receipts: readonly Receipt[]) => Promise<void>;
   /** How to continue. @param line the first one that is not stored; null: unknown */
   readonly advice: (line: number | null, error: RlogError, refused?: InputUnit) => string;
 }
@@ -55,7 +68,7 @@ interface Produced {
 }
 
 /** @throws RlogError when it fails before the first entry is read or sent */
-export function produce(input: AsyncIterable<InputUnit>, context: Context, job: Job): Promise<Produced> {
+export function produce(input: Batches<InputUnit>, context: Context, job: Job): Promise<Produced> {
   return context.host.interruptible((signal) => new Producer(context, job, signal).run(input));
 }
 
@@ -63,9 +76,12 @@ class Producer {
   private readonly counts = { entries: 0, repeated: 0, last: 0 };
   private readonly open = { entries: 0, length: 0 };
   private readonly waits: Waits;
+  /** In input order. `accountAll` runs while there is one. */
+  private readonly sent: Sent[] = [];
   /** Settles once every entry that was sent has been accounted for. */
   private accounted: Promise<void> = Promise.resolve();
   private onRoom: () => void = () => undefined;
+  private onAnswer: () => void = () => undefined;
   private readonly stop = new AbortController();
   private lastSentLine = 0;
   private failure: Failure | null = null;
@@ -80,7 +96,7 @@ class Producer {
     this.waits = new Waits(context);
   }
 
-  async run(input: AsyncIterable<InputUnit>): Promise<Produced> {
+  async run(input: Batches<InputUnit>): Promise<Produced> {
     // A failure or an interrupt must not wait for the next line of an idle pipe.
     const stopped = new Promise<never>((_, reject) => {
       this.stop.signal.addEventListener('abort', () => reject(this.stop.signal.reason as Error));
@@ -96,54 +112,96 @@ class Producer {
     return { ...this.counts, code: this.failure === null ? EXIT.done : this.report(this.failure) };
   }
 
-  private async send(input: AsyncIterable<InputUnit>): Promise<void> {
+  private async send(input: Batches<InputUnit>): Promise<void> {
     const { log, urls, connect, bulkRetryMs } = this.context;
-    const options = { ...this.job.options, signal: this.interrupt };
     const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
-    for await (const unit of input) {
-      // The long retry budget is for failovers; a wrong address should fail quickly.
-      if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });
-      if (this.stop.signal.aborted) return;
-      const { line: _, message, ...fields } = unit[0];
-      const append =
-        unit.length === 1
-          ? writer.append(message, { ...options, ...fields })
-          : writer.appendMany(
-              unit.map(({ line: _, ...entry }) => entry),
-              options,
-            );
-      const outcome: Promise<Outcome> = append.catch((error: unknown) => error as Error);
-      this.lastSentLine = lastLineOf(unit);
-      this.open.entries += unit.length;
-      this.open.length += lengthOf(unit);
-      this.accounted = this.accounted.then(async () => this.account(unit, await this.waits.explained(outcome)));
-      this.accounted.catch((error: unknown) => this.stop.abort(error));
-      while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
-        await new Promise<void>((resolve) => {
-          this.onRoom = resolve;
-        });
+    for await (const batch of input)
+      for (const unit of batch) {
+        const checked = this.job.check?.(unit) ?? null;
+        if (checked !== null) await checked;
+        // The long retry budget is for failovers; a wrong address should fail quickly.
+        if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });
+        if (this.stop.signal.aborted) return;
+        this.track(unit, this.append(unit, writer));
+        while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
+          await new Promise<void>((resolve) => {
+            this.onRoom = resolve;
+          });
+      }
+  }
+
+  private append(unit: InputUnit, writer: Writer): Promise<Receipt | BulkReceipt> {
+    const { w, timeoutMs } = this.job.options;
+    const signal = this.interrupt;
+    if (unit.length > 1) return writer.appendMany(unit.map(withoutLine), { w, timeoutMs, signal });
+    const { id, stream, type, headers, position, message, expectedVersion } = unit[0];
+    const options = { w, timeoutMs, signal, id, stream, type, headers, position, expectedVersion };
+    return writer.append(message, options satisfies EveryField<Omit<AppendOptions, 'expectedSeq'>>);
+  }
+
+  private track(unit: InputUnit, append: Promise<Receipt | BulkReceipt>): void {
+    const sent: Sent = { unit, length: lengthOf(unit), outcome: null };
+    const settle = (outcome: Outcome): void => {
+      sent.outcome = outcome;
+      if (sent === this.sent[0]) this.onAnswer();
+    };
+    append.then(settle, settle);
+    this.lastSentLine = lastLineOf(unit);
+    this.open.entries += unit.length;
+    this.open.length += sent.length;
+    if (this.sent.push(sent) > 1) return;
+    this.accounted = this.accountAll();
+    this.accounted.catch((error: unknown) => this.stop.abort(error));
+  }
+
+  /** Takes the answers that arrive together in one go, so that a line costs no timer and no write. */
+  private async accountAll(): Promise<void> {
+    const { sent } = this;
+    while (sent.length > 0) {
+      if (sent[0]?.outcome === null)
+        await this.waits.explained(
+          new Promise<void>((resolve) => {
+            this.onAnswer = resolve;
+          }),
+        );
+      await setImmediate();
+      const end = sent.findIndex(({ outcome }) => outcome === null);
+      const answered = sent.slice(0, end < 0 ? sent.length : end);
+      await this.account(answered);
+      sent.splice(0, answered.length);
+      for (const { unit, length } of answered) {
+        this.open.entries -= unit.length;
+        this.open.length -= length;
+      }
+      this.onRoom();
     }
   }
 
-  private async account(unit: InputUnit, outcome: Outcome): Promise<void> {
-    if (outcome instanceof RlogError) {
-      this.failure ??= { line: unit[0].line, error: outcome, unit };
-      this.stop.abort(outcome);
-    } else if (!('acks' in outcome)) throw outcome;
-    else if (this.failure === null) await this.count(outcome, unit.length);
-    if (this.failure !== null && mayBeStored(outcome, this.failure.error)) this.doubtfulLine = lastLineOf(unit);
-    this.open.entries -= unit.length;
-    this.open.length -= lengthOf(unit);
-    this.onRoom();
+  private async account(answered: readonly Sent[]): Promise<void> {
+    const end = this.failure === null ? answered.findIndex(({ outcome }) => !isReceipt(outcome)) : 0;
+    const stored = end < 0 ? answered : answered.slice(0, end);
+    if (stored.length > 0) await this.count(stored);
+    for (const { unit, outcome } of answered.slice(stored.length)) {
+      if (outcome instanceof RlogError) {
+        this.failure ??= { line: unit[0].line, error: outcome, unit };
+        this.stop.abort(outcome);
+      } else if (!isReceipt(outcome)) throw outcome as Error;
+      if (this.failure !== null && mayBeStored(outcome, this.failure.error)) this.doubtfulLine = lastLineOf(unit);
+    }
   }
 
-  private async count(receipt: Receipt | BulkReceipt, entries: number): Promise<void> {
+  private async count(stored: readonly Sent[]): Promise<void> {
     const { counts } = this;
-    counts.entries += entries;
-    if (receipt.repeated === true) counts.repeated += entries;
-    counts.last = Math.max(counts.last, 'last' in receipt ? receipt.last : receipt.seq);
+    const singles: Receipt[] = [];
+    for (const { unit, outcome } of stored) {
+      const receipt = outcome as Receipt | BulkReceipt;
+      counts.entries += unit.length;
+      if (receipt.repeated === true) counts.repeated += unit.length;
+      counts.last = Math.max(counts.last, 'last' in receipt ? receipt.last : receipt.seq);
+      if ('seq' in receipt) singles.push(receipt);
+    }
     // A receipt that cannot be printed stops the input; the entries in flight still count.
-    if ('seq' in receipt) await this.job.onStored?.(receipt).catch((error: unknown) => this.stop.abort(error));
+    if (singles.length > 0) await this.job.onStored?.(singles).catch((error: unknown) => this.stop.abort(error));
     this.context.host.progress(`${counts.entries} entries stored`);
   }
 
@@ -179,6 +237,16 @@ class Producer {
     // Exit code 4 promises that nothing was stored.
     return !isExact || (code === EXIT.unreachable && entries > 0) ? EXIT.unknown : code;
   }
+}
+
+/** Lists the fields, because a rest pattern takes several times as long. */
+export function withoutLine(entry: InputEntry): NewEntry {
+  const { id, stream, type, headers, position, message, expectedVersion } = entry;
+  return { id, stream, type, headers, position, message, expectedVersion } satisfies EveryField<NewEntry>;
+}
+
+function isReceipt(outcome: Outcome | null): outcome is Receipt | BulkReceipt {
+  return outcome !== null && 'acks' in outcome && !(outcome instanceof RlogError);
 }
 
 function lastLineOf(unit: InputUnit): number {

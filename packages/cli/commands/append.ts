@@ -8,10 +8,11 @@ import { CONCERN, type Context, defineCommand, given, numberField } from '../com
 import { type EntryFields, FIELD_OPTIONS, fieldsIn, fieldsOfLine } from '../entry-options';
 import { bytesFrom } from '../files/source';
 import { checkEncoding } from '../input/argument';
-import { linesIn } from '../input/lines';
+import { mapBatches } from '../input/batches';
+import { type Line, linesIn } from '../input/lines';
 import { PendingUnit } from '../input/pending-unit';
 import { EXIT, exitCodeOf, lineOf, WrongUse } from '../outcome';
-import { type InputUnit, produce } from '../produce';
+import { type InputEntry, type InputUnit, produce, withoutLine } from '../produce';
 import { Waits } from '../waits';
 
 const ONE_MESSAGE = 'one message at most: put it in quotes';
@@ -72,7 +73,7 @@ async function appendOne(
     return new Waits(context).explained(log.append(message, { ...options, ...given({ id }), signal }), given({ id }));
   };
   try {
-    await report(await host.interruptible(append), context);
+    await report([await host.interruptible(append)], context);
     return EXIT.done;
   } catch (error) {
     if (!(error instanceof RlogError)) throw error;
@@ -91,12 +92,17 @@ function complain(error: RlogError, { host, output }: Context): void {
   host.complain(needsHint ? `${line.replace(/\.$/, '')}. ${hint}` : line);
 }
 
-function report(receipt: Receipt, { output }: Context): Promise<void> {
+function report(receipts: readonly Receipt[], context: Context): Promise<void> {
+  const text = receipts.map((receipt) => rowOf(receipt, context)).join('');
+  return context.host.write(text).catch(asStored(receipts.slice(0, 1).map(({ id }) => id)));
+}
+
+function rowOf(receipt: Receipt, { output }: Context): string {
   const { seq, acks, stream, version } = receipt;
   const fate = receipt.trimmed ? 'was appended before, and trimmed since' : `is on ${acks.join(', ')}`;
   const cells = [seq, acks.join(','), ...(version === undefined ? [] : [version])];
   const place = version === undefined ? '' : `, version ${version} of ${stream},`;
-  return output.row(receipt, cells, `Entry ${seq}${place} ${fate}.`).catch(asStored([receipt.id]));
+  return output.rowText(receipt, cells, `Entry ${seq}${place} ${fate}.`);
 }
 
 /** A receipt that cannot be printed must not look like a refused append. */
@@ -109,12 +115,8 @@ function asStored(ids: readonly string[]): (error: unknown) => never {
 async function appendAll(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
   const { host, log, output } = context;
   const unit = new PendingUnit();
-  for await (const { line, text } of linesIn(bytesFrom('-', host)))
-    unit.add({ line, ...fieldsOfLine(fields, line), message: text });
-  const messages = unit
-    .take()
-    .flat()
-    .map(({ line: _, ...entry }) => entry);
+  for await (const lines of linesIn(bytesFrom('-', host))) for (const line of lines) unit.add(entryOf(line, fields));
+  const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options));
   const { first, last, acks } = receipt;
@@ -129,16 +131,18 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
 }
 
 async function appendLines(fields: EntryFields, options: AppendOptions, context: Context): Promise<number> {
-  async function* entries(): AsyncGenerator<InputUnit> {
-    for await (const { line, text } of linesIn(bytesFrom('-', context.host)))
-      yield [{ line, ...fieldsOfLine(fields, line), message: text }];
-  }
-  const { code } = await produce(entries(), context, {
+  const units = mapBatches(linesIn(bytesFrom('-', context.host)), (line): InputUnit => [entryOf(line, fields)]);
+  const { code } = await produce(units, context, {
     options,
-    onStored: (receipt) => report(receipt, context),
+    onStored: (receipts) => report(receipts, context),
     advice: (line) => adviceFor(line, fields),
   });
   return code;
+}
+
+function entryOf({ line, text }: Line, fields: EntryFields): InputEntry {
+  const { stream, type, headers, expectedVersion } = fieldsOfLine(fields, line);
+  return { line, stream, type, headers, expectedVersion, message: text };
 }
 
 function adviceFor(line: number | null, { stream, expectedVersion }: EntryFields): string {

@@ -5,6 +5,7 @@ import { isPlainContent } from '#protocol/entry';
 import { CONFIRM_MS } from '../backup/remote';
 import { CONCERN, type Context, defineCommand, given } from '../command';
 import { bytesFrom } from '../files/source';
+import { type Batches, mapBatches } from '../input/batches';
 import type { Bytes } from '../input/encoding';
 import { type Changes, type ExportedEntry, exportedEntryIn } from '../input/exported-entry';
 import { jsonValuesIn } from '../input/json-values';
@@ -41,9 +42,10 @@ Example:
     const ended = new AbortController();
     const input = bytesFrom(path, context.host, ended.signal);
     const units = unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
-    const { code, entries, repeated, last } = await produce(withFormatCheck(units, context), context, {
+    const { code, entries, repeated, last } = await produce(units, context, {
       options: given({ w: values['--w'] }),
       importing: true,
+      check: formatCheck(context),
       advice: (_, error, unit) => adviceFor(error, unit),
     }).finally(() => ended.abort());
     if (code !== EXIT.done) return code;
@@ -65,9 +67,9 @@ function adviceFor(error: RlogError, unit: InputUnit | undefined): string {
   return 'Running the import again is safe: it skips the entries that are stored.';
 }
 
-async function* entriesIn(input: Bytes, changes: Changes, { host }: Context): AsyncGenerator<ExportedEntry> {
+function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
   let isFirst = true;
-  for await (const value of jsonValuesIn(input)) {
+  return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes);
     const { seq = 1, part } = exported;
     if (isFirst && seq > 1)
@@ -77,22 +79,20 @@ async function* entriesIn(input: Bytes, changes: Changes, { host }: Context): As
         `The input begins inside an atomic append, and lacks the first ${part[0] - 1} of its ${part[1]} entries.`,
       );
     isFirst = false;
-    yield exported;
-  }
+    return exported;
+  });
 }
 
 /** A log of format 2 would accept a unit of plain entries, but would not keep it atomic. */
-async function* withFormatCheck(units: AsyncIterable<InputUnit>, context: Context): AsyncGenerator<InputUnit> {
+function formatCheck(context: Context): (unit: InputUnit) => Promise<void> | null {
   let isUpgraded = false;
-  for await (const unit of units) {
-    if (!isUpgraded && (unit.length > 1 || !isPlainContent(unit[0]))) {
-      isUpgraded = await hasFormat3(context);
-      const what = unit.length > 1 ? 'begins an atomic append' : 'has a stream, a type or headers';
-      if (!isUpgraded)
-        throw new InputError(unit[0].line, `${what}, which a log of format 2 cannot keep: run rlog upgrade first`);
-    }
-    yield unit;
-  }
+  const check = async (unit: InputUnit): Promise<void> => {
+    isUpgraded = await hasFormat3(context);
+    const what = unit.length > 1 ? 'begins an atomic append' : 'has a stream, a type or headers';
+    if (!isUpgraded)
+      throw new InputError(unit[0].line, `${what}, which a log of format 2 cannot keep: run rlog upgrade first`);
+  };
+  return (unit) => (isUpgraded || (unit.length === 1 && isPlainContent(unit[0])) ? null : check(unit));
 }
 
 async function hasFormat3(context: Context): Promise<boolean> {

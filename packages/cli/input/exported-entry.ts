@@ -1,6 +1,6 @@
 /** Validates one value of an export, and turns it into the entry that `rlog import` appends. */
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
-import { contentOf, type Entry, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
+import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
 import type { InputEntry } from '../produce';
 import { InputError, type Line } from './lines';
 
@@ -17,34 +17,33 @@ export interface Changes {
   readonly renumber: boolean;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+type Fields = Record<string, unknown>;
 
 const SINGLE: Part = [1, 1];
 
 /** The exported version becomes a condition, so the master refuses to give another. @throws InputError */
 export function exportedEntryIn(value: Line, { dropPositions, renumber }: Changes): ExportedEntry {
   const { line } = value;
+  const fields = objectIn(value);
   // jq and data frames write null for an absent field.
-  const { position, ...fields } = Object.fromEntries(
-    Object.entries(objectIn(value)).filter(([, field]) => field !== null),
-  );
+  for (const name in fields) if (fields[name] === null) fields[name] = undefined;
+  const { position } = fields;
+  if (position !== undefined) fields.position = undefined;
   const faults = faultsOf(fields);
   if (faults.length > 0) {
     const hint = 'to store each line as a message, use rlog append < FILE';
     throw new InputError(line, `is not an exported entry: ${faults.join(', ')}; ${hint}`);
   }
   const exported = fields as unknown as Entry & NewEntry;
-  const { id, seq, stream, version, part = SINGLE } = exported;
+  const { id, seq, stream, version, type, headers, message, part = SINGLE } = exported;
   if (stream !== undefined && position !== undefined && !dropPositions) {
     const hint = 'add --drop-positions, or use rlog backup and rlog restore to keep positions';
     throw new InputError(line, `holds a position of the consumer "${stream}", but an import changes seqs: ${hint}`);
   }
   const before = stream === undefined || version === undefined ? exported.expectedVersion : version - 1;
-  return {
-    entry: { line, id, ...contentOf(exported), expectedVersion: renumber ? undefined : before },
-    seq: isOrdinal(seq) ? seq : undefined,
-    part,
-  };
+  const expectedVersion = renumber ? undefined : before;
+  const entry = { line, id, stream, type, headers, position: undefined, message, expectedVersion };
+  return { entry: entry satisfies EveryField<InputEntry>, seq: isOrdinal(seq) ? seq : undefined, part };
 }
 
 function faultsOf(fields: Fields): string[] {

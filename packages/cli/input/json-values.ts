@@ -3,23 +3,44 @@
  * `jq` writes them, or the elements of arrays as `GET /messages` returns them. It only finds where
  * each value ends and on which line it begins; `JSON.parse` validates it.
  */
+import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
 import { InputError, LINE_FEED, type Line, PendingText } from './lines';
 
 /** The largest message, 2.5 MiB, takes 15 MiB if every character is escaped. */
 const VALUE_MIB_MAX = 16;
 
-const bytesOf = (characters: string): ReadonlySet<number> => new Set(Buffer.from(characters));
+/** A table with 1 at each of their bytes. */
+function bytesOf(characters: string): Uint8Array {
+  const table = new Uint8Array(256);
+  for (const byte of Buffer.from(characters)) table[byte] = 1;
+  return table;
+}
+
 /** White space, and the byte order mark of concatenated files. */
 const BLANK = bytesOf(' \t\r\n\ufeff');
 const BEFORE_VALUE = bytesOf(':,[');
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 
 /** @throws InputError */
-export async function* jsonValuesIn(input: Bytes): AsyncGenerator<Line> {
+export async function* jsonValuesIn(input: Bytes): Batches<Line> {
   const splitter = new Splitter();
-  for await (const chunk of asUtf8(input)) yield* splitter.split(chunk);
-  yield* splitter.end();
+  for await (const chunk of asUtf8(input)) yield splitter.split(chunk);
+  yield splitter.end();
+}
+
+/** Within a string: the next place whose byte can change the state, or the last place of the chunk. */
+function skipText(chunk: Uint8Array, from: number): number {
+  const last = chunk.length - 1;
+  let at = from;
+  for (; at < last; at += 1) {
+    const byte = chunk[at];
+    if (byte === QUOTE || byte === LINE_FEED) break;
+    if (byte !== BACKSLASH) continue;
+    if (at + 1 === last || chunk[at + 1] === LINE_FEED) break;
+    at += 1;
+  }
+  return at;
 }
 
 class Splitter {
@@ -35,17 +56,7 @@ class Splitter {
   private previous = 0;
 
   *split(chunk: Uint8Array): Generator<Line> {
-    let from = 0;
-    for (let at = 0; at < chunk.length; at += 1) {
-      const byte = chunk[at] as number;
-      if (!this.isInValue && this.beginsValue(byte)) from = at;
-      if (byte === LINE_FEED) this.line += 1;
-      if (!this.isInValue || !this.endsValue(byte)) continue;
-      this.isInValue = false;
-      this.pending.add(chunk.subarray(from, byte === LINE_FEED || byte === COMMA ? at : at + 1));
-      yield this.pending.take();
-    }
-    if (this.isInValue) this.pending.add(chunk.subarray(from));
+    for (let at = this.collect(chunk, 0); at >= 0; at = this.collect(chunk, at)) yield this.pending.take();
   }
 
   *end(): Generator<Line> {
@@ -53,8 +64,25 @@ class Splitter {
     if (this.isInArray) throw new InputError(this.line, 'ends the input inside a JSON array: the input is truncated');
   }
 
+  /** Collects up to the end of the next value. @returns the place behind it; -1: the chunk ended first */
+  private collect(chunk: Uint8Array, start: number): number {
+    let from = start;
+    for (let at = start; at < chunk.length; at += 1) {
+      if (this.isInValue && this.isInString && !this.isEscaped) at = skipText(chunk, at);
+      const byte = chunk[at] as number;
+      if (!this.isInValue && this.beginsValue(byte)) from = at;
+      if (byte === LINE_FEED) this.line += 1;
+      if (!this.isInValue || !this.endsValue(byte)) continue;
+      this.isInValue = false;
+      this.pending.add(chunk.subarray(from, byte === LINE_FEED || byte === COMMA ? at : at + 1));
+      return at + 1;
+    }
+    if (this.isInValue) this.pending.add(chunk.subarray(from));
+    return -1;
+  }
+
   private beginsValue(byte: number): boolean {
-    if (BLANK.has(byte) || byte === COMMA) return false;
+    if (BLANK[byte] === 1 || byte === COMMA) return false;
     if (byte === (this.isInArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInArray = !this.isInArray;
     else this.isInValue = true;
     this.pending.line = this.line;
@@ -69,8 +97,8 @@ class Splitter {
       return byte === LINE_FEED;
     }
     // Without this check, an NDJSON line that lacks its "}" would swallow all later lines.
-    if (byte === OPEN_OBJECT && this.depth > 0 && !BEFORE_VALUE.has(this.previous)) return true;
-    if (!BLANK.has(byte)) this.previous = byte;
+    if (byte === OPEN_OBJECT && this.depth > 0 && BEFORE_VALUE[this.previous] === 0) return true;
+    if (BLANK[byte] === 0) this.previous = byte;
     if (byte === QUOTE) this.isInString = true;
     else if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) this.depth += 1;
     else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {

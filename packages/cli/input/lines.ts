@@ -3,6 +3,7 @@
  * a line at U+2028 and U+2029, which a message may hold, and it replaces invalid UTF-8.
  */
 import { RlogError } from '#client/errors';
+import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
 
 export const LINE_FEED = 0x0a;
@@ -25,23 +26,25 @@ export class InputError extends RlogError {
 }
 
 /** Yields each line without its end, LF or CRLF. @throws InputError */
-export async function* linesIn(input: Bytes): AsyncGenerator<Line> {
+export async function* linesIn(input: Bytes): Batches<Line> {
   const pending = new PendingText(LINE_MIB_MAX);
-  for await (const chunk of asUtf8(input)) {
-    let from = 0;
-    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, from)) {
-      pending.add(chunk.subarray(from, end));
-      yield pending.take();
-      pending.line += 1;
-      from = end + 1;
-    }
-    pending.add(chunk.subarray(from));
-  }
+  for await (const chunk of asUtf8(input)) yield linesEndingIn(chunk, pending);
   if (pending.isEmpty) return;
   const last = pending.take();
   if (last.line === 1 && last.text.includes('\r'))
     throw new InputError(1, "is the whole input, whose line ends are CR alone: convert them with tr '\\r' '\\n'");
-  yield last;
+  yield [last];
+}
+
+function* linesEndingIn(chunk: Uint8Array, pending: PendingText): Generator<Line> {
+  let from = 0;
+  for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, from)) {
+    pending.add(chunk.subarray(from, end));
+    yield pending.take();
+    pending.line += 1;
+    from = end + 1;
+  }
+  pending.add(chunk.subarray(from));
 }
 
 /** Also drops a byte order mark at the start of a line, which concatenated files have. */
@@ -52,6 +55,17 @@ const WIDE_CHARACTERS = /^\0{0,3}[^\0]\0{1,3}(?:[^\0]\0|$)/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the high bytes of the characters
 const WIDE_RUN = /^[\0\x03-\x06]?(?:[^\0-\x06][\0\x03-\x06]){4}/;
 const GZIP = '\x1f\x8b';
+/** `GZIP` and `WIDE_RUN` have a control character, a byte below this one, among their first two. */
+const SPACE = 0x20;
+
+/** @throws InputError */
+function checkStart(bytes: Uint8Array, line: number): void {
+  if (line > 1 && (bytes[0] ?? 0) >= SPACE && (bytes[1] ?? 0) >= SPACE) return;
+  const start = String.fromCharCode(...bytes.subarray(0, 16));
+  if (start.startsWith(GZIP)) throw new InputError(line, 'is compressed: pipe the input through gunzip');
+  if (WIDE_RUN.test(start) || (line === 1 && WIDE_CHARACTERS.test(start)))
+    throw new InputError(line, 'looks like UTF-16 without a byte order mark, or UTF-32: convert the input to UTF-8');
+}
 
 /** Collects the bytes of one line or JSON value across chunks. */
 export class PendingText {
@@ -76,15 +90,13 @@ export class PendingText {
   /** @throws InputError */
   take(): Line {
     const { line } = this;
-    const bytes = Buffer.concat(this.parts);
+    const bytes = this.parts.length === 1 ? (this.parts[0] as Uint8Array) : Buffer.concat(this.parts);
     this.parts = [];
     this.size = 0;
-    const start = bytes.toString('latin1', 0, 16);
-    if (start.startsWith(GZIP)) throw new InputError(line, 'is compressed: pipe the input through gunzip');
-    if (WIDE_RUN.test(start) || (line === 1 && WIDE_CHARACTERS.test(start)))
-      throw new InputError(line, 'looks like UTF-16 without a byte order mark, or UTF-32: convert the input to UTF-8');
+    checkStart(bytes, line);
     try {
-      return { line, text: decoder.decode(bytes).replace(/\r$/, '') };
+      const text = decoder.decode(bytes);
+      return { line, text: text.endsWith('\r') ? text.slice(0, -1) : text };
     } catch {
       throw new InputError(line, 'is not UTF-8: convert the input, for example with iconv -f WINDOWS-1252 -t UTF-8');
     }

@@ -1,5 +1,6 @@
 /** Collects the entries of one atomic append, within limits, in their shortest form. */
 import { getHeapStatistics } from 'node:v8';
+import { contentLength } from '#protocol/entry';
 import { sizeOf } from '../output';
 import type { InputEntry, InputUnit } from '../produce';
 import { InputError } from './lines';
@@ -9,9 +10,14 @@ const ENTRIES_MAX = 100_000;
 /** A request is one string, which V8 limits to 512 MiB, and sending it takes several copies. */
 const BYTES_MAX = Math.min(500 * 2 ** 20, getHeapStatistics().heap_size_limit / 12);
 
+/** Of a line: its names, punctuation and numbers; and of one character, as `\u0000`. */
+const FRAME_BYTES_MAX = 200;
+const ESCAPED_BYTES_MAX = 6;
+
 export class PendingUnit {
   private entries: InputEntry[] = [];
-  private bytes = 0;
+  /** The exact size of the first entries, and an upper bound for the others, which is cheaper. */
+  private size = { entries: 0, bytes: 0, othersMax: 0 };
   /** The version of each stream after the entries so far, where a condition has fixed it. */
   private readonly versions = new Map<string, number>();
 
@@ -22,10 +28,9 @@ export class PendingUnit {
     const entry = this.withoutImpliedVersion(given);
     const { line } = this.entries[0] ?? entry;
     this.entries.push(entry);
-    this.bytes += requestBytes([entry]);
     if (this.entries.length > ENTRIES_MAX)
       throw new InputError(line, `begins an atomic append of over ${ENTRIES_MAX} entries, which no log accepts`);
-    if (this.bytes > this.bytesMax)
+    if (this.isTooLargeWith(entry))
       throw new InputError(
         line,
         `begins an atomic append of over ${sizeOf(this.bytesMax)}: split it, or raise --max-old-space-size in NODE_OPTIONS (for up to 500 MiB)`,
@@ -36,9 +41,18 @@ export class PendingUnit {
   take(): [InputUnit] | [] {
     const [first, ...others] = this.entries;
     this.entries = [];
-    this.bytes = 0;
+    this.size = { entries: 0, bytes: 0, othersMax: 0 };
     this.versions.clear();
     return first === undefined ? [] : [[first, ...others]];
+  }
+
+  private isTooLargeWith(added: InputEntry): boolean {
+    const { size, entries, bytesMax } = this;
+    size.othersMax += FRAME_BYTES_MAX + ESCAPED_BYTES_MAX * (contentLength(added) + (added.id?.length ?? 0));
+    if (size.bytes + size.othersMax <= bytesMax) return false;
+    const bytes = size.bytes + requestBytes(entries.slice(size.entries));
+    this.size = { entries: entries.length, bytes, othersMax: 0 };
+    return bytes > bytesMax;
   }
 
   /** Nothing can come between the entries, so one condition for each stream is enough. */

@@ -3,6 +3,7 @@
  * its last entry is read, so a truncated input stores nothing of it.
  */
 import type { InputUnit } from '../produce';
+import type { Batches } from './batches';
 import type { ExportedEntry } from './exported-entry';
 import { InputError } from './lines';
 import { PendingUnit } from './pending-unit';
@@ -14,22 +15,25 @@ const HINT = 'if it was filtered on purpose, as by export --stream, add --allow-
  * @param allowPartial any unit may lack entries; the remaining ones form a unit
  * @throws InputError
  */
-export async function* unitsIn(input: AsyncIterable<ExportedEntry>, allowPartial: boolean): AsyncGenerator<InputUnit> {
+export async function* unitsIn(input: Batches<ExportedEntry>, allowPartial: boolean): Batches<InputUnit> {
   const unit = new PendingUnit();
-  let previous: ExportedEntry | null = null;
-  for await (const next of input) {
-    if (previous !== null && !allowPartial) checkFollows(next, previous);
-    if (previous !== null && !endsUnit(previous) && !isSameUnit(next, previous)) yield* unit.take();
-    previous = next;
-    if (next.part[1] === 1) yield [next.entry];
-    else {
-      unit.add(next.entry);
-      if (endsUnit(next)) yield* unit.take();
+  let previous = null as ExportedEntry | null;
+  function* unitsEndingIn(batch: Iterable<ExportedEntry>): Generator<InputUnit> {
+    for (const next of batch) {
+      if (previous !== null && !allowPartial) checkFollows(next, previous);
+      if (previous !== null && !endsUnit(previous) && !isSameUnit(next, previous)) yield* unit.take();
+      previous = next;
+      if (next.part[1] === 1) yield [next.entry];
+      else {
+        unit.add(next.entry);
+        if (endsUnit(next)) yield* unit.take();
+      }
     }
   }
+  for await (const batch of input) yield unitsEndingIn(batch);
   if (previous === null || endsUnit(previous)) return;
   if (!allowPartial) throw incomplete(previous, 'but the input ends there');
-  yield* unit.take();
+  yield unit.take();
 }
 
 function checkFollows(next: ExportedEntry, previous: ExportedEntry): void {

@@ -39,6 +39,17 @@ describe.each([
     expect(stored()).toEqual(MESSAGES);
   });
 
+  it('sets no timer for each line', async () => {
+    const timers = jest.spyOn(globalThis, 'setTimeout');
+    try {
+      await run([command], { input: MESSAGES.map(lineOf) });
+      expect(stored()).toEqual(MESSAGES);
+      expect(timers.mock.calls.length).toBeLessThan(MESSAGES.length / 10);
+    } finally {
+      timers.mockRestore();
+    }
+  });
+
   it('stops at a refused line, and names it, the cause and the count', async () => {
     const { code, complaints } = await run([command], { input: MESSAGES.with(76, TOO_LARGE).map(lineOf) });
     expect(complaints).toMatch(/^rlog: line 77: .*\(413\); 76 entries were stored, and the input stopped there.*\n$/);

@@ -13,7 +13,8 @@ describe.each([1, 2, 3, 1_000])('in chunks of %i bytes', (size) => {
     );
     const found: string[] = [];
     try {
-      for await (const { line, text } of split(Readable.from(chunks))) found.push(`${line} ${text}`);
+      for await (const batch of split(Readable.from(chunks)))
+        for (const { line, text } of batch) found.push(`${line} ${text}`);
     } catch (error) {
       found.push((error as Error).message);
     }
@@ -72,5 +73,9 @@ test('an endless line is refused', async () => {
   async function* endless() {
     for (;;) yield chunk;
   }
-  await expect(linesIn(endless()).next()).rejects.toThrow('line 1 is too long');
+  const first = async () => {
+    for await (const batch of linesIn(endless())) for (const line of batch) return line;
+    return null;
+  };
+  await expect(first()).rejects.toThrow('line 1 is too long');
 });

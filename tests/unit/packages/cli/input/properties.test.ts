@@ -20,7 +20,7 @@ async function read(split, bytes, chunkSizes) {
     chunks.push(bytes.subarray(at, at + chunkSizes[chunks.length % chunkSizes.length]));
   const found = [];
   try {
-    for await (const item of split(Readable.from(chunks))) found.push(item);
+    for await (const batch of split(Readable.from(chunks))) for (const item of batch) found.push(item);
   } catch (error) {
     if (!(error instanceof InputError)) throw error;
     found.push(error.message);

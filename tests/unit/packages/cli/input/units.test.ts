@@ -8,12 +8,13 @@ async function grouped(input, allowPartial) {
     for (const [at, word] of input.split(' ').entries()) {
       const [seq, ...part] = word.split(/[:/]/).map(Number);
       const text = JSON.stringify({ seq, id: String(seq), part: part.length > 0 ? part : null, message: '' });
-      yield exportedEntryIn({ line: at + 1, text }, {});
+      yield [exportedEntryIn({ line: at + 1, text }, {})];
     }
   }
   const found = [];
   try {
-    for await (const unit of unitsIn(entries(), allowPartial)) found.push(unit.map(({ id }) => id).join('+'));
+    for await (const units of unitsIn(entries(), allowPartial))
+      for (const unit of units) found.push(unit.map(({ id }) => id).join('+'));
   } catch (error) {
     found.push(error.message);
   }
@@ -54,4 +55,11 @@ test.each([
   const unit = new PendingUnit(bytesMax);
   for (let at = 0; at < count; at += 1) unit.add({ line: 5 + at, message: 'x' });
   expect(() => unit.add({ line: 5 + count, message: 'x' })).toThrow(`line 5 begins an atomic append of over ${limit}`);
+});
+
+test('a unit is measured with its escapes', () => {
+  const unit = new PendingUnit(1_024);
+  unit.add({ line: 1, message: 'x'.repeat(100) });
+  unit.add({ line: 2, message: '\0'.repeat(149) });
+  expect(() => unit.add({ line: 3, message: '' })).toThrow('line 1 begins an atomic append of over 1 KiB');
 });
