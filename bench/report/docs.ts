@@ -46,7 +46,12 @@ export function writeDocs(
   const pictures = plots.map(([name, { title }]) => `![${title}](images/bench-${name}.svg)`).join('\n');
   const budget = run.budgets === undefined ? [] : [budgetTable(run.budgets, saved?.budgets)];
   const marks = rows.length === 0 ? ROWS_PLACE : rows.every((row) => row === 'soak') ? SOAK_PLACE : NAMED_PLACE;
-  replace(join(root, 'docs', 'performance.md'), marks, [factsOf(run), resultsTable(run.rows), ...budget, pictures]);
+  replace(join(root, 'docs', 'performance.md'), marks, [
+    factsOf(run),
+    resultsTable(run.rows.filter(isOwnFigure)),
+    ...budget,
+    pictures,
+  ]);
 }
 
 /** Every plot of a run, by the name of its file. */
@@ -93,9 +98,17 @@ function factsOf(run: Run | HostsRun): string {
   return `${setup}\nSystem load was ${load[0]} before the ${isQuick ? 'quick run' : 'run'} and ${load[1]} after it.`;
 }
 
+/** The comparison with peers gives these rates, and each figure stands once. Latency and CPU time stay. */
+const COMPARED_RATES = ['single', 'bulk'];
+const SEE_COMPARISON = 'in the comparison';
+
+function isOwnFigure({ id }: RowResult): boolean {
+  return id !== 'batched';
+}
+
 const COLUMNS: readonly (readonly [title: string, cell: (row: RowResult) => string])[] = [
   ['Measurement', ({ title }) => title],
-  ['Result', ({ value, unit }) => `${shown(value)} ${unit}`],
+  ['Result', ({ id, value, unit }) => (COMPARED_RATES.includes(id) ? SEE_COMPARISON : `${shown(value)} ${unit}`)],
   ['Baseline', ({ limit }) => (limit === undefined ? '' : `${limit.what}: ${shown(limit.value)}`)],
   ['Ratio', ({ limit, ratio }) => (limit === undefined || ratio === undefined ? '' : ratio.toFixed(2))],
   ['p50 / p99 / p99.9 ms', ({ latencyMs: ms }) => (ms === undefined ? '' : `${ms.p50} / ${ms.p99} / ${ms.p999}`)],

@@ -31,3 +31,20 @@ test.each([
     rmSync(root, { recursive: true });
   }
 });
+
+test('rates that the comparison with peers gives are not written a second time', () => {
+  const root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
+  const path = join(root, 'docs/performance.md');
+  const rows = ['single', 'batched'].map((id) => ({ id, title: id, value: 1234, unit: '/s', cpuMicros: 56 }));
+  const facts = { at: '2026-01-02T03:04Z', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
+  try {
+    mkdirSync(join(root, 'docs'));
+    writeFileSync(path, PAGE);
+    writeDocs({ ...facts, load: [0.1, 2], rows, series: [] }, null, { root, rows: [] });
+    const written = /<!-- measured:.*<!-- \/measured /s.exec(readFileSync(path, 'utf8'))?.[0];
+    expect(written).toMatch(/\| single +\| in the comparison \| 56 µs/);
+    expect(written).not.toMatch(/batched|1,234/);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
