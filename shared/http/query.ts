@@ -4,7 +4,7 @@
  * meant, and so is a parameter that is not known.
  */
 import type Router from '@koa/router';
-import type { Middleware } from 'koa';
+import type { Context, Middleware } from 'koa';
 import { z } from 'zod';
 import { idFault } from '#protocol/entry';
 import { invalidRequest, type RequestFault, sendProblem } from './problem';
@@ -12,6 +12,17 @@ import { requestFaults, unknownNames } from './request-faults';
 
 /** A query that Koa has split. */
 export type Query = Readonly<Record<string, unknown>>;
+
+/** As `ctx.query`, whose cache makes a hidden class of V8 for each query that differs from the others. */
+export function queryIn({ querystring }: Pick<Context, 'querystring'>): Query {
+  const query: Record<string, string | string[]> = {};
+  for (const [name, value] of new URLSearchParams(querystring)) {
+    const before = Object.hasOwn(query, name) ? query[name] : undefined;
+    if (Array.isArray(before)) before.push(value);
+    else query[name] = before === undefined ? value : [before, value];
+  }
+  return query;
+}
 
 /** A parameter of any text. */
 export const once = z.string({ error: 'must be given once' });

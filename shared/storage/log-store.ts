@@ -201,6 +201,9 @@ export interface LogStore extends StreamLookups {
    */
   readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]>;
 
+  /** As `readEntries`, for the records that `readAt` would give. The indexes must be those of entries. */
+  readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes>;
+
   /**
    * The entries among the records that `read` would give, as the bytes that readers get, with the
    * byte `separator` behind each; no entry becomes an object on the way. Rejects like `read`.

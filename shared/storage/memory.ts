@@ -208,6 +208,10 @@ export class MemoryLogStore implements LogStore {
     return records;
   }
 
+  async readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
+    return joinEntries(await this.readAt(indexes, maxBytes), separator);
+  }
+
   async lookUp<T>(find: () => T): Promise<T> {
     return find();
   }

@@ -82,6 +82,9 @@ export interface LogReader {
    */
   readAt(seqs: readonly number[], maxBytes: number): Promise<readonly LogRecord[]>;
 
+  /** The same entries in one piece, with the byte `separator` behind each. */
+  readJoinedAt(seqs: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes>;
+
   /** Lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces the log. */
   readonly streams: StreamLookup;
 

@@ -15,7 +15,7 @@ import type { Page, ReadWindow } from '#protocol/stream-lookup';
 import { reportStalledReader, setCommonHeaders } from '../app';
 import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
-import { parseQuery, readsQuery } from '../query';
+import { parseQuery, queryIn, readsQuery } from '../query';
 import { answerText } from '../text-answer';
 import { highestSeq, type Pin, pinHistory } from './history-check';
 import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
@@ -306,7 +306,7 @@ function formatFor(ctx: Context): EntryFormat | 'events' {
 
 function queryOf(ctx: Context): ReadingQuery {
   if (ctx.querystring === '') return EVERYTHING;
-  const read = parseReadingQuery(ctx.query);
+  const read = parseReadingQuery(queryIn(ctx));
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   return read.query;
 }

@@ -17,13 +17,15 @@ export interface EntryScan extends StreamRange {
  * truncated. Rejects with a `StorageError`.
  */
 export async function readScan(reader: LogReader, scan: EntryScan, maxBytes: number): Promise<readonly LogRecord[]> {
+  return reader.readAt(await seqsOf(reader, scan), maxBytes);
+}
+
+/** The seqs of the first entries of a scan. Empty and rejecting like `readScan`. */
+export async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly number[]> {
   const { stream, from, to, order } = scan;
   const limit = Math.min(scan.limit, to - from + 1, LOOKUPS_MAX);
-  const seqs =
-    stream === null
-      ? Array.from({ length: limit }, (_, at) => (order === 'asc' ? from + at : to - at))
-      : await reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
-  return reader.readAt(seqs, maxBytes);
+  if (stream === null) return Array.from({ length: limit }, (_, at) => (order === 'asc' ? from + at : to - at));
+  return reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
 }
 
 /** The lines of the records in one buffer, each followed by the byte `separator`. */

@@ -61,10 +61,18 @@ export class StoreReader implements LogReader {
   }
 
   async readAt(seqs: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+    return this.noticing(this.store.readAt(this.indexesOf(seqs), maxBytes), []);
+  }
+
+  async readJoinedAt(seqs: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
+    return this.noticing(this.store.readEntriesAt(this.indexesOf(seqs), maxBytes, separator), NO_ENTRIES);
+  }
+
+  /** Empty when one of the entries is not visible. */
+  private indexesOf(seqs: readonly number[]): readonly number[] {
     const { head } = this.look();
     const indexes = seqs.map((seq) => (seq > head ? null : this.outline.indexOf(seq)));
-    if (indexes.length === 0 || !indexes.every((index) => index !== null)) return [];
-    return this.noticing(this.store.readAt(indexes, maxBytes), []);
+    return indexes.every((index) => index !== null) ? indexes : [];
   }
 
   lookUp<T>(find: () => T): Promise<T> {

@@ -7,7 +7,7 @@ import { Readable } from 'node:stream';
 import { type Pin, pinHistory } from './history-check';
 import type { LogReader } from './log-reader';
 import { CHUNK_BYTES, type Read } from './reads';
-import { type EntryScan, joinLines, readScan } from './scan';
+import { type EntryScan, seqsOf } from './scan';
 
 /** A format of an answer with several entries. */
 export interface EntryFormat {
@@ -55,7 +55,7 @@ export async function entriesBody(
   const isIntact = pinHistory(reader, scan.to);
   const { bytes, rest } = await chunkOf(reader, scan, format, read);
   if (bytes.length === 0) return format.empty;
-  const first = Buffer.concat([format.open, bytes]);
+  const first = format.open.length === 0 && Buffer.isBuffer(bytes) ? bytes : Buffer.concat([format.open, bytes]);
   read.hold(first.length);
   if (rest.limit === 0) return first;
   const chunks = chunksAfter(first, { reader, scan: rest, format, read, isIntact });
@@ -112,8 +112,10 @@ async function readChunk(
     const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator });
     return { bytes, rest: { ...scan, from: from + count, limit: limit - count } };
   }
-  const records = await readScan(reader, scan, maxBytes);
-  const last = records.at(-1);
-  const beyond = last && (order === 'asc' ? { from: last.seq + 1 } : { to: last.seq - 1 });
-  return { bytes: joinLines(records, separator), rest: { ...scan, ...beyond, limit: limit - records.length } };
+  const seqs = await seqsOf(reader, scan);
+  const { bytes, count } = await reader.readJoinedAt(seqs, maxBytes, separator);
+  const last = seqs[count - 1];
+  if (last === undefined) return { bytes, rest: scan };
+  const beyond = order === 'asc' ? { from: last + 1, to } : { from, to: last - 1 };
+  return { bytes, rest: { stream, order, from: beyond.from, to: beyond.to, limit: limit - count } };
 }

@@ -3,11 +3,12 @@
  * yet, and the others from the files.
  */
 import type { LogOutline } from '#protocol/log/outline';
-import type { LogRecord } from '#protocol/record';
+import { decodeRecord, type LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '../log-store';
 import type { CheckpointKeeper } from './checkpoint';
+import type { Decode } from './segments/scattered-reader';
 import type { SegmentedLog } from './segments/segmented-log';
-import { joinEntries, type TailCache } from './tail-cache';
+import { joinEntries, type Line, type TailCache } from './tail-cache';
 
 interface ReadParts {
   readonly cache: TailCache;
@@ -48,19 +49,38 @@ export class StoreReads {
     });
   }
 
-  async readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+  readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+    return this.readScattered(indexes, maxBytes, decodeRecord);
+  }
+
+  async readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
+    return joinEntries(
+      await this.readScattered(indexes, maxBytes, (_, bytes) => ({ bytes, control: null })),
+      separator,
+    );
+  }
+
+  private async readScattered<T extends Line>(
+    indexes: readonly number[],
+    maxBytes: number,
+    decode: Decode<T>,
+  ): Promise<(T | LogRecord)[]> {
     const [first] = indexes;
     if (first === undefined) return [];
     for (;;) {
       this.checkReadable(first);
-      const read = await this.fromDisk(() => this.gather(indexes, maxBytes));
+      const read = await this.fromDisk(() => this.gather(indexes, maxBytes, decode));
       if (read !== null) return read.found;
     }
   }
 
-  private async gather(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+  private async gather<T extends Line>(
+    indexes: readonly number[],
+    maxBytes: number,
+    decode: Decode<T>,
+  ): Promise<(T | LogRecord)[]> {
     const { cache, log, outline } = this.parts;
-    const records: LogRecord[] = [];
+    const records: (T | LogRecord)[] = [];
     let bytes = 0;
     for (;;) {
       const index = indexes[records.length];
@@ -75,7 +95,7 @@ export class StoreReads {
       const some =
         index >= firstIndex
           ? cache.read(index, { to: index, maxBytes, maxRecords: 1 })
-          : await log.readScattered(indexes, onDisk);
+          : await log.readScattered(indexes, onDisk, decode);
       for (const record of some) {
         records.push(record);
         bytes += record.bytes.length;

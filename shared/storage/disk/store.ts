@@ -242,6 +242,10 @@ export class DiskLogStore implements LogStore {
     return this.reads.readAt(indexes, maxBytes);
   }
 
+  readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
+    return this.reads.readEntriesAt(indexes, maxBytes, separator);
+  }
+
   readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
     return this.reads.readEntries(from, limits, separator);
   }

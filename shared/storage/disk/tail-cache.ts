@@ -89,11 +89,13 @@ export function withinLimits(records: readonly LogRecord[], start: number, limit
   return chosen;
 }
 
+export type Line = Pick<LogRecord, 'bytes' | 'control'>;
+
 /** The JSON bytes of the entries among these records, with the byte `separator` behind each. */
-export function joinEntries(records: readonly LogRecord[], separator: number): EntryBytes {
+export function joinEntries(records: readonly Line[], separator: number): EntryBytes {
   const entries = records.filter(({ control }) => control === null);
   const size = entries.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
-  const joined = new Uint8Array(size);
+  const joined = Buffer.allocUnsafe(size);
   let end = 0;
   for (const { bytes } of entries) {
     joined.set(bytes, end);

@@ -7,6 +7,7 @@ import type { Identity } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
 import { entryRecord } from '#protocol/record';
 import { StreamLookup } from '#protocol/stream-lookup';
+import { joinEntries } from '#storage/disk/tail-cache';
 
 const FIRST_REIGN = '1a';
 
@@ -129,6 +130,10 @@ export class FakeLogReader implements LogReader {
 
   async readAt(seqs: readonly number[]) {
     return seqs.map((seq) => entryRecord(this.outline.indexOf(seq) ?? 0, this.entry(seq)));
+  }
+
+  async readJoinedAt(seqs: readonly number[], _maxBytes: number, separator: number) {
+    return joinEntries(await this.readAt(seqs), separator);
   }
 
   async lookUp<T>(find: () => T): Promise<T> {

@@ -2,7 +2,6 @@
  * Reads records that lie apart, such as those of one stream: one small range of a file for each, and all
  * ranges in one go. Of the other frames in a range, only the headers are verified.
  */
-import { decodeRecord, type LogRecord } from '#protocol/record';
 import { damagedFault, storageFault } from '#storage/storage-fault';
 import type { OpenFile } from '../file-system';
 import type { FileRange, Gatherer } from '../gathering/gatherer';
@@ -22,6 +21,9 @@ export interface Selection {
   /** The read ends at about this many bytes of records. */
   readonly maxBytes: number;
 }
+
+/** Makes the result for one record from its verified bytes, which it may keep. */
+export type Decode<T> = (index: number, bytes: Uint8Array) => T;
 
 /** Consecutive frames, and the records that are wanted of them in the order of the list. */
 interface Piece extends FileRange {
@@ -47,17 +49,17 @@ export class ScatteredReader {
    * The records at the first of the selected indexes, at least one. They must be durable, and ascend or
    * descend. Rejects with a `StorageError`.
    */
-  async read(indexes: readonly number[], selection: Selection): Promise<LogRecord[]> {
+  async read<T>(indexes: readonly number[], selection: Selection, decode: Decode<T>): Promise<T[]> {
     const { files, gatherer, unread, segmentOf } = this.parts;
     const first = indexes[selection.start] as number;
     const segment = segmentOf(first);
     if (unread.isFar(segment, first)) await unread.approach(segment, first);
     const pieces: Piece[] = [];
-    const records: LogRecord[] = [];
+    const records: T[] = [];
     try {
       this.plan(indexes, selection, pieces);
       for (const piece of pieces) piece.file = piece.lease.file ?? (await piece.lease.opening);
-      await gatherer.read(pieces, (bytes, piece) => this.decode(bytes, piece, records));
+      await gatherer.read(pieces, (bytes, piece) => this.extract(bytes, piece, decode, records));
       return records;
     } catch (cause) {
       const failed = pieces.find((piece) => piece.indexes[0] === indexes[selection.start + records.length]);
@@ -93,10 +95,10 @@ export class ScatteredReader {
     }
   }
 
-  private decode(bytes: Buffer, { lease, place, indexes }: Piece, records: LogRecord[]): void {
+  private extract<T>(bytes: Buffer, { lease, place, indexes }: Piece, decode: Decode<T>, records: T[]): void {
     const isDescending = (indexes[0] as number) > (indexes.at(-1) as number);
     const wanted = isDescending ? indexes.toReversed() : indexes;
-    const found: LogRecord[] = [];
+    const found: T[] = [];
     const end = scanHeaders(bytes, place, (frame) => {
       const { index, offset } = frame;
       if (index !== wanted[found.length]) return true;
@@ -105,7 +107,7 @@ export class ScatteredReader {
           `${this.parts.files.pathOf(lease.segment)} at byte ${offset}: record ${index}: ${BYTES_FAULT}`,
         );
       // A copy, because the buffer is used again.
-      return found.push(decodeRecord(index, Buffer.from(frame.bytes))) < wanted.length;
+      return found.push(decode(index, Buffer.from(frame.bytes))) < wanted.length;
     });
     if (found.length < wanted.length) throw damageAt(this.parts.files.pathOf(lease.segment), end);
     for (const record of isDescending ? found.reverse() : found) records.push(record);

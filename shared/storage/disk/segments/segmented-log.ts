@@ -31,7 +31,7 @@ import type { EncodedGroup } from './frame';
 import type { ScanPlace } from './frame-scan';
 import { OpenSegments } from './open-segments';
 import { spacingFor } from './read-points';
-import { ScatteredReader, type Selection } from './scattered-reader';
+import { type Decode, ScatteredReader, type Selection } from './scattered-reader';
 import { encodeSegmentHeader, Segment } from './segment';
 import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
@@ -176,8 +176,8 @@ export class SegmentedLog {
   }
 
   /** As `ScatteredReader.read`. */
-  readScattered(indexes: readonly number[], selection: Selection): Promise<readonly LogRecord[]> {
-    return this.scattered.read(indexes, selection);
+  readScattered<T>(indexes: readonly number[], selection: Selection, decode: Decode<T>): Promise<T[]> {
+    return this.scattered.read(indexes, selection, decode);
   }
 
   /** Like `read`, but only the bytes of the entries, with `separator` behind each. */
