@@ -139,20 +139,19 @@ export class Nodes {
     let ask = nextAsk();
     const effect = effectOf(ask);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
-    const interruption = new AbortController();
-    const { signal } = interruption;
+    let interruption: RlogError | undefined;
+    // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
     let hangUp = new AbortController();
     call.watch((error) => {
-      interruption.abort(error);
+      interruption ??= error;
       hangUp.abort(error);
     });
     try {
       for (; ; ask = nextAsk()) {
         const { turns } = this;
         let isSent = false;
-        hangUp = new AbortController();
         try {
-          signal.throwIfAborted();
+          if (interruption !== undefined) throw interruption;
           // It can be sent only once, so not to a node that hangs.
           if (effect === 'once' && this.master === null)
             await (await this.exchange({ path: '/livez' }, hangUp)).discard();
@@ -161,7 +160,7 @@ export class Nodes {
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
           for await (const item of read(reply)) {
-            signal.throwIfAborted();
+            if (interruption !== undefined) throw interruption;
             call.liftDeadline();
             call.retries.reset();
             yield item;
@@ -169,14 +168,15 @@ export class Nodes {
           return;
         } catch (thrown) {
           hangUp.abort();
-          if (signal.aborted) throw call.errorFor(signal.reason as RlogError);
+          if (interruption !== undefined) throw call.errorFor(interruption);
           if (!(thrown instanceof RlogError)) throw thrown;
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
           if (isPassing(error)) this.turn(turns);
           const pauseMs = isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          await pause(pauseMs, signal);
+          hangUp = new AbortController();
+          await pause(pauseMs, hangUp.signal);
         }
       }
     } finally {
