@@ -8,11 +8,11 @@ import { setFlagsFromString } from 'node:v8';
 export const SEMI_SPACE_FLAG = '--max-semi-space-size=16';
 
 /**
- * Lets the heap grow 2.7-fold between full collections. V8's own choice is up to fourfold, which takes a busy
- * master past 200 MiB. After a quiet period it is so low that batches of records trigger one
+ * Lets the heap grow 1.7-fold between full collections. V8's own choice is up to fourfold, which takes a busy
+ * master far past 200 MiB. After a quiet period it is so low that batches of records trigger one
  * collection after another.
  */
 export function steadyHeapGrowth(): void {
   if (!process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag)))
-    setFlagsFromString('--heap-growing-percent=170');
+    setFlagsFromString('--heap-growing-percent=70');
 }
