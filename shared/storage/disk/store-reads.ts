@@ -3,12 +3,12 @@
  * yet, and the others from the files.
  */
 import type { LogOutline } from '#protocol/log/outline';
-import { decodeRecord, type LogRecord } from '#protocol/record';
+import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '../log-store';
 import type { CheckpointKeeper } from './checkpoint';
-import type { Decode } from './segments/scattered-reader';
+import { DecodedRecords, JoinedRecords, type RecordSink } from './record-sinks';
 import type { SegmentedLog } from './segments/segmented-log';
-import { joinEntries, type Line, type TailCache } from './tail-cache';
+import { joinEntries, type TailCache } from './tail-cache';
 
 interface ReadParts {
   readonly cache: TailCache;
@@ -49,58 +49,32 @@ export class StoreReads {
     });
   }
 
-  readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
-    return this.readScattered(indexes, maxBytes, decodeRecord);
+  async readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+    return (await this.readScattered(indexes, () => new DecodedRecords(maxBytes))).records;
   }
 
   async readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
-    return joinEntries(
-      await this.readScattered(indexes, maxBytes, (_, bytes) => ({ bytes, control: null })),
-      separator,
-    );
+    return (await this.readScattered(indexes, () => new JoinedRecords(maxBytes, separator))).joined;
   }
 
-  private async readScattered<T extends Line>(
-    indexes: readonly number[],
-    maxBytes: number,
-    decode: Decode<T>,
-  ): Promise<(T | LogRecord)[]> {
+  private async readScattered<Sink extends RecordSink>(indexes: readonly number[], newSink: () => Sink): Promise<Sink> {
     const [first] = indexes;
-    if (first === undefined) return [];
+    if (first === undefined) return newSink();
     for (;;) {
       this.checkReadable(first);
-      const read = await this.fromDisk(() => this.gather(indexes, maxBytes, decode));
+      const read = await this.fromDisk(() => this.gather(indexes, newSink()));
       if (read !== null) return read.found;
     }
   }
 
-  private async gather<T extends Line>(
-    indexes: readonly number[],
-    maxBytes: number,
-    decode: Decode<T>,
-  ): Promise<(T | LogRecord)[]> {
+  private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
     const { cache, log, outline } = this.parts;
-    const records: (T | LogRecord)[] = [];
-    let bytes = 0;
     for (;;) {
-      const index = indexes[records.length];
-      if (index === undefined || index <= log.base.index || index > outline.lastIndex) return records;
-      const { firstIndex } = cache;
-      const onDisk = {
-        start: records.length,
-        first: log.base.index + 1,
-        last: firstIndex - 1,
-        maxBytes: maxBytes - bytes,
-      };
-      const some =
-        index >= firstIndex
-          ? cache.read(index, { to: index, maxBytes, maxRecords: 1 })
-          : await log.readScattered(indexes, onDisk, decode);
-      for (const record of some) {
-        records.push(record);
-        bytes += record.bytes.length;
-        if (bytes > maxBytes) return records;
-      }
+      const index = indexes[sink.count];
+      if (index === undefined || index <= log.base.index || index > outline.lastIndex || sink.bytesLeft < 0)
+        return sink;
+      if (index >= cache.firstIndex) sink.addCached(cache.at(index));
+      else await log.readScattered(indexes, { first: log.base.index + 1, last: cache.firstIndex - 1 }, sink);
     }
   }
 

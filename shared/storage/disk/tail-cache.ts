@@ -66,6 +66,11 @@ export class TailCache {
     this.lastIndex = Math.min(this.lastIndex, index);
   }
 
+  /** The record must be in the cache. */
+  at(index: number): LogRecord {
+    return this.records[this.dropped + index - this.firstIndex] as LogRecord;
+  }
+
   /** Records from index `from` on, which must not be below `firstIndex`. */
   read(from: number, limits: ReadLimits): LogRecord[] {
     return withinLimits(this.records, this.dropped + from - this.firstIndex, limits);
@@ -89,10 +94,8 @@ export function withinLimits(records: readonly LogRecord[], start: number, limit
   return chosen;
 }
 
-export type Line = Pick<LogRecord, 'bytes' | 'control'>;
-
 /** The JSON bytes of the entries among these records, with the byte `separator` behind each. */
-export function joinEntries(records: readonly Line[], separator: number): EntryBytes {
+export function joinEntries(records: readonly LogRecord[], separator: number): EntryBytes {
   const entries = records.filter(({ control }) => control === null);
   const size = entries.reduce((sum, { bytes }) => sum + bytes.length + 1, 0);
   const joined = Buffer.allocUnsafe(size);

@@ -12,8 +12,11 @@ export interface FileRange {
   readonly length: number;
 }
 
-/** Receives the ranges in order. `bytes` is valid only during the call, and is short at the end of a file. */
-export type TakeRange<Range> = (bytes: Buffer, range: Range) => void;
+/**
+ * Receives the ranges in order, each as a part of a buffer that is valid only during the call. The part
+ * is short at the end of a file.
+ */
+export type TakeRange<Range> = (range: Range, buffer: Buffer, start: number, end: number) => void;
 
 interface Job {
   readonly ranges: readonly FileRange[];
@@ -48,7 +51,7 @@ export class Gatherer {
     for (let at = taken; at < ranges.length; at += 1) {
       const range = ranges[at] as Range;
       const buffer = Buffer.allocUnsafe(range.length);
-      take(buffer.subarray(0, await range.file.read(buffer, range.position)), range);
+      take(range, buffer, 0, await range.file.read(buffer, range.position));
     }
   }
 
@@ -96,7 +99,7 @@ export class Gatherer {
   private finishBatch(bytes: Buffer, count: number): void {
     let [start, left] = [0, count];
     for (const job of this.batch) {
-      deliver(job, bytes.subarray(start), Math.min(left, job.ranges.length));
+      deliver(job, bytes, start, Math.min(left, job.ranges.length));
       start += job.bytes;
       left = Math.max(0, left - job.ranges.length);
     }
@@ -119,11 +122,11 @@ export class Gatherer {
   }
 }
 
-function deliver({ ranges, take, resolve, reject }: Job, bytes: Buffer, count: number): void {
+function deliver({ ranges, take, resolve, reject }: Job, bytes: Buffer, first: number, count: number): void {
   try {
-    for (let at = 0, start = 0; at < count; at += 1) {
+    for (let at = 0, start = first; at < count; at += 1) {
       const range = ranges[at] as FileRange;
-      take(bytes.subarray(start, start + range.length), range);
+      take(range, bytes, start, start + range.length);
       start += range.length;
     }
     resolve(count);

@@ -69,7 +69,8 @@ export class BlockCache {
   private async fetch(blocks: readonly RunBlock[]): Promise<boolean> {
     const ranges = blocks.map((block) => ({ block, ...block.run.rangeOf(block.at) }));
     let isFetched = false;
-    const keep = (bytes: Buffer, range: FileRange & { readonly block: RunBlock }) => {
+    const keep = (range: FileRange & { readonly block: RunBlock }, buffer: Buffer, start: number, end: number) => {
+      const bytes = buffer.subarray(start, end);
       if (bytes.length < BLOCK_BYTES || !isBlockIntact(bytes)) return;
       this.keep(range.block, bytes);
       isFetched ||= range === ranges[0];

@@ -178,10 +178,11 @@ export class PlaceIndex {
   range(key: string, range: StreamRange): Found[] {
     const hash = this.hashOf(key);
     const sources = [...this.runs, this.recent];
+    const { from, to, limit, order } = range;
     const places: Found[] = [];
-    for (const source of range.order === 'asc' ? sources : sources.reverse()) {
-      if (places.length >= range.limit) break;
-      for (const found of source.range(hash, { ...range, limit: range.limit - places.length })) places.push(found);
+    for (const source of order === 'asc' ? sources : sources.reverse()) {
+      if (places.length >= limit) break;
+      for (const found of source.range(hash, { from, to, limit: limit - places.length, order })) places.push(found);
     }
     return places;
   }

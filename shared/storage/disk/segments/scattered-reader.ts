@@ -2,10 +2,12 @@
  * Reads records that lie apart, such as those of one stream: one small range of a file for each, and all
  * ranges in one go. Of the other frames in a range, only the headers are verified.
  */
-import { damagedFault, storageFault } from '#storage/storage-fault';
+import { storageFault } from '#storage/storage-fault';
 import type { OpenFile } from '../file-system';
 import type { FileRange, Gatherer } from '../gathering/gatherer';
-import { BYTES_FAULT, type ScanPlace, scanHeaders } from './frame-scan';
+import type { RecordSink } from '../record-sinks';
+import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
+import { type ScanPlace, scanBuffer } from './frame-scan';
 import type { Lease, OpenSegments } from './open-segments';
 import type { Segment } from './segment';
 import { damageAt, type UnreadFrames } from './unread-frames';
@@ -13,22 +15,17 @@ import { damageAt, type UnreadFrames } from './unread-frames';
 /** Most bytes of one read, unless its first range is larger. Two such reads fit into one batch. */
 const READ_BYTES_MAX = 512 * 1024;
 
-/** The part of a list of indexes from position `start` on, while they are from `first` to `last`. */
-export interface Selection {
-  readonly start: number;
+/** The indexes that are in the files, both ends inclusive. */
+export interface Within {
   readonly first: number;
   readonly last: number;
-  /** The read ends at about this many bytes of records. */
-  readonly maxBytes: number;
 }
 
-/** Makes the result for one record from its verified bytes, which it may keep. */
-export type Decode<T> = (index: number, bytes: Uint8Array) => T;
-
-/** Consecutive frames, and the records that are wanted of them in the order of the list. */
+/** Consecutive frames that hold the records of `count` indexes of the list, from position `start` on. */
 interface Piece extends FileRange {
   readonly lease: Lease;
-  readonly indexes: number[];
+  readonly start: number;
+  count: number;
   file: OpenFile;
   place: ScanPlace;
   position: number;
@@ -43,26 +40,31 @@ interface ScatteredParts {
 }
 
 export class ScatteredReader {
+  /** Both are used again for each piece: garbage was a third of what a read cost. */
+  private readonly frame = new Frame();
+  private readonly bounds: number[] = [];
+
   constructor(private readonly parts: ScatteredParts) {}
 
   /**
-   * The records at the first of the selected indexes, at least one. They must be durable, and ascend or
-   * descend. Rejects with a `StorageError`.
+   * Adds the next records of a list to the sink, at least one. The indexes ascend or descend, and the
+   * sink has the records of the first ones. Rejects with a `StorageError`.
    */
-  async read<T>(indexes: readonly number[], selection: Selection, decode: Decode<T>): Promise<T[]> {
+  async read(indexes: readonly number[], within: Within, sink: RecordSink): Promise<void> {
     const { files, gatherer, unread, segmentOf } = this.parts;
-    const first = indexes[selection.start] as number;
+    const first = indexes[sink.count] as number;
     const segment = segmentOf(first);
     if (unread.isFar(segment, first)) await unread.approach(segment, first);
     const pieces: Piece[] = [];
-    const records: T[] = [];
     try {
-      this.plan(indexes, selection, pieces);
+      this.plan(indexes, within, sink, pieces);
       for (const piece of pieces) piece.file = piece.lease.file ?? (await piece.lease.opening);
-      await gatherer.read(pieces, (bytes, piece) => this.extract(bytes, piece, decode, records));
-      return records;
+      await gatherer.read(pieces, (piece, buffer, start, end) => {
+        this.locate(piece, indexes, buffer, start, end);
+        this.pass(piece, indexes, buffer, sink);
+      });
     } catch (cause) {
-      const failed = pieces.find((piece) => piece.indexes[0] === indexes[selection.start + records.length]);
+      const failed = pieces.find(({ start }) => start === sink.count);
       throw storageFault(`${files.pathOf(failed?.lease.segment ?? segment)} could not be read`, cause);
     } finally {
       for (const { lease } of pieces) files.release(lease);
@@ -70,15 +72,15 @@ export class ScatteredReader {
   }
 
   /** Adds pieces, each with a lease. Ranges that touch become one. */
-  private plan(indexes: readonly number[], { start, first, last, maxBytes }: Selection, pieces: Piece[]): void {
+  private plan(indexes: readonly number[], { first, last }: Within, sink: RecordSink, pieces: Piece[]): void {
     const { files, segmentOf } = this.parts;
     let [bytes, recordBytes] = [0, 0];
-    for (let at = start; at < indexes.length && recordBytes <= maxBytes; at += 1) {
+    for (let at = sink.count; at < indexes.length && recordBytes <= sink.bytesLeft; at += 1) {
       const index = indexes[at] as number;
-      if (at > start && (index < first || index > last)) return;
+      const piece = pieces[pieces.length - 1];
+      if (piece !== undefined && (index < first || index > last)) return;
       const segment = segmentOf(index);
       const { place, end, lastIndex } = segment.spanOf(index);
-      const piece = pieces.at(-1);
       const length = end - place.offset;
       const touches =
         piece?.lease.segment === segment && place.offset <= piece.position + piece.length && end >= piece.position;
@@ -86,38 +88,57 @@ export class ScatteredReader {
       if (piece !== undefined && bytes > READ_BYTES_MAX) return;
       // An estimate: the span does not say how large each of its records is.
       recordBytes += length / (lastIndex - place.index);
-      if (touches) extend(piece, index, place, end);
+      if (touches) extend(piece, place, end);
       else {
         const lease = piece === undefined ? files.lease(segment) : files.leaseKept(segment);
         if (lease === null) return;
-        pieces.push({ lease, indexes: [index], file: lease.file as OpenFile, place, position: place.offset, length });
+        const file = lease.file as OpenFile;
+        pieces.push({ lease, start: at, count: 1, file, place, position: place.offset, length });
       }
     }
   }
 
-  private extract<T>(bytes: Buffer, { lease, place, indexes }: Piece, decode: Decode<T>, records: T[]): void {
-    const isDescending = (indexes[0] as number) > (indexes.at(-1) as number);
-    const wanted = isDescending ? indexes.toReversed() : indexes;
-    const found: T[] = [];
-    const end = scanHeaders(bytes, place, (frame) => {
-      const { index, offset } = frame;
-      if (index !== wanted[found.length]) return true;
-      if (!frame.isIntact)
-        throw damagedFault(
-          `${this.parts.files.pathOf(lease.segment)} at byte ${offset}: record ${index}: ${BYTES_FAULT}`,
-        );
-      // A copy, because the buffer is used again.
-      return found.push(decode(index, Buffer.from(frame.bytes))) < wanted.length;
-    });
-    if (found.length < wanted.length) throw damageAt(this.parts.files.pathOf(lease.segment), end);
-    for (const record of isDescending ? found.reverse() : found) records.push(record);
+  /** Verifies the piece's records, and notes in `bounds` where each begins and ends, in the order of the file. */
+  private locate(piece: Piece, indexes: readonly number[], buffer: Buffer, start: number, end: number): void {
+    const { frame, bounds } = this;
+    let { index, running } = piece.place;
+    for (let at = start, found = 0; found < piece.count; at += frame.size) {
+      index += 1;
+      const isWanted = index === indexes[positionOf(piece, indexes, found)];
+      const isWhole = at + FRAME_HEADER_BYTES <= end && readFrameHeader(buffer, at, frame) && at + frame.size <= end;
+      frame.runningBefore = running;
+      if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
+        const scanned = scanBuffer(buffer.subarray(start, end), piece.place, () => true);
+        throw damageAt(this.parts.files.pathOf(piece.lease.segment), scanned);
+      }
+      running = frame.running;
+      if (!isWanted) continue;
+      bounds[2 * found] = at + FRAME_HEADER_BYTES;
+      bounds[2 * found + 1] = at + frame.size;
+      found += 1;
+    }
+  }
+
+  private pass(piece: Piece, indexes: readonly number[], buffer: Buffer, sink: RecordSink): void {
+    const { bounds } = this;
+    for (let each = 0; each < piece.count; each += 1) {
+      const found = positionOf(piece, indexes, each) - piece.start;
+      const index = indexes[piece.start + each] as number;
+      sink.addStored(index, buffer, bounds[2 * found] as number, bounds[2 * found + 1] as number);
+    }
   }
 }
 
-function extend(piece: Piece, index: number, place: ScanPlace, end: number): void {
+/** The position in the list of the piece's nth record in the file, from 0. */
+function positionOf({ start, count }: Piece, indexes: readonly number[], nth: number): number {
+  const isDescending = count > 1 && (indexes[start] as number) > (indexes[start + 1] as number);
+  return start + (isDescending ? count - 1 - nth : nth);
+}
+
+function extend(piece: Piece, place: ScanPlace, end: number): void {
   const last = Math.max(end, piece.position + piece.length);
   if (place.offset < piece.position) piece.place = place;
   piece.position = piece.place.offset;
   piece.length = last - piece.position;
-  piece.indexes.push(index);
+  piece.count += 1;
 }

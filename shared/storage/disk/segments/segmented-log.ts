@@ -25,13 +25,14 @@ import { fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/stora
 import type { LogPoint } from '../base';
 import type { FileSystem, OpenDirectory, OpenFile } from '../file-system';
 import type { Gatherer } from '../gathering/gatherer';
+import type { RecordSink } from '../record-sinks';
 import { openDirectory } from '../small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
 import type { EncodedGroup } from './frame';
 import type { ScanPlace } from './frame-scan';
 import { OpenSegments } from './open-segments';
 import { spacingFor } from './read-points';
-import { type Decode, ScatteredReader, type Selection } from './scattered-reader';
+import { ScatteredReader, type Within } from './scattered-reader';
 import { encodeSegmentHeader, Segment } from './segment';
 import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
@@ -176,8 +177,8 @@ export class SegmentedLog {
   }
 
   /** As `ScatteredReader.read`. */
-  readScattered<T>(indexes: readonly number[], selection: Selection, decode: Decode<T>): Promise<T[]> {
-    return this.scattered.read(indexes, selection, decode);
+  readScattered(indexes: readonly number[], within: Within, sink: RecordSink): Promise<void> {
+    return this.scattered.read(indexes, within, sink);
   }
 
   /** Like `read`, but only the bytes of the entries, with `separator` behind each. */

@@ -26,7 +26,7 @@ async function check(...ranges: readonly (readonly [position: number, length: nu
   const read: string[] = [];
   await gatherer.read(
     ranges.map(([position, length]) => ({ file, position, length })),
-    (bytes) => read.push(bytes.toString('base64')),
+    (_, buffer, start, end) => read.push(buffer.toString('base64', start, end)),
   );
   expect(read).toEqual(ranges.map(([at, length]) => CONTENT.toString('base64', at, at + length)));
 }
