@@ -3,13 +3,11 @@ import type { BulkReceipt, Receipt } from './answers';
 import { ATTEMPT_MS_MIN } from './call';
 import { cutOffError, errorOf, type Problem, RlogError } from './errors';
 import { type Ask, type Nodes, withTimeout } from './nodes';
-import type { PendingAppend } from './pending-append';
+import type { Outcome, PendingAppend } from './pending-append';
 import type { Reply } from './reply';
 
 /** A refused line has no `Retry-After`. */
 const REFUSED_PAUSE_MS = 1_000;
-
-type Outcome = Receipt | BulkReceipt | RlogError;
 
 /** The parameter `atomic`. Masters of earlier releases refuse a request with `lines` as a whole. */
 export type Form = 'true' | 'false' | 'lines';
@@ -29,7 +27,7 @@ export class AppendRequest {
     readonly form: Form,
     private readonly isImport: boolean = false,
   ) {
-    this.length = appends.reduce((sum, { content }) => sum + content.body.length + 1, 0);
+    this.length = appends.reduce((sum, { length }) => sum + length + 1, 0);
   }
 
   get first(): PendingAppend {
@@ -39,7 +37,7 @@ export class AppendRequest {
   /** Whether a smaller request could carry the appends that have no answer. */
   get canShrink(): boolean {
     const unanswered = this.appends.length - this.answered;
-    return unanswered > 1 || (this.form === 'lines' && this.first.content.isBulk);
+    return unanswered > 1 || this.first.lineCount > 1 || (this.form === 'lines' && this.first.content.isBulk);
   }
 
   /**
@@ -58,18 +56,24 @@ export class AppendRequest {
       const take = (answer: unknown): boolean => {
         const append = this.appends[this.answered];
         if (append === undefined || this.hangUp.signal.aborted) return false;
-        const outcome = outcomeOf(Object(answer) as Problem, reply.base);
+        const outcome = append.take(outcomeOf(Object(answer) as Problem, reply.base));
+        if (outcome === 'more') return true;
         this.answered += 1;
-        tell(append, outcome);
+        if (outcome === 'unfinished') append.call.advanced();
+        else tell(append, outcome);
         return true;
       };
       if (this.form === 'true') take(await bulkAnswerOf(reply));
-      else await reply.eachValue(take);
+      else await reply.eachLine((line) => this.skims(line) || take(reply.parse(line)));
       return this.answered < this.appends.length ? cutOffError(reply.base, new Error('the answer lacks lines')) : null;
     } catch (error) {
       this.hangUp.abort();
       return error instanceof RlogError ? error : cutOffError('the node', error);
     }
+  }
+
+  private skims(line: string): boolean {
+    return this.appends[this.answered]?.skims(line) === true;
   }
 
   private ask(order: string): Ask {

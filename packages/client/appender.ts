@@ -13,11 +13,13 @@
  */
 import type { BulkReceipt, Receipt } from './answers';
 import { AppendRequest } from './append-request';
+import type { Call } from './call';
 import { AbortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from './errors';
 import { Gathering } from './gathering';
 import type { Nodes } from './nodes';
 import type { OwnEntries } from './own-entries';
 import { type AppendContent, type AppendOptions, type NewEntry, PendingAppend } from './pending-append';
+import { type EachReceipt, PendingLines } from './pending-lines';
 import type { Position } from './position';
 import { isPassing } from './retries';
 
@@ -71,24 +73,32 @@ export class Appender {
     const id = options.id ?? this.newId();
     const { expectedSeq, stream, type, headers, expectedVersion, position } = options;
     const body = JSON.stringify({ message, id, expectedSeq, stream, type, headers, expectedVersion, position });
-    return this.enqueue(
-      { body, isBulk: false, count: 1, options: { ...options } },
-      [id],
-      id === options.id,
-    ) as Promise<Receipt>;
+    const content = { body, isBulk: false, count: 1, options: { ...options } };
+    return this.enqueue(PendingAppend, content, [id], id === options.id).receipt as Promise<Receipt>;
   }
 
   async appendMany(entries: readonly NewEntry[], options: AppendOptions, follows?: Position): Promise<BulkReceipt> {
+    const { body, ids, hasGivenId } = this.encode(entries);
+    const content = { body, isBulk: true, count: ids.length, options: { ...options }, follows };
+    const receipt = await this.enqueue(PendingAppend, content, ids, hasGivenId).receipt;
+    return { ...receipt, id: ids.at(-1) } as BulkReceipt;
+  }
+
+  /** Only for fail-stop order, under which the acknowledged entries are a prefix. */
+  appendEach(entries: readonly NewEntry[], options: AppendOptions): Promise<EachReceipt> {
+    const { body, ids, hasGivenId } = this.encode(entries);
+    const content = { body, isBulk: false, count: ids.length, options: { ...options } };
+    const lines = this.enqueue(PendingLines, content, ids, hasGivenId);
+    return lines.receipt.then(() => lines.summary);
+  }
+
+  private encode(entries: readonly NewEntry[]): { body: string; ids: string[]; hasGivenId: boolean } {
     const ids = entries.map(({ id }) => id ?? this.newId());
     // A spread that adds a member is several times slower in Node 20.
-    const body = entries.map((entry, at) => JSON.stringify(Object.assign({}, entry, { id: ids[at] }))).join('\n');
-    const hasGivenId = entries.some(({ id }, at) => id === ids[at]);
-    const receipt = await this.enqueue(
-      { body, isBulk: true, count: ids.length, options: { ...options }, follows },
-      ids,
-      hasGivenId,
-    );
-    return { ...receipt, id: ids.at(-1) } as BulkReceipt;
+    const withId = (entry: NewEntry, at: number) =>
+      entry.id === ids[at] ? entry : Object.assign({}, entry, { id: ids[at] });
+    const body = entries.map((entry, at) => JSON.stringify(withId(entry, at))).join('\n');
+    return { body, ids, hasGivenId: entries.some(({ id }, at) => id === ids[at]) };
   }
 
   private newId(): string {
@@ -96,10 +106,15 @@ export class Appender {
     return `${this.name}_${this.counts.ids}`;
   }
 
-  private enqueue(content: AppendContent, ids: readonly string[], hasGivenId: boolean): Promise<Receipt | BulkReceipt> {
+  private enqueue<Pending extends PendingAppend>(
+    Kind: new (order: number, content: AppendContent, call: Call) => Pending,
+    content: AppendContent,
+    ids: readonly string[],
+    hasGivenId: boolean,
+  ): Pending {
     const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
     this.counts.calls += 1;
-    const append = new PendingAppend(this.counts.calls, content, call);
+    const append = new Kind(this.counts.calls, content, call);
     this.own.track(ids, append.receipt);
     this.queue.push(append);
     if (!append.waitsLike(this.latestW)) this.latestW = { w: content.options.w, since: append.order };
@@ -108,7 +123,7 @@ export class Appender {
       this.wake();
     });
     if (this.timer === undefined || this.isEager) this.wake();
-    return append.receipt;
+    return append;
   }
 
   private fail(append: PendingAppend, error: RlogError): void {
@@ -236,6 +251,7 @@ export class Appender {
     };
     this.inFlight.push(request);
     const failure = await request.send(this.nodes, this.orderOf(request, after), tell);
+    for (const { newest } of request.appends) this.follow(newest);
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
     if (this.gathering.learnFrom(failure, request)) {
@@ -259,14 +275,18 @@ export class Appender {
 
   private succeed(append: PendingAppend, receipt: Receipt | BulkReceipt): void {
     append.succeed(receipt);
-    if (this.isFailStop && receipt.epoch !== undefined) {
-      const position = this.own.positionOf(receipt);
-      if (position.seq > (this.newest?.seq ?? 0)) this.newest = position;
-    }
+    this.follow(receipt);
     if (this.lastResult !== 'failed') return;
     // The outage is over for the calls that wait behind this one, too.
     this.lastResult = 'none';
     for (const { call } of [...this.queue, ...this.inFlight.flatMap(({ appends }) => appends)]) call.retries.reset();
+  }
+
+  /** Fail-stop: later requests are accepted only by a log that holds this entry. */
+  private follow(receipt: Receipt | BulkReceipt | null): void {
+    if (!this.isFailStop || receipt?.epoch === undefined) return;
+    const position = this.own.positionOf(receipt);
+    if (position.seq > (this.newest?.seq ?? 0)) this.newest = position;
   }
 
   private retryOrFail(append: PendingAppend, error: RlogError): void {

@@ -82,6 +82,11 @@ export class Call {
     else if (this.refusal !== null) this.refusal.later += 1;
   }
 
+  /** The attempt in flight has done a part of the call. */
+  advanced(): void {
+    this.isInFlight = false;
+  }
+
   /** The pause before the next attempt, in ms; null: the call ends with this error. */
   pauseAfter(error: RlogError): number | null {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;

@@ -23,6 +23,7 @@ import { type Ask, type Exchange, Nodes, type RequestOptions } from './nodes';
 import { checked, type Names } from './options';
 import { OwnEntries } from './own-entries';
 import type { AppendOptions, BulkOptions, NewEntry } from './pending-append';
+import type { EachReceipt } from './pending-lines';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { RangeRead, type ReadOptions, type Suffices } from './read';
 import { ReadRouter } from './read-router';
@@ -49,7 +50,14 @@ export interface ClientOptions {
 export interface Writer {
   append(message: string, options?: AppendOptions): Promise<Receipt>;
   appendMany(messages: readonly (string | NewEntry)[], options?: BulkOptions): Promise<BulkReceipt>;
+  /**
+   * Appends each message separately, as `append` would, at a fraction of the cost. The `ids` of an
+   * error are those of the entries that were not acknowledged.
+   */
+  appendEach(messages: readonly (string | NewEntry)[], options?: EachOptions): Promise<EachReceipt>;
 }
+
+export type EachOptions = Pick<AppendOptions, 'w' | 'signal'>;
 
 export interface WriterOptions {
   /** The entries come from an export, so what it adds to them does not count against MAX_BODY_BYTES. */
@@ -60,6 +68,7 @@ const WRITER: Names<WriterOptions> = { importing: true };
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
 const CALL: Names<CallOptions> = { signal: true, timeoutMs: true };
 const WAIT: Names<WaitOptions> = { ...CALL, w: true };
+const EACH: Names<EachOptions> = { w: true, signal: true };
 const BULK: Names<BulkOptions> = { ...WAIT, expectedSeq: true };
 const APPEND: Names<AppendOptions> = {
   ...BULK,
@@ -132,6 +141,11 @@ export class RlogClient {
       append: async (message, options = {}) => appender.append(message, checked('append', options, APPEND)),
       appendMany: async (messages, options = {}) =>
         appender.appendMany(linesOf(messages), checked('appendMany', options, BULK)),
+      appendEach: async (messages, options = {}) => {
+        if (!Array.isArray(messages) || messages.length === 0)
+          throw new TypeError('appendEach takes a list of one or more messages');
+        return appender.appendEach(linesOf(messages), checked('appendEach', options, EACH));
+      },
     };
   }
 

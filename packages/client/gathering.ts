@@ -40,10 +40,13 @@ export class Gathering {
     const { takesLines } = this;
     if (!this.isLine(first, takesLines)) return 1;
     const lengthMax = this.size.lengthMax / (isEager ? OVERLAPPING_MIN : 1);
-    let length = 0;
+    if (!first.fitInto(lengthMax, LINES_MAX)) return 1;
+    let [length, lines] = [0, 0];
     const end = queue.findIndex((append, at) => {
-      length += append.content.body.length + 1;
-      const isFull = at === LINES_MAX || length > lengthMax;
+      const isWhole = at === 0 || append.fitInto(lengthMax, LINES_MAX);
+      length += append.length + 1;
+      lines += append.lineCount;
+      const isFull = !isWhole || lines > LINES_MAX || length > lengthMax;
       return at > 0 && (isFull || !this.isLine(append, takesLines) || !append.canShareWith(first));
     });
     return end < 0 ? queue.length : end;

@@ -11,7 +11,7 @@ export type {
   WriteConcern,
 } from './answers';
 export type { CallOptions } from './call';
-export { type ClientOptions, RlogClient, type Writer, type WriterOptions } from './client';
+export { type ClientOptions, type EachOptions, RlogClient, type Writer, type WriterOptions } from './client';
 export type { ConsumeOptions, Consumer, Handler } from './consumer';
 export {
   AbortedError,
@@ -27,6 +27,7 @@ export {
 } from './errors';
 export type { JsonEntry, JsonLog, NewJsonEntry } from './json-log';
 export type { AppendOptions, BulkOptions, EntryFields, NewEntry } from './pending-append';
+export type { EachReceipt } from './pending-lines';
 export type { EntryRef, Position } from './position';
 export type { ReadOptions } from './read';
 export type { Session } from './session';

@@ -36,7 +36,7 @@ export interface BulkOptions extends CallOptions {
 }
 
 export interface AppendContent {
-  /** NDJSON: one line, or all lines of a bulk append. */
+  /** NDJSON: a line for each entry. */
   readonly body: string;
   readonly isBulk: boolean;
   /** Number of entries. */
@@ -45,6 +45,8 @@ export interface AppendContent {
   /** Of a bulk append: it is refused with `predecessor-lost` unless the log holds this entry. */
   readonly follows?: Position | undefined;
 }
+
+export type Outcome = Receipt | BulkReceipt | RlogError;
 
 /** A bulk append shares the request of another whose deadline is at most so far from its own. */
 const DEADLINES_APART_MS_MAX = 50;
@@ -81,6 +83,36 @@ export class PendingAppend {
     return `{"entries":[${body.replaceAll('\n', ',')}]${condition}}`;
   }
 
+  /** Of the entries that the next request carries, in UTF-16 units. */
+  get length(): number {
+    return this.content.body.length;
+  }
+
+  /** Number of lines that the call has in the next request. */
+  get lineCount(): number {
+    return 1;
+  }
+
+  /** Of a call that is acknowledged in parts: the receipt with the highest seq so far. */
+  get newest(): Receipt | null {
+    return null;
+  }
+
+  /** Prepares the next attempt. Returns false if it leaves a part of the call for a later request. */
+  fitInto(_lengthMax: number, _linesMax: number): boolean {
+    return true;
+  }
+
+  /** Returns true if it has taken the answer to a line without its being parsed. */
+  skims(_answer: string): boolean {
+    return false;
+  }
+
+  /** Takes the answer to a line. `more`: the request has more of them; `unfinished`: a later one has. */
+  take(outcome: Outcome): Outcome | 'more' | 'unfinished' {
+    return outcome;
+  }
+
   /**
    * A line that waits delays the answers behind it, so only lines that wait alike share a request. Each
    * update has a timeout of its own: the time that its reads have left.
@@ -103,7 +135,11 @@ export class PendingAppend {
 
   fail(error: RlogError): void {
     this.settle();
-    this.reject(this.call.errorFor(error));
+    this.reject(this.errorFor(error));
+  }
+
+  protected errorFor(error: RlogError): RlogError {
+    return this.call.errorFor(error);
   }
 
   private settle(): void {

@@ -148,7 +148,8 @@ export class RangeRead {
   private async *batchesOf(reply: Reply): AsyncGenerator<readonly Entry[], void> {
     const range = this.progress?.range ?? this.rangeOf(reply);
     try {
-      for await (const arrived of reply.values<Entry>()) {
+      for await (const lines of reply.lines()) {
+        const arrived = lines.map((line) => reply.parse<Entry>(line));
         const batch = this.takeNext(arrived, range);
         const isWhole = batch.length === arrived.length;
         if (batch.length > 0) yield batch;

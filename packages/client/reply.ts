@@ -54,24 +54,24 @@ export class Reply {
     for await (const chunk of this.chunks(silentMs)) yield decoder.decode(chunk, { stream: true });
   }
 
-  /** Yields the values of an NDJSON body, as many at a time as have arrived. The caller checks that none is missing. */
-  async *values<Value>(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<Value[], void> {
+  /** Yields the lines of an NDJSON body, as many at a time as have arrived. The caller checks that none is missing. */
+  async *lines(silentMs: number | null = SILENT_MS_MAX): AsyncGenerator<string[], void> {
     const arrived = this.response.takeArrived?.() ?? null;
     let rest = '';
     for await (const text of arrived === null ? this.texts(silentMs) : [arrived]) {
       const lines = text.split('\n');
       lines[0] = rest + lines[0];
       rest = lines.pop() ?? '';
-      yield lines.map((line) => this.parse<Value>(line));
+      yield lines;
     }
-    if (rest !== '') yield [this.parse<Value>(rest)];
+    if (rest !== '') yield [rest];
   }
 
-  /** Passes the values of an NDJSON body to `take` until it returns false. A body that has arrived needs no stream. */
-  async eachValue(take: (value: unknown) => boolean): Promise<void> {
+  /** Passes the lines of an NDJSON body to `take` until it returns false. A body that has arrived needs no stream. */
+  async eachLine(take: (line: string) => boolean): Promise<void> {
     const arrived = this.response.takeArrived?.() ?? null;
-    if (arrived !== null) arrived.split('\n').every((line) => line === '' || take(this.parse(line)));
-    else for await (const values of this.values(null)) if (!values.every(take)) return;
+    if (arrived !== null) arrived.split('\n').every((line) => line === '' || take(line));
+    else for await (const lines of this.lines(null)) if (!lines.every(take)) return;
   }
 
   /** The value of a JSON body; null for 204. */
@@ -99,7 +99,8 @@ export class Reply {
     return all;
   }
 
-  private parse<Value>(text: string): Value {
+  /** @throws UnreachableError for a text that is not complete JSON */
+  parse<Value>(text: string): Value {
     try {
       return JSON.parse(text) as Value;
     } catch {
