@@ -8,6 +8,7 @@ import type { BulkReceipt, Receipt } from '#client/answers';
 import type { Writer } from '#client/client';
 import { AbortedError, RefusedError, RlogError } from '#client/errors';
 import type { AppendOptions, NewEntry } from '#client/pending-append';
+import type { EachReceipt } from '#client/pending-lines';
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
 import type { Batches } from './input/batches';
@@ -28,11 +29,17 @@ export interface InputEntry extends EntryContent {
 /** One entry, or several that are appended atomically. */
 export type InputUnit = readonly [InputEntry, ...InputEntry[]];
 
-type Outcome = Receipt | BulkReceipt | Error;
+/** Of one call that appends separate entries. Several share a request. */
+const RUN = { entries: 250, length: 2 ** 18 };
 
-/** A unit that was given to the writer, and is not accounted for yet. */
+type Stored = Receipt | BulkReceipt | EachReceipt;
+type Outcome = Stored | Error;
+
+/** A call of the writer that is not accounted for yet. */
 interface Sent {
   readonly unit: InputUnit;
+  /** The entries are separate appends, not one unit. */
+  readonly isRun: boolean;
   readonly length: number;
   /** Null: it has no answer yet. */
   outcome: Outcome | null;
@@ -113,21 +120,51 @@ class Producer {
   }
 
   private async send(input: Batches<InputUnit>): Promise<void> {
-    const { log, urls, connect, bulkRetryMs } = this.context;
+    const { urls, connect, bulkRetryMs } = this.context;
     const writer = connect(urls, bulkRetryMs).writer({ importing: this.job.importing });
-    for await (const batch of input)
-      for (const unit of batch) {
-        const checked = this.job.check?.(unit) ?? null;
-        if (checked !== null) await checked;
-        // The long retry budget is for failovers; a wrong address should fail quickly.
-        if (this.lastSentLine === 0) await log.call('GET', '/livez', undefined, { signal: this.interrupt });
-        if (this.stop.signal.aborted) return;
-        this.track(unit, this.append(unit, writer));
-        while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
-          await new Promise<void>((resolve) => {
-            this.onRoom = resolve;
-          });
+    const { check, onStored, options } = this.job;
+    const takesRuns = onStored === undefined && options.timeoutMs === undefined;
+    let run: InputEntry[] = [];
+    let length = 0;
+    const sendRun = async (): Promise<void> => {
+      const entries = run;
+      [run, length] = [[], 0];
+      if (entries.length > 0) await this.submit(entries as unknown as InputUnit, true, writer);
+    };
+    for await (const batch of input) {
+      try {
+        for (const unit of batch) {
+          const checked = check?.(unit) ?? null;
+          if (checked !== null) await checked;
+          if (this.stop.signal.aborted) return;
+          if (takesRuns && unit.length === 1) {
+            length += contentLength(unit[0]);
+            if (run.push(unit[0]) === RUN.entries || length >= RUN.length) await sendRun();
+          } else {
+            if (run.length > 0) await sendRun();
+            await this.submit(unit, false, writer);
+          }
+        }
+      } finally {
+        // The entries before a bad line are stored, and those of a slow pipe do not wait for more.
+        await sendRun();
       }
+    }
+  }
+
+  /** Resolves when there is room for more. */
+  private async submit(unit: InputUnit, isRun: boolean, writer: Writer): Promise<void> {
+    const signal = this.interrupt;
+    // The long retry budget is for failovers; a wrong address should fail quickly.
+    if (this.lastSentLine === 0) await this.context.log.call('GET', '/livez', undefined, { signal });
+    if (this.stop.signal.aborted) return;
+    const { w } = this.job.options;
+    const stored = isRun ? writer.appendEach(unit.map(withoutLine), { w, signal }) : this.append(unit, writer);
+    this.track({ unit, isRun, length: lengthOf(unit), outcome: null }, stored);
+    while (this.open.entries >= WINDOW.entries || this.open.length >= WINDOW.length)
+      await new Promise<void>((resolve) => {
+        this.onRoom = resolve;
+      });
   }
 
   private append(unit: InputUnit, writer: Writer): Promise<Receipt | BulkReceipt> {
@@ -139,8 +176,8 @@ class Producer {
     return writer.append(message, options satisfies EveryField<Omit<AppendOptions, 'expectedSeq'>>);
   }
 
-  private track(unit: InputUnit, append: Promise<Receipt | BulkReceipt>): void {
-    const sent: Sent = { unit, length: lengthOf(unit), outcome: null };
+  private track(sent: Sent, append: Promise<Stored>): void {
+    const { unit } = sent;
     const settle = (outcome: Outcome): void => {
       sent.outcome = outcome;
       if (sent === this.sent[0]) this.onAnswer();
@@ -181,22 +218,30 @@ class Producer {
     const end = this.failure === null ? answered.findIndex(({ outcome }) => !isReceipt(outcome)) : 0;
     const stored = end < 0 ? answered : answered.slice(0, end);
     if (stored.length > 0) await this.count(stored);
-    for (const { unit, outcome } of answered.slice(stored.length)) {
+    for (const { unit, isRun, outcome } of answered.slice(stored.length)) {
       if (outcome instanceof RlogError) {
-        this.failure ??= { line: unit[0].line, error: outcome, unit };
+        this.failure ??= isRun ? this.failureIn(unit, outcome) : { line: unit[0].line, error: outcome, unit };
         this.stop.abort(outcome);
       } else if (!isReceipt(outcome)) throw outcome as Error;
-      if (this.failure !== null && mayBeStored(outcome, this.failure.error)) this.doubtfulLine = lastLineOf(unit);
+      if (this.failure !== null && mayBeStored(outcome, unit, this.failure.error)) this.doubtfulLine = lastLineOf(unit);
     }
+  }
+
+  /** The failure of a run's first entry without a receipt. Those before it are counted. */
+  private failureIn(run: InputUnit, error: RlogError): Failure {
+    const acknowledged = run.length - (error.ids?.length ?? run.length);
+    const entry = run[acknowledged] as InputEntry;
+    this.counts.entries += acknowledged;
+    return { line: entry.line, error: error.withStored(error.stored, error.ids?.slice(0, 1)), unit: [entry] };
   }
 
   private async count(stored: readonly Sent[]): Promise<void> {
     const { counts } = this;
     const singles: Receipt[] = [];
     for (const { unit, outcome } of stored) {
-      const receipt = outcome as Receipt | BulkReceipt;
+      const receipt = outcome as Stored;
       counts.entries += unit.length;
-      if (receipt.repeated === true) counts.repeated += unit.length;
+      counts.repeated += repeatedIn(receipt, unit);
       counts.last = Math.max(counts.last, 'last' in receipt ? receipt.last : receipt.seq);
       if ('seq' in receipt) singles.push(receipt);
     }
@@ -245,8 +290,12 @@ export function withoutLine(entry: InputEntry): NewEntry {
   return { id, stream, type, headers, position, message, expectedVersion } satisfies EveryField<NewEntry>;
 }
 
-function isReceipt(outcome: Outcome | null): outcome is Receipt | BulkReceipt {
-  return outcome !== null && 'acks' in outcome && !(outcome instanceof RlogError);
+function isReceipt(outcome: Outcome | null): outcome is Stored {
+  return outcome !== null && 'repeated' in outcome && !(outcome instanceof RlogError);
+}
+
+function repeatedIn({ repeated }: Stored, { length }: InputUnit): number {
+  return typeof repeated === 'number' ? repeated : Number(repeated) * length;
 }
 
 function lastLineOf(unit: InputUnit): number {
@@ -261,7 +310,7 @@ function lengthOf(unit: InputUnit): number {
  * Whether this run may have stored an entry at or after its first failure. After a definite refusal
  * only an older master, which does not stop there, stores more, and it sends receipts for them.
  */
-function mayBeStored(outcome: Outcome, first: RlogError): boolean {
+function mayBeStored(outcome: Outcome, unit: InputUnit, first: RlogError): boolean {
   if (outcome instanceof RlogError) return first.stored !== false && outcome.stored !== false;
-  return first.stored !== false || !('repeated' in outcome && outcome.repeated);
+  return first.stored !== false || !isReceipt(outcome) || repeatedIn(outcome, unit) < unit.length;
 }
