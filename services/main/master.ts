@@ -5,14 +5,12 @@ import { MASTER } from '#master/role';
 import { openNode } from '#node/opening';
 import { printsConfig } from '#process/config/shown';
 import { reloadFiles } from '#process/file-watch';
-import { steadyHeapGrowth } from '#process/heap';
 import { runProcess } from '#process/lifecycle';
 import { isPromotable, promotableValues } from '#promotable/config';
 import { openPromotable } from '#promotable/opening';
 
 process.on('SIGHUP', reloadFiles);
 
-steadyHeapGrowth();
 void runProcess(async (handle) => {
   if (printsConfig(() => (isPromotable() ? promotableValues('master') : masterValues()))) return null;
   return isPromotable() ? openPromotable(handle, 'master') : openNode(handle, MASTER);

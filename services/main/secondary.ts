@@ -3,7 +3,6 @@
 import { openNode } from '#node/opening';
 import { printsConfig } from '#process/config/shown';
 import { reloadFiles } from '#process/file-watch';
-import { steadyHeapGrowth } from '#process/heap';
 import { runProcess } from '#process/lifecycle';
 import { isPromotable, promotableValues } from '#promotable/config';
 import { openPromotable } from '#promotable/opening';
@@ -12,7 +11,6 @@ import { SECONDARY } from '#secondary/role';
 
 process.on('SIGHUP', reloadFiles);
 
-steadyHeapGrowth();
 void runProcess(async (handle) => {
   if (printsConfig(() => (isPromotable() ? promotableValues('secondary') : secondaryValues()))) return null;
   return isPromotable() ? openPromotable(handle, 'secondary') : openNode(handle, SECONDARY);

@@ -1,4 +1,5 @@
 /** Opens a node with a fixed role: its settings, its logger and its host. */
+import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle, RunningService } from '#process/lifecycle';
 import { createLogger, logEvent } from '#process/logger';
 import type { NodeSettings } from '#process/node-settings';
@@ -15,6 +16,7 @@ export async function openNode<Settings extends NodeSettings, RoleNode extends M
   handle.useLogger(logger);
   for (const fault of settings.misspelt) logEvent(logger, 'warn', 'settings.ignored', fault);
   for (const warning of settings.warnings) logEvent(logger, 'warn', 'settings.suspicious', warning);
+  steadyHeapGrowth(role);
   const host = new NodeHost(settings, handle, logger);
   await host.start({
     logger,

@@ -16,6 +16,7 @@ import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import { controlOptionsOf } from '#node/control/control-link';
 import { PromotableLink } from '#node/control/promotable-link';
 import { type Tenure as HostedTenure, NodeHost, type TenurePlan } from '#node/host/host';
+import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
 import { missedHeartbeatsMs } from '#process/node-settings';
@@ -133,6 +134,7 @@ export class PromotableNode {
   private planOf(role: 'master' | 'secondary'): TenurePlan<Tenure> {
     const { settings, logger } = this.parts;
     const { control, succession } = this;
+    steadyHeapGrowth(role);
     return {
       logger: logger.child({ role }),
       create: (shared, ending) => {

@@ -8,11 +8,14 @@ import { setFlagsFromString } from 'node:v8';
 export const SEMI_SPACE_FLAG = '--max-semi-space-size=16';
 
 /**
- * Lets the heap grow 1.7-fold between full collections. V8's own choice is up to fourfold, which takes a busy
- * master far past 200 MiB. After a quiet period it is so low that batches of records trigger one
- * collection after another.
+ * By how much the heap grows between full collections. V8's own choice is up to 300 %, which takes a
+ * busy node far past 200 MiB. A master keeps twice as much alive as a secondary, whose collections would
+ * cost a sixth of the bulk rate at the master's figure.
  */
-export function steadyHeapGrowth(): void {
+const GROWTH_PERCENT = { master: 70, secondary: 150 } as const;
+
+/** Call it whenever the process takes a role. */
+export function steadyHeapGrowth(role: keyof typeof GROWTH_PERCENT): void {
   if (!process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag)))
-    setFlagsFromString('--heap-growing-percent=70');
+    setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[role]}`);
 }
