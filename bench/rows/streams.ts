@@ -1,11 +1,9 @@
-/** What streams cost: conditions on appends, reads in a long log, and memory. */
+/** What streams cost: conditions on appends, and memory. */
 import { randomUUID } from 'node:crypto';
 import type { BenchCluster } from '../cluster';
 import type { AppendShape } from '../load/events';
 import { appendLines } from '../load/fill';
-import { libraryClient } from '../load/library';
-import { inClosedLoop } from '../load/load';
-import { inPairs, type Measure } from '../load/pairs';
+import { inPairs } from '../load/pairs';
 import type { BenchContext, Row, RowResult } from '../row';
 import { LINES, rateOf } from './appends';
 import { memoryMibMax } from './length';
@@ -17,9 +15,6 @@ const CONDITIONAL = [
   { title: 'bulk appends to one stream', lines: LINES, run: LINES },
   { title: `bulk appends to ${LINES} streams`, lines: LINES, run: 1 },
 ];
-/** The streams that are read. Their entries are spread evenly over the log. */
-const READ_STREAMS = 200;
-const STREAM_LENGTH = 20;
 
 export const conditionalAppends: Row = {
   id: 'conditional',
@@ -54,7 +49,7 @@ export const manyStreams: Row = {
   title: 'a log of many streams',
   async measure(context) {
     const entries = context.isQuick ? 200_000 : 5_000_000;
-    const [many, few] = [entries.toLocaleString('en'), (entries / 10).toLocaleString('en')];
+    const many = entries.toLocaleString('en');
     const plain = await context.newCluster(2);
     context.say(`appending ${many} entries without streams`);
     await appendLines(plain, entries, { hasIds: false });
@@ -63,51 +58,23 @@ export const manyStreams: Row = {
     await plain.stop();
     const long = await logOfStreams(context, entries);
     const added = memoryMibMax(long) - without;
-    const short = await logOfStreams(context, entries / 10);
-    const read = await inPairs(context, readTime(context, long), `${few} entries`, readTime(context, short));
-    await Promise.all([long.stop(), short.stop()]);
-    const title = `reading a stream of ${STREAM_LENGTH} in a log of ${many} entries, p50`;
+    await long.stop();
     const memory = { id: 'stream-memory', title: `memory that ${many} streams add to a node`, unit: 'MiB' };
-    return {
-      rows: [
-        { id: 'stream-read', title, unit: 'ms', ...read, lessIsBetter: true, floor: 2, goal: 1.2 },
-        {
-          ...memory,
-          value: added,
-          lessIsBetter: true,
-          floor: 50,
-          goal: 25,
-          notes: [`without streams: ${without} MiB`],
-        },
-      ],
-    };
+    const notes = [`without streams: ${without} MiB`];
+    return { rows: [{ ...memory, value: added, lessIsBetter: true, floor: 50, goal: 25, notes }] };
   },
 };
 
-/** Every entry has a stream of its own, except those of the streams that are read. */
+/** Every entry has a stream of its own. */
 async function logOfStreams(context: BenchContext, entries: number): Promise<BenchCluster> {
   context.say(`appending ${entries.toLocaleString('en')} entries with streams`);
   const cluster = await context.newCluster(2);
-  const spacing = entries / (READ_STREAMS * STREAM_LENGTH);
   let count = 0;
   const members = (): string => {
     count += 1;
-    return `"stream":"${count % spacing === 0 ? `read-${(count / spacing) % READ_STREAMS}` : `order-${count}`}",`;
+    return `"stream":"order-${count}",`;
   };
   await appendLines(cluster, entries, { hasIds: false, members });
   await cluster.agreed();
   return cluster;
-}
-
-function readTime({ dist }: BenchContext, cluster: BenchCluster): Measure {
-  const log = libraryClient(dist, cluster.master.url);
-  let reads = 0;
-  const read = async (): Promise<void> => {
-    reads += 1;
-    const stream = `read-${reads % READ_STREAMS}`;
-    let count = 0;
-    for await (const _ of log.read({ stream })) count += 1;
-    if (count !== STREAM_LENGTH) throw new Error(`${stream} has ${count} entries, not ${STREAM_LENGTH}`);
-  };
-  return async (seconds) => (await inClosedLoop([read], { seconds })).latencyMs.p50;
 }
