@@ -245,8 +245,8 @@ export class Appender {
       if (!(outcome instanceof RlogError)) return this.succeed(append, outcome);
       append.call.returned(outcome);
       if (isPassing(outcome)) failures.push(outcome);
-      // The refusal is due to another call, so it costs no retry.
-      if (!isOutOfOrder(outcome) || (after === undefined && append === request.first))
+      // The refusal is due to another line, so it costs no retry.
+      if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
         this.retryOrFail(append, outcome);
     };
     this.inFlight.push(request);

@@ -98,6 +98,11 @@ export class PendingAppend {
     return null;
   }
 
+  /** Whether the attempt under way has acknowledged a part of the call. */
+  get hasAdvanced(): boolean {
+    return false;
+  }
+
   /** Prepares the next attempt. Returns false if it leaves a part of the call for a later request. */
   fitInto(_lengthMax: number, _linesMax: number): boolean {
     return true;

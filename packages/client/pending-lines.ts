@@ -20,6 +20,8 @@ const CREATED = ',"status":201}';
 
 export class PendingLines extends PendingAppend {
   private acknowledged = 0;
+  /** Before the request under way. */
+  private acknowledgedBefore = 0;
   private repeated = 0;
   private highest: Receipt | null = null;
   /** The last receipt, if it was skimmed. */
@@ -47,6 +49,10 @@ export class PendingLines extends PendingAppend {
     return this.skimmed === null ? this.highest : (JSON.parse(this.skimmed) as Receipt);
   }
 
+  override get hasAdvanced(): boolean {
+    return this.acknowledged > this.acknowledgedBefore;
+  }
+
   get summary(): EachReceipt {
     return { count: this.content.count, repeated: this.repeated, last: this.newest?.seq ?? 0 };
   }
@@ -54,6 +60,7 @@ export class PendingLines extends PendingAppend {
   override fitInto(lengthMax: number, linesMax: number): boolean {
     const rest = this.content.body.slice(this.start);
     const left = this.content.count - this.acknowledged;
+    this.acknowledgedBefore = this.acknowledged;
     this.answers = { count: 0, error: null };
     this.offered = { text: rest, count: left };
     if (left === 1 || (rest.length < lengthMax && left <= linesMax)) return true;

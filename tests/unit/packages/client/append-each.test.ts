@@ -14,7 +14,7 @@ const entriesOf = (count: number, bytes = 1) =>
   Array.from({ length: count }, (_, at) => ({ id: `id-${at}`, message: `${at}\n"status":201}`.padEnd(bytes) }));
 
 /** `change` may replace the text of each answer to an append. */
-function connect(change = (text: string, _number: number) => text) {
+function connect(change = (text: string, _number: number) => text, retryMs = undefined) {
   const requests = [];
   const link = async (url, init) => {
     const answer = await fetch(url, init);
@@ -23,7 +23,7 @@ function connect(change = (text: string, _number: number) => text) {
     const headers = { 'Content-Type': answer.headers.get('Content-Type') };
     return new Response(change(await answer.text(), requests.length), { status: answer.status, headers });
   };
-  const log = new RlogClient({ urls: [master.url], fetch: link });
+  const log = new RlogClient({ urls: [master.url], fetch: link, retryMs });
   const stored = async () => {
     const entries = [];
     for await (const { id, message, part } of log.read()) entries.push({ id, message, part });
@@ -80,4 +80,15 @@ test('a refusal is not reported as "nothing stored" if an older master has conti
   const refusal = JSON.stringify({ type: '/problems/id-conflict', status: 409, stored: false });
   const { writer } = connect((text) => text.split('\n').with(1, refusal).join('\n'));
   await expect(writer.appendEach(entriesOf(3))).rejects.toMatchObject({ stored: 'unknown', ids: ['id-1', 'id-2'] });
+});
+
+test('a new entry behind known ones is sent again without costing a retry', async () => {
+  const entries = entriesOf(3);
+  await connect().writer.appendEach(entries.slice(0, 2));
+  const outOfOrder = JSON.stringify({ type: '/problems/out-of-order', status: 503, stored: false });
+  const refuseThird = (text: string, number: number) =>
+    number === 1 ? text.split('\n').with(2, outOfOrder).join('\n') : text;
+  const { writer, requests } = connect(refuseThird, 0);
+  expect(await writer.appendEach(entries)).toMatchObject({ count: 3, last: 3 });
+  expect(requests).toMatchObject([{ lines: 3 }, { lines: 1 }]);
 });
