@@ -63,6 +63,8 @@ async function beginBulk(ctx: Context, options: AppendOptions): Promise<Begun> {
   const faults = [...headerFaults(ctx), ...orderFaults, ...('faults' in wait ? wait.faults : [])];
   const message = formatFault(body.bytes);
   if (message !== null) return { problem: invalidRequest([...faults, { path: '', message }]) };
+  // Read as one bulk append, its lines would show faults that they do not have.
+  if (faults.length > 0 && ctx.query.atomic === 'lines') return { problem: invalidRequest(faults) };
   const work =
     !('faults' in wait) && faults.length === 0 && !wait.atomic
       ? beginEach(ctx, body.bytes, wait, order, options)

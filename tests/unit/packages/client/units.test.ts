@@ -109,6 +109,12 @@ it('units whose request is too large are sent in smaller ones', async () => {
 });
 
 describe('a line with entries', () => {
+  it('is not blamed for a fault of the query', async () => {
+    const { post } = await start();
+    const [{ errors }] = await post('?atomic=lines&expectedSeq=3', { entries: ['a'] });
+    expect(errors).toMatchObject([{ path: 'expectedSeq' }]);
+  });
+
   it('is invalid without atomic=lines', async () => {
     const { post } = await start();
     expect(await post('?atomic=false', { entries: ['a'] })).toMatchObject([{ status: 400, stored: false }]);
