@@ -5,7 +5,7 @@
  * Headers that are set one by one, and Koa's handling of bodies, cost some 15 % of the CPU time of a
  * small request. Here Node gets all headers in one list, and the body with them.
  */
-import { STATUS_CODES } from 'node:http';
+import { type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Context } from 'koa';
 
 /** An answer with a text as its body; the length is added. */
@@ -39,5 +39,15 @@ export function writeText(
 ): void {
   ctx.respond = false;
   const all = [...headers, ...common, 'X-Request-Id', requestId, 'Content-Length', String(Buffer.byteLength(text))];
-  ctx.res.writeHead(status, STATUS_CODES[status], all).end(text);
+  const { res } = ctx;
+  if (res.getHeaderNames().length === 0) res.writeHead(status, STATUS_CODES[status], all);
+  else setAll(res, all).writeHead(status, STATUS_CODES[status]);
+  res.end(text);
+}
+
+/** Once a header is set, `writeHead` of Node 20 keeps only the last value of a repeated name, such as `Vary`. */
+function setAll(res: ServerResponse, headers: readonly string[]): ServerResponse {
+  for (let at = 0; at < headers.length; at += 2) res.removeHeader(headers[at] as string);
+  for (let at = 0; at < headers.length; at += 2) res.appendHeader(headers[at] as string, headers[at + 1] as string);
+  return res;
 }

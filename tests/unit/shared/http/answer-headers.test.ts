@@ -6,10 +6,11 @@ import { apiToken } from '#tests/support/http/tokens';
 const PAGE = 'https://app.example';
 
 let service: HttpService;
+let master: FakeMaster;
 
 async function serve(corsOrigins: readonly string[], token: string | null = null): Promise<void> {
   const { logger } = new LogLines();
-  const master = new FakeMaster();
+  master = new FakeMaster();
   master.reader.moveHead(2);
   const http = { host: '127.0.0.1', publicUrl: null, tokens: apiToken(token), corsOrigins, bodyBytesMax: 1024 };
   const settings = { defaultWriteConcern: 1, messageBytesMax: 64, logName: 'rlog', http } as const;
@@ -67,6 +68,13 @@ describe('the page of a named origin', () => {
       for (const name of ['Rlog-Head', 'Rlog-Commit', 'Location', 'Link', 'Retry-After', 'X-Request-Id'])
         expect(headers['access-control-expose-headers']).toContain(name);
     }
+  });
+
+  it.each([null, 'no-quorum'] as const)('gets a read that varies by format and origin (stale: %s)', async (stale) => {
+    await serve([PAGE]);
+    master.reader.stale = stale;
+    const { headers } = await get('/messages', { Origin: PAGE });
+    expect([headers.vary, headers['rlog-stale'] ?? null]).toEqual(['Accept, Origin', stale]);
   });
 
   it('may ask first, without a token, and then needs it', async () => {
