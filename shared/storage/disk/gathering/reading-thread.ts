@@ -47,6 +47,7 @@ export class ReadingThread {
   private readonly pending = new Int32Array(new SharedArrayBuffer(4));
   private readonly worker: Worker;
   private count = 0;
+  private isEnding = false;
 
   /**
    * Throws where threads are not allowed.
@@ -59,7 +60,8 @@ export class ReadingThread {
     const resourceLimits = { maxYoungGenerationSizeMb: 1 };
     this.worker = new Worker(PROGRAM, { eval: true, ...apart, resourceLimits, workerData: { pending, ranges, bytes } });
     this.worker.on('message', (count: number) => {
-      this.worker.unref();
+      // The process must not exit while `end` waits.
+      if (!this.isEnding) this.worker.unref();
       onDone(count);
     });
     // `exit` follows.
@@ -86,6 +88,7 @@ export class ReadingThread {
   }
 
   async end(): Promise<void> {
+    this.isEnding = true;
     await this.worker.terminate();
   }
 }

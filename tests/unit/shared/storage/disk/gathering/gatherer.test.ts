@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 import { nodeFileSystem, type OpenFile } from '#storage/disk/file-system';
 import { Gatherer } from '#storage/disk/gathering/gatherer';
 
@@ -66,4 +67,16 @@ test('reads continue when the thread ends during a batch', async () => {
   await new Promise(setImmediate);
   await Promise.all([gatherer.close(), reading]);
   await check([5, 6], [7, 8]);
+});
+
+test('an answer that arrives during the close does not let the process exit before it has ended', async () => {
+  const ref = jest.spyOn(Worker.prototype, 'ref');
+  await check([1, 2], [3, 4]);
+  const [worker] = ref.mock.contexts;
+  ref.mockRestore();
+  const unref = jest.spyOn(worker, 'unref');
+  const closing = gatherer.close();
+  worker.emit('message', 0);
+  expect(unref).not.toHaveBeenCalled();
+  await closing;
 });
