@@ -19,6 +19,10 @@ export function isOutOfRoom(error: unknown): boolean {
   return OUT_OF_ROOM.has(errorCode(error));
 }
 
+export function isOutOfDescriptors(error: unknown): boolean {
+  return OUT_OF_DESCRIPTORS.has(errorCode(error));
+}
+
 /** Whether the fault is `full` because the disk or the quota has refused a write. */
 export function isOutOfSpace(fault: unknown): boolean {
   return isPassing(fault) && OUT_OF_SPACE.has(errorCode(fault.cause));

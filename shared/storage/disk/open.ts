@@ -21,7 +21,9 @@ import { Gatherer } from './gathering/gatherer';
 import { IDS, STREAMS } from './ids/runs';
 import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
+import { reclaiming } from './reclaiming';
 import type { Room } from './room';
+import { OpenSegments } from './segments/open-segments';
 import { type RecoveryProgress, recoverLog } from './segments/recovery';
 import { SegmentedLog } from './segments/segmented-log';
 import { finishSplit } from './segments/split';
@@ -84,8 +86,11 @@ export class LossyIndexError extends StorageError {
  * Opens the store in the folder. Rejects with a `StorageError`: `damaged`, `unknown-format`, or
  * `rolled-back` when the log ends below its own commit index. No file is left open then.
  */
-export async function openDiskLogStore(options: DiskOptions): Promise<OpenedDiskStore> {
-  const { fileSystem, directory } = options;
+export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskStore> {
+  const { directory } = given;
+  const fileSystem = reclaiming(given.fileSystem, () => openSegments.closeIdle());
+  const openSegments: OpenSegments = new OpenSegments({ fileSystem, directory });
+  const options = { ...given, fileSystem };
   await finishSplit(options);
   const manifest = (await readManifest(options)) ?? (await createStore(options, options));
   const { storeId } = manifest;
@@ -98,8 +103,9 @@ export async function openDiskLogStore(options: DiskOptions): Promise<OpenedDisk
     const gatherer = new Gatherer();
     const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer }, outline, base);
     try {
-      return await recoverStore(options, { manifest, files, marker, base, outline, indexes, gatherer });
+      return await recoverStore(options, { manifest, files, marker, base, outline, indexes, gatherer, openSegments });
     } catch (error) {
+      await openSegments.close();
       await indexes.close();
       throw error;
     }
@@ -120,10 +126,11 @@ async function recoverStore(
     readonly outline: LogOutline;
     readonly indexes: StoreIndexes;
     readonly gatherer: Gatherer;
+    readonly openSegments: OpenSegments;
   },
 ): Promise<OpenedDiskStore> {
   const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, room, lock } = options;
-  const { manifest, files, marker, outline, indexes, gatherer } = parts;
+  const { manifest, files, marker, outline, indexes, gatherer, openSegments } = parts;
   const { storeId } = manifest;
   const opened = new LogOutline();
   const base = pointOf(parts.base);
@@ -156,9 +163,10 @@ async function recoverStore(
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
   await keepSpare(options, parts.base);
-  const log = new SegmentedLog({ fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer }, [
-    ...segments,
-  ]);
+  const log = new SegmentedLog(
+    { fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer, openSegments },
+    [...segments],
+  );
   const store = new DiskLogStore({
     place: { fileSystem, directory },
     files,

@@ -78,6 +78,12 @@ export class OpenSegments {
     if (lease !== undefined) await this.evict(lease);
   }
 
+  /** Closes the kept files that no read uses. */
+  async closeIdle(): Promise<void> {
+    const idle = [...this.kept.values()].filter(({ users }) => users === 0);
+    await Promise.all(idle.map((lease) => this.evict(lease)));
+  }
+
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.all([...this.kept.values()].map((lease) => this.evict(lease)));

@@ -30,7 +30,7 @@ import { openDirectory } from '../small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
 import type { EncodedGroup } from './frame';
 import type { ScanPlace } from './frame-scan';
-import { OpenSegments } from './open-segments';
+import type { OpenSegments } from './open-segments';
 import { spacingFor } from './read-points';
 import { ScatteredReader, type Within } from './scattered-reader';
 import { encodeSegmentHeader, Segment } from './segment';
@@ -55,6 +55,8 @@ interface SegmentedLogOptions {
   readonly aheadBytes: number;
   readonly marker: SyncMarker;
   readonly gatherer: Gatherer;
+  /** Closed by `close`. */
+  readonly openSegments: OpenSegments;
   /** Where the first segment begins. */
   readonly base: LogPoint;
 }
@@ -82,10 +84,9 @@ export class SegmentedLog {
     private readonly options: SegmentedLogOptions,
     private readonly segments: Segment[],
   ) {
-    const { fileSystem, directory, base, gatherer } = options;
+    const { base, gatherer, openSegments: files } = options;
     this.base = base;
     this.spacePoints();
-    const files = new OpenSegments({ fileSystem, directory });
     const unread = new UnreadFrames(segments, {
       pathOf: (segment) => files.pathOf(segment),
       withSegment: (segment, read) => files.withSegment(segment, read),

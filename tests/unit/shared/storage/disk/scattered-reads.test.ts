@@ -7,6 +7,7 @@ import type { LogRecord } from '#protocol/record';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import { spacingFor } from '#storage/disk/segments/read-points';
 import { Segment } from '#storage/disk/segments/segment';
+import { SegmentReader } from '#storage/disk/segments/segment-reader';
 import { RecordSource } from '#tests/contract/log-records';
 import { plain } from '#tests/contract/log-store';
 import { checkStreams, streamEntries } from '#tests/contract/stream-oracle';
@@ -114,6 +115,36 @@ test('reads of many segments keep 32 descriptors, and none of a dropped segment'
   const runs = fileSystem.paths().filter((path) => path.endsWith('.ids'));
   expect(fileSystem.descriptors).toBe(free - runs.length);
   await store.close();
+  expect(fileSystem.descriptors).toBe(1_000);
+});
+
+test.each([
+  ['a read of another segment', (store) => store.readAt([9], 1e9)],
+  ['an append that needs a new segment', (store, source) => store.append(source.entries(1))],
+  ['a vote', (store) => store.savePromise({ ...NO_PROMISE, epoch: 2 })],
+])('kept descriptors are released when %s finds none free', async (_, work) => {
+  const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
+  const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, runIds: 1_000 });
+  for (const record of source.entries(10)) await store.append([record]);
+  fileSystem.descriptors = 4;
+  await store.readAt([1, 2, 3, 4], 1e9);
+  expect(fileSystem.descriptors).toBe(0);
+  await work(store, source);
+});
+
+test('an open that fails at its read of the last record keeps no descriptor', async () => {
+  const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
+  fileSystem.descriptors = 1_000;
+  const sizes = { segmentBytes: 1e9, checkpointBytes: 1, runIds: 1_000 };
+  const store = await storeOn(fileSystem, sizes);
+  await store.append([source.epochRecord(), source.formatRecord(), ...source.entries(3)]);
+  await store.close();
+  jest.spyOn(SegmentReader.prototype, 'read').mockImplementation(function (...given) {
+    fileSystem.failing = 'read';
+    jest.restoreAllMocks();
+    return this.read(...given);
+  });
+  await expect(storeOn(fileSystem, sizes)).rejects.toMatchObject({ code: 'failed' });
   expect(fileSystem.descriptors).toBe(1_000);
 });
 
