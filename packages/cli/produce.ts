@@ -9,6 +9,7 @@ import type { Writer } from '#client/client';
 import { AbortedError, RefusedError, RlogError } from '#client/errors';
 import type { AppendOptions, NewEntry } from '#client/pending-append';
 import type { EachReceipt } from '#client/pending-lines';
+import { isPassing } from '#client/retries';
 import { contentLength, type EntryContent, type EveryField } from '#protocol/entry';
 import type { Context } from './command';
 import type { Batches } from './input/batches';
@@ -220,6 +221,7 @@ class Producer {
     if (stored.length > 0) await this.count(stored);
     for (const { unit, isRun, outcome } of answered.slice(stored.length)) {
       if (outcome instanceof RlogError) {
+        if (this.failure !== null && isRun && isPartlyStored(unit, outcome)) this.doubtfulLine = lastLineOf(unit);
         this.failure ??= isRun ? this.failureIn(unit, outcome) : { line: unit[0].line, error: outcome, unit };
         this.stop.abort(outcome);
       } else if (!isReceipt(outcome)) throw outcome as Error;
@@ -313,4 +315,10 @@ function lengthOf(unit: InputUnit): number {
 function mayBeStored(outcome: Outcome, unit: InputUnit, first: RlogError): boolean {
   if (outcome instanceof RlogError) return first.stored !== false && outcome.stored !== false;
   return first.stored !== false || !isReceipt(outcome) || repeatedIn(outcome, unit) < unit.length;
+}
+
+/** Whether a failed run has receipts, before its refused entry or after it. */
+function isPartlyStored(run: InputUnit, error: RlogError): boolean {
+  if ((error.ids?.length ?? run.length) < run.length) return true;
+  return error instanceof RefusedError && !isPassing(error) && error.stored !== false;
 }
