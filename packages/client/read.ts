@@ -72,7 +72,7 @@ export class RangeRead {
     /** The entries that the node must show. */
     private readonly required: readonly Position[],
     /** Given: a linearizable read of a stream tries a plain one first. */
-    private readonly suffices?: Suffices,
+    private readonly suffices?: Suffices | undefined,
   ) {}
 
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */
