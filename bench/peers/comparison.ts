@@ -13,6 +13,7 @@ import { syncOnce, untilQuiet } from './machine';
 import { nats } from './nats';
 import { installOfficialClients } from './official/install';
 import { ownSystem } from './own';
+import { cacheFilesIn } from './page-cache';
 import { LARGE_LOG, LOAD_NAMES, LOADS, type LoadName, type PeerName, type PeersRun, type System } from './peer';
 import { NotInstalled } from './peer-sandbox';
 import { postgres } from './postgres';
@@ -114,6 +115,8 @@ export class PeerComparison {
     const { seconds } = this.options;
     const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
     this.say(`${LOADS[load].title} …`);
+    if (load === 'read')
+      for (const { contender } of turns) await this.attempt(contender, () => cacheFilesIn(contender.sandbox.directory));
     for (const { contender, side } of turns) {
       const accesses = turns.filter((turn) => turn.contender === contender).length;
       await this.attempt(contender, () => contender.turn(side, load, seconds / accesses));
