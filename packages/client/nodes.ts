@@ -140,6 +140,9 @@ export class Nodes {
     const effect = effectOf(ask);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
     let interruption: RlogError | undefined;
+    const throwIfInterrupted = (): void => {
+      if (interruption !== undefined) throw interruption;
+    };
     // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
     let hangUp = new AbortController();
     call.watch((error) => {
@@ -151,7 +154,7 @@ export class Nodes {
         const { turns } = this;
         let isSent = false;
         try {
-          if (interruption !== undefined) throw interruption;
+          throwIfInterrupted();
           // It can be sent only once, so not to a node that hangs.
           if (effect === 'once' && this.master === null)
             await (await this.exchange({ path: '/livez' }, hangUp)).discard();
@@ -160,7 +163,7 @@ export class Nodes {
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
           for await (const item of read(reply)) {
-            if (interruption !== undefined) throw interruption;
+            throwIfInterrupted();
             call.liftDeadline();
             call.retries.reset();
             yield item;
