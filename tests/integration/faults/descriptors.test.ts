@@ -4,7 +4,7 @@
  * client's, and a new segment takes two.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { lstatSync, readdirSync, readlinkSync } from 'node:fs';
 import { expectConverged } from '#tests/support/checks/converged';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
@@ -24,9 +24,21 @@ function limitFiles({ process: { pid } }: RealNode, limit: number): void {
   execFileSync('prlimit', ['--pid', String(pid), `--nofile=${limit}:${LIMIT}`]);
 }
 
+/** A segment that is open only for reading. The store closes those when it needs a descriptor. */
+function isKeptForReads(path: string): boolean {
+  try {
+    return readlinkSync(path).endsWith('.log') && (lstatSync(path).mode & 0o200) === 0;
+  } catch {
+    // It was closed meanwhile.
+    return false;
+  }
+}
+
 /** The limit with which the process can open so many more. */
 function limitLeaving({ process: { pid } }: RealNode, left: number): number {
-  const open = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
+  const folder = `/proc/${pid}/fd`;
+  const needed = readdirSync(folder).filter((name) => !isKeptForReads(`${folder}/${name}`));
+  const open = new Set(needed.map(Number));
   let limit = 0;
   for (let free = 0; free < left; limit += 1) if (!open.has(limit)) free += 1;
   return limit;
