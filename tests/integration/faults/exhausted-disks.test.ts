@@ -113,10 +113,13 @@ onSmallDisk(
     execFileSync('mount', ['-o', 'remount,nr_inodes=100', mountPoint]);
     const master = await start(cluster, { master: env });
     for (let at = 0; at < 8; at += 1) await bulk(master, 'w=all', large(100));
-    expect(() => {
-      for (let at = 0; ; at += 1) writeFileSync(join(mountPoint, `other-${at}`), '');
-    }).toThrow('ENOSPC');
-    await untilFull(master, ['master']);
+    // Each time: a temporary file of the master frees an inode when it is renamed.
+    await eventually('the full disk is named', async () => {
+      expect(() => {
+        for (let at = 0; ; at += 1) writeFileSync(join(mountPoint, `other-${at}`), '');
+      }).toThrow('ENOSPC');
+      expect(await master.health()).toMatchObject({ full: ['master'] });
+    });
     expect(await trim(master, { before: 790, purge: true })).toMatch(/^200/);
     expect(await master.entries()).toHaveLength(11);
   }),
