@@ -33,7 +33,9 @@ for (;;) {
       if (readSync(ranges[done * ${FIELDS}], bytes, at, length, ranges[done * ${FIELDS} + 1]) < length) break;
       at += length;
     }
-  } catch {}
+  } catch {
+    // The caller's own read of this range reports the error.
+  }
   parentPort.postMessage(done);
 }`;
 
