@@ -171,7 +171,8 @@ export class RlogClient {
 
   /**
    * Folds each stream into a state, and atomically appends what `decide` returns, with `w=majority`,
-   * if no stream has changed meanwhile. Otherwise it decides again. This client's updates of one stream take turns.
+   * if no stream has changed meanwhile. Otherwise it decides again.
+   * This client's updates of one stream take turns.
    * @throws ConflictError after `attempts` conflicts; whatever a callback throws
    */
   async update<State, const Streams extends readonly string[]>(
