@@ -1,4 +1,4 @@
-/** A whole master without secondaries, in this process. Its test file mocks the broker with `confirming-broker`. */
+/** A whole master in this process, to which no secondary answers. Its test file mocks the broker with `confirming-broker`. */
 import pino from 'pino';
 import { createMaster } from '#master/compose';
 import { readMasterSettings } from '#master/config';
@@ -6,8 +6,8 @@ import { MemoryLogStore } from '#storage/memory';
 import { eventually } from '../eventually';
 import { serveMaster } from './master-service';
 
-export async function startLoneMaster() {
-  const settings = readMasterSettings({ SECONDARIES: '' });
+export async function startLoneMaster(env = { SECONDARIES: '' }) {
+  const settings = readMasterSettings(env);
   const fail = (error) => {
     throw error;
   };
@@ -21,5 +21,5 @@ export async function startLoneMaster() {
     await service.stop();
     await node.stop();
   };
-  return { url: service.url, stop };
+  return { url: service.url, node, stop };
 }

@@ -2,15 +2,10 @@
  * The client's appends against whole masters, over a link that delays, drops and refuses requests. No
  * secondary answers, so an append with w=3 waits for ever.
  */
-import pino from 'pino';
 import { RlogClient } from '#client/client';
-import { createMaster } from '#master/compose';
-import { readMasterSettings } from '#master/config';
 import { entryOf } from '#protocol/record';
 import { SeededRandom } from '#simulator/seeded-random';
-import { MemoryLogStore } from '#storage/memory';
-import { eventually } from '#tests/support/eventually';
-import { serveMaster } from '#tests/support/http/master-service';
+import { startLoneMaster } from '#tests/support/http/lone-master';
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 
@@ -19,25 +14,14 @@ let leave: AbortController;
 let master: Awaited<ReturnType<typeof startMaster>>;
 
 async function startMaster() {
-  const settings = readMasterSettings({ SECONDARIES: 's1,s2', QUORUM_APPEND: 'false', HEARTBEAT_INTERVAL_MS: '50' });
-  const fail = (error) => {
-    throw error;
-  };
-  const logger = pino({ level: 'silent' });
-  const node = createMaster({ settings, store: new MemoryLogStore(), logger, fail, restart: fail });
-  node.start('http://localhost:8000');
-  const service = await serveMaster(node, { defaultWriteConcern: 1, messageBytesMax: 2_000, bodyBytesMax: 2 ** 16 });
-  stops.push(async () => {
-    node.release();
-    await service.stop();
-    await node.stop();
-  });
-  await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }));
+  const env = { SECONDARIES: 's1,s2', QUORUM_APPEND: 'false', HEARTBEAT_INTERVAL_MS: '50' };
+  const { url, node, stop } = await startLoneMaster(env);
+  stops.push(stop);
   const messages = async () => {
     const read = await node.reader.read({ from: 1, to: node.reader.position().head, maxBytes: 2 ** 24 });
     return read.map((bytes) => entryOf(bytes).message);
   };
-  return { url: service.url, messages };
+  return { url, messages };
 }
 
 beforeEach(async () => {
