@@ -35,6 +35,7 @@ export async function publicSurface(): Promise<string[]> {
     ...under('http secondary', httpSurface(openApiDocument('secondary', SECONDARY_OPERATIONS))),
     ...under('client', exportsOf('packages/client/index.ts')),
     ...under('testing', exportsOf('packages/testing/start-log.ts')),
+    ...under('emmett', exportsOf('packages/emmett/event-store.ts')),
     ...(await commandSurface()),
   ];
   return [...new Set(lines)].sort();

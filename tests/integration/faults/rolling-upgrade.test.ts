@@ -9,6 +9,7 @@ import { runRlog } from '#tests/support/run-rlog';
 const RELEASE_0_1 = '8ae4093';
 const RELEASE_0_2 = '4f3fc41';
 const RELEASE_0_3 = 'c9158b94';
+const RELEASE_0_4 = '92c4f64e';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 
@@ -140,9 +141,8 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it(
-  'a cluster of 0.3.0 is upgraded under load, and can roll back',
-  onClusterOf(RELEASE_0_3, async (cluster, former) => {
+it.each([RELEASE_0_3, RELEASE_0_4])('a cluster of %s is upgraded under load, and can roll back', (commit) =>
+  onClusterOf(commit, async (cluster, former) => {
     await cluster.start();
     await underLoad(cluster, async () => {
       await exchange(cluster, 'secondary-1');
@@ -153,10 +153,10 @@ it(
       await expectReplication(master);
     });
     await expectStreamsAndOldClient(cluster, buildClientBeside(former));
-  }),
+  })(),
 );
 
-it.each([RELEASE_0_2, RELEASE_0_3])(
+it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(

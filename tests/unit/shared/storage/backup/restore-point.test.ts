@@ -214,11 +214,14 @@ describe.each([false, true])('with sameLog %s', (sameLog) => {
     expect(await restored({ seq: 12 })).toMatchObject({ first: 11, last: 10, omitted: 2 });
   });
 
-  it.each(['0.2.0-4f3fc41', '0.3.0'])('the chain of release %s is restored up to each entry', async (release) => {
-    const folder = join(__dirname, '../../../../contract/releases/recorded', release);
-    const chain = await readBackups(nodeFileSystem, [join(folder, 'whole.backup'), join(folder, 'increment.backup')]);
-    const seq = chain[0]?.end.seq ?? 0;
-    expect(await restored({ seq }, chain)).toMatchObject({ first: 1, last: seq });
-    expect(await restored({ seq: chain[1]?.end.seq ?? 0 }, chain)).toMatchObject({ first: 1, omitted: 0 });
-  });
+  it.each(['0.2.0-4f3fc41', '0.3.0', '0.4.0'])(
+    'the chain of release %s is restored up to each entry',
+    async (release) => {
+      const folder = join(__dirname, '../../../../contract/releases/recorded', release);
+      const chain = await readBackups(nodeFileSystem, [join(folder, 'whole.backup'), join(folder, 'increment.backup')]);
+      const seq = chain[0]?.end.seq ?? 0;
+      expect(await restored({ seq }, chain)).toMatchObject({ first: 1, last: seq });
+      expect(await restored({ seq: chain[1]?.end.seq ?? 0 }, chain)).toMatchObject({ first: 1, omitted: 0 });
+    },
+  );
 });
