@@ -401,10 +401,10 @@ export class Simulation {
   }
 
   /** A node hides only entries that the final log has trimmed, or that a master gave up without a commit. */
-  private checkHidden(node: string, { shown: { outline, first } }: MasterProcess): void {
-    const { askedTo, pointedTo } = this.trimmer;
+  private checkHidden(node: string, { shown: { outline } }: MasterProcess): void {
     const wasFull = this.hasFilledDisks || 'fill disk' in this.nemesis.counts;
-    const retained = Math.max(first, outline.firstSeqAt(outline.lastIndex), wasFull ? askedTo : pointedTo);
+    const withoutRecord = this.checker.trims.limit(outline.identity, wasFull ? 'all' : 'unrecorded');
+    const retained = Math.max(outline.firstSeqAt(outline.lastIndex), withoutRecord);
     const shown = this.world.shown(node)?.firstVisible ?? 1;
     if (shown > retained) throw new Violation('S8', `${node} begins at ${shown}, but the log retains ${retained}`);
   }

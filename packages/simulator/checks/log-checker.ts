@@ -4,7 +4,7 @@
  * epoch, reign), and what is committed by the identity that the committing node follows.
  *
  * S1  two logs with the same (index, epoch, reign) have the same record there, after the same one before; what is committed at a seq is one entry
- * S2  what a reader can see is 1…k, and is durable
+ * S2  what a reader can see is 1…k, and is durable; nothing is deleted or hidden without a request (trim-book.ts)
  * S3  who is named as a holder in an answer has held the record, durably and in the store it came with last; they are w at least; what is
  *     said to be stored in the answer to a client whose time is up, is
  * S5  no log has an id twice
@@ -16,7 +16,7 @@
  * It knows nothing of how the machines work: it reads disks, positions and what goes out. What is
  * left of this when a run is not promised any more is in promise-ledger.ts.
  */
-import type { Answer, MasterEffect, MasterEvent } from '#master/core/events';
+import type { Answer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import type { LogOutline, OutlineView } from '#protocol/log/outline';
@@ -30,6 +30,7 @@ import type { SimProcess } from '../model/sim-process';
 import type { Watcher } from '../model/world';
 import { CommitBook } from './commit-book';
 import type { PromiseLedger } from './promise-ledger';
+import { TrimBook } from './trim-book';
 import { checkBoundary, checkNewRecord } from './units';
 import { Violation } from './violation';
 
@@ -70,6 +71,7 @@ export class LogChecker implements Watcher {
   /** Reigns that took appends. */
   reigns = 0;
   readonly committed = new CommitBook();
+  readonly trims = new TrimBook();
   /** The highest trim point that each disk has saved. */
   private readonly points = new Map<DiskModel, number>();
   /** By reign, then by index. */
@@ -147,6 +149,7 @@ export class LogChecker implements Watcher {
   promised(disk: DiskModel, { commit, trimmed }: Promised): void {
     const traced = this.tracedOf(disk);
     traced.savedCommit = Math.max(traced.savedCommit, commit);
+    if (trimmed !== undefined) this.trims.check(trimmed.log, trimmed.first, `${disk.node} saves the trim point`);
     this.points.set(disk, Math.max(this.points.get(disk) ?? 1, trimmed?.first ?? 1));
   }
 
@@ -159,6 +162,8 @@ export class LogChecker implements Watcher {
     if (record.control?.control === 'members' && this.ledger.remembers) this.checkRemoved(disk, record, outline);
     if (record.control?.control === 'trim' && record.control.first > record.seq + 1)
       throw new Violation('S2', `${disk.node} has a trim to ${record.control.first} behind seq ${record.seq}`);
+    if (record.control?.control === 'trim')
+      this.trims.check(outline.identity, record.control.first, `${disk.node} stores a trim to`);
     outline.append(record);
     const reign = outline.lastReign;
     if (reign === '')
@@ -212,6 +217,7 @@ export class LogChecker implements Watcher {
     const { machine, disk, node } = process;
     if (machine instanceof MasterMachine && event.type === 'wire')
       this.hear(machine, (event as Extract<MasterEvent, { type: 'wire' }>).message);
+    if (event.type === 'trim') this.trims.record(event as TrimLog, process.shown, effects as readonly MasterEffect[]);
     if ('message' in event) this.checkCut(process, event.message as WireMessage, effects);
     const durable = process.shown.durableIndex;
     if (durable > disk.platter.length)
@@ -236,7 +242,8 @@ export class LogChecker implements Watcher {
     return Math.min(point, outline.seqAt(savedCommit) + 1);
   }
 
-  private checkBeginning({ node, shown: { first }, disk }: SimProcess): void {
+  private checkBeginning({ node, shown: { first, firstVisible, outline }, disk }: SimProcess): void {
+    if (firstVisible > 1) this.trims.check(outline.identity, firstVisible, `${node} begins at`);
     const traced = this.tracedOf(disk);
     if (first === traced.first) return;
     if (first < traced.first) throw new Violation('S2', `${node} shows ${first} again, and began at ${traced.first}`);

@@ -24,9 +24,6 @@ const AHEAD_MS = 50_000;
 export class Trimmer {
   /** Trims that took effect. */
   done = 0;
-  /** The highest seq of all requests, and of those that only move the trim point. */
-  askedTo = 1;
-  pointedTo = 1;
   private isOver = false;
 
   constructor(
@@ -66,8 +63,6 @@ export class Trimmer {
 
   /** Trims, and checks the answer. */
   ask(process: MasterProcess, before: number, way: TrimWay, done: () => void = () => undefined): void {
-    this.askedTo = Math.max(this.askedTo, before);
-    if (way.isUnrecorded) this.pointedTo = Math.max(this.pointedTo, before);
     const told = (trim: Trim): void => {
       if (trim.outcome !== 'done') return;
       this.done += 1;

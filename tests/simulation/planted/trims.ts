@@ -1,5 +1,6 @@
 /** Planted bugs in the rules by which a log gives up its beginning. */
 import type { MasterEffect, MasterEvent } from '#master/core/events';
+import { Elections } from '#master/core/elections';
 import { Reign } from '#master/core/leadership/reign';
 import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';
@@ -7,7 +8,7 @@ import { Membership } from '#master/core/members/membership';
 import type { MasterStart } from '#master/core/settings';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { ReplicaLog } from '#protocol/log/replica-log';
-import { REAL_CORES } from '#simulator/model/world';
+import { type Cores, REAL_CORES } from '#simulator/model/world';
 import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
 
@@ -34,6 +35,42 @@ class TrimsAhead extends MasterMachine {
       Reflect.deleteProperty(log, 'commitSeq');
     }
   }
+}
+
+/** Masters that take other events than they are given. */
+function mastersThat(change: (event: MasterEvent, master: MasterMachine, now: number) => MasterEvent[]): Cores {
+  class Changed extends MasterMachine {
+    override step(now: number, event: MasterEvent): MasterEffect[] {
+      return change(event, this, now).flatMap((each) => super.step(now, each));
+    }
+  }
+  return { ...REAL_CORES, master: (settings, start) => new Changed(settings, start) };
+}
+
+const trimsUnasked = mastersThat((event, { view }, now) => {
+  const isDue = event.type === 'tick' && now % 5_000 < 150;
+  return isDue ? [event, { type: 'trim', request: 0, before: view.commit + 1, isUnrecorded: true }] : [event];
+});
+
+const trimsYoungEntries = mastersThat((event, { view }) => [
+  event.type === 'trim' && event.isUnrecorded ? { ...event, before: view.commit + 1 } : event,
+]);
+
+const trimsOneMore = mastersThat((event, { view }) => [
+  event.type === 'trim' && !event.isUnrecorded && event.before <= view.commit
+    ? { ...event, before: event.before + 1 }
+    : event,
+]);
+
+/** A master moves the trim point to its head instead of the requested seq. */
+function pointPassesCommit(): () => void {
+  const { learnTrim } = Elections.prototype;
+  return replace(Elections.prototype, 'learnTrim', {
+    value(...[{ first = 1, ...rest }, step]: Parameters<typeof learnTrim>) {
+      const { commit, head, reign } = Reflect.get(this, 'view');
+      learnTrim.call(this, { ...rest, first: reign !== null && first > commit ? head + 1 : first }, step);
+    },
+  });
 }
 
 /** The clock of one voter tells the time. */
@@ -109,4 +146,8 @@ export const PLANTED_TRIM_BUGS: readonly PlantedBug[] = [
     seeds: 200,
     plant: () => replace(ReplicaLog.prototype, 'takeSnapshot', { value: () => undefined }),
   },
+  { name: 'every 5 s the master trims all committed entries', seeds: 5, rule: 'S2', cores: trimsUnasked },
+  { name: 'retention trims young entries', seeds: 30, rule: 'S2', cores: trimsYoungEntries },
+  { name: "an operator's trim takes one entry more", seeds: 30, rule: 'S2', cores: trimsOneMore },
+  { name: 'the trim point passes the commit index', seeds: 100, rule: 'S2', plant: pointPassesCommit },
 ];
