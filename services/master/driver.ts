@@ -160,7 +160,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
       case 'yield':
         return broker.yieldLock(effect.isOutnumbered);
       case 'confirmLock':
-        return this.run(this.confirmLock());
+        return this.run(this.confirmLock(effect.round));
       case 'answer':
         return requests.answer(effect.request, effect.answer);
       case 'load':
@@ -175,12 +175,12 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   /** One question at a time: the machine asks again with each tick. */
-  private async confirmLock(): Promise<void> {
+  private async confirmLock(round: number | undefined): Promise<void> {
     if (this.isConfirming) return;
     this.isConfirming = true;
     const isHeld = await this.parts.broker.confirmLock();
     this.isConfirming = false;
-    if (isHeld) this.dispatch({ type: 'lockConfirmed' });
+    if (isHeld) this.dispatch({ type: 'lockConfirmed', round });
   }
 
   private async declareLog(): Promise<void> {

@@ -91,6 +91,7 @@ export const LOG_EVENTS = {
   'member.healthy': 'member is Healthy',
   'member.joined': 'member joined',
   'member.joined-with-new-store': 'member joined with a new store',
+  'member.readmitted': 'a restarted in-memory member is a voter again',
   'member.remove-ordered': 'removing a member at the request of an operator',
   'member.requested': 'a new node requested membership',
   'member.outdated':

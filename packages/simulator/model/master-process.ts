@@ -42,6 +42,8 @@ const YIELD_TO_OTHERS_MS = 10_000;
 
 export class MasterProcess extends SimProcess<MasterHost> {
   readonly leads = true;
+  /** Times that it has taken the lock. */
+  locksTaken = 0;
   /** The name under which the lock was taken last. */
   private lock = REPLIES;
   private lockedOut = false;
@@ -217,6 +219,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   private becomeUp(freshBroker: boolean): void {
     this.isUp = true;
+    this.locksTaken += 1;
     this.lockedOut = false;
     const { messageBytesMax: bytesMax } = this.world.options;
     if (bytesMax !== undefined) this.dispatch({ type: 'messageLimit', bytesMax });
@@ -275,7 +278,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
       case 'yield':
         return this.disconnect(effect.isOutnumbered ? YIELD_TO_OTHERS_MS : YIELD_MS);
       case 'confirmLock':
-        return this.later(0, () => (this.confirmLock() ? this.dispatch({ type: 'lockConfirmed' }) : undefined));
+        return this.later(0, () => {
+          if (this.confirmLock()) this.dispatch({ type: 'lockConfirmed', round: effect.round });
+        });
       case 'answer':
         return this.answer(effect.request, effect.answer);
       case 'load':

@@ -11,7 +11,9 @@ import { CALM, type Faults } from '../model/faults';
 const TAME_SCHEDULES = ['random', 'swizzle', 'short reigns', 'chosen order', 'wipe after ack', 'figure 8'] as const;
 /** What wild runs may draw beside. */
 const BORDER_SCHEDULES = ['list changes', 'births', 'split votes', 'lost majority'] as const;
-export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES] as const;
+/** What runs in memory with fixed roles may draw beside. */
+const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
+export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...MEMORY_SCHEDULES] as const;
 export type Schedule = (typeof SCHEDULES)[number];
 
 const ACTIONS = [
@@ -116,6 +118,8 @@ const HOSTS_SHARE = 0.6;
 /** Runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
+/** Runs in memory in which most secondaries restart at once. */
+const RESTARTS_SHARE = 0.5;
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const profile = drawCluster(random, wish);
@@ -140,11 +144,25 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const tame = drawTame(random, wish);
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
+  const restarts = drawRestarts(tame, wish, random.split('restarts'));
+  if (restarts !== null && (wish.schedule !== undefined || !(wish.promotable ?? isPromotable))) return restarts;
   const profile = (wish.promotable ?? isPromotable) ? withEqualNodes(tame, random.split('hosts')) : tame;
   const wild = random.split('wild');
   const isWild = wild.chance(WILD_SHARE);
   const fitsWild = !profile.inMemory && profile.name !== 'amnesia' && profile.name !== 'calm';
   return fitsWild && (wish.wild ?? (isWild && wish.schedule === undefined)) ? drawWild(profile, wild) : profile;
+}
+
+/** Null: this run has none of the schedules for stores in memory. */
+function drawRestarts(profile: Profile, { schedule: wished }: ProfileWish, random: SeededRandom): Profile | null {
+  const isDrawn =
+    wished === undefined && profile.inMemory && profile.name !== 'amnesia' && random.chance(RESTARTS_SHARE);
+  const schedule = isDrawn ? random.pick(MEMORY_SCHEDULES) : MEMORY_SCHEDULES.find((each) => each === wished);
+  if (schedule === undefined) return null;
+  const secondaries = Array.from({ length: random.between(2, 4) }, (_, at) => `s${at + 1}`);
+  const faults = { ...profile.faults, brokenRate: 0 };
+  const cluster = { masters: ['m1', 'm2'], secondaries, inMemory: true, openMembership: false };
+  return { ...profile, ...cluster, schedule, faults, actions: [], troubleMs: 20_000 };
 }
 
 /** The same number of nodes, and each of them may lead. */

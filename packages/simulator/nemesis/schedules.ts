@@ -7,11 +7,13 @@
  * wipe after ack  a holder loses its store right after an append was safely acknowledged, and the master goes
  * figure 8        two masters take turns, each with slow disks and a few followers (Raft, figure 8)
  *
- * Those at the borders of a log's life are in border-schedules.ts.
+ * Those at the borders of a log's life are in border-schedules.ts, and those for stores in memory in
+ * memory-schedules.ts.
  */
 
 import { isElected, reigningMaster, when } from '../checks/watching';
 import { births, listChanges, lostMajority, splitVotes } from './border-schedules';
+import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
 import type { Schedule } from './profile';
 
@@ -37,6 +39,10 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
       return splitVotes(nemesis);
     case 'lost majority':
       return lostMajority(nemesis);
+    case 'restarts':
+      return restarts(nemesis);
+    case 'restarts after failover':
+      return restartsAfterFailover(nemesis);
   }
 }
 

@@ -22,6 +22,8 @@ export interface LockOwner {
 
 /** The link of one master to the broker. */
 export class BrokerLink {
+  /** Times that this process has taken the lock, each on another connection. */
+  locksTaken = 0;
   private isUp = false;
   private isControlUp = false;
   private isLockedOut = false;
@@ -74,6 +76,7 @@ export class BrokerLink {
   }
 
   becomeUp(): void {
+    this.locksTaken += 1;
     this.isUp = true;
     this.isLockedOut = false;
     this.heard = null;

@@ -151,7 +151,7 @@ export type MasterEvent =
   /** Another process has the lock. */
   | { readonly type: 'locked' }
   /** The broker's answer to `confirmLock`: this process has the lock. What it had delivered by then has come, too. */
-  | { readonly type: 'lockConfirmed' }
+  | { readonly type: 'lockConfirmed'; readonly round?: number | undefined }
   | { readonly type: 'blocked'; readonly blocked: boolean }
   /** Bytes of the largest message that the broker takes. */
   | { readonly type: 'messageLimit'; readonly bytesMax: number }
@@ -281,8 +281,8 @@ export type MasterEffect =
    * hold another log, and the lock is for a node of theirs.
    */
   | { readonly do: 'yield'; readonly isOutnumbered: boolean }
-  /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has. */
-  | { readonly do: 'confirmLock' }
+  /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has, with this `round`. */
+  | { readonly do: 'confirmLock'; readonly round?: number }
   | { readonly do: 'answer'; readonly request: number; readonly answer: Answer }
   /** Read these records of the log for a request; `loaded` reports them. */
   | { readonly do: 'load'; readonly request: number; readonly indexes: readonly number[] }

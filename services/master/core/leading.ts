@@ -4,7 +4,7 @@
  * does by itself is in leadership/reign.ts.
  */
 import { branchesBetween } from '#protocol/identity';
-import type { LogRecord, Voter } from '#protocol/record';
+import type { LogRecord, MembersControl, Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
@@ -165,9 +165,26 @@ export class Leading {
 
   /** Takes the next step towards the wanted configuration, if one is due. */
   changeConfiguration(reign: Reign, step: Step): void {
-    const { membership } = this.state;
+    const { membership, readmission } = this.state;
+    const round = reign.open ? readmission.propose(reign.commitIndex) : null;
+    if (round !== null) return void step.out.push({ do: 'confirmLock', round });
     const list = reign.canChangeConfiguration ? membership.nextConfiguration(reign.commitIndex) : null;
-    if (list === null) return;
+    if (list !== null) this.appendConfiguration(list, reign, step);
+  }
+
+  /** The broker has confirmed the lock for a readmission (members/readmission.ts). */
+  readmit(round: number, step: Step): void {
+    const { reigning, readmission, membership } = this.state;
+    const list = reigning?.open === true ? readmission.take(round, reigning.commitIndex) : null;
+    if (reigning === null || list === null) return;
+    const { lostVoters } = membership;
+    this.appendConfiguration(list, reigning, step);
+    for (const peer of lostVoters)
+      if (!membership.lostVoters.includes(peer)) step.out.push(trace('info', 'member.readmitted', { peer }));
+  }
+
+  private appendConfiguration(list: MembersControl, reign: Reign, step: Step): void {
+    const { membership } = this.state;
     const former = membership.members;
     reign.appendConfiguration(list, step.out);
     membership.followConfiguration();

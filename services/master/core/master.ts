@@ -150,6 +150,7 @@ export class MasterMachine {
       case 'locked':
         return this.locked(step);
       case 'lockConfirmed':
+        if (event.round !== undefined) return this.leading.readmit(event.round, step);
         if (this.state.claiming === null || !this.state.broker.hasLock) return undefined;
         return this.elections.applyVerdict(this.state.claiming, step, true);
       case 'blocked':
@@ -314,6 +315,7 @@ export class MasterMachine {
     const { reigning, listening, membership } = this.state;
     const { identity } = this.view;
     const { log, node } = message;
+    this.state.readmission.recordHeard(message, reigning !== null);
     if (isForeign(log, identity)) return this.recordForeign(message, step);
     listening.heard.record(step.now, message);
     if (reigning !== null && extendsLog(log, identity)) return this.recordForeign(message, step);
@@ -410,8 +412,9 @@ export class MasterMachine {
     } else {
       this.leading.tickReign(reigning, step);
       const isCommitted = reigning.open && reigning.commitIndex >= this.state.log.durableIndex;
-      // With enough voters up, missing acks are only late: keep the lock.
-      this.elections.yieldLock(isCommitted || this.view.hasVoters ? null : reigning.commitIndex, random, step);
+      // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
+      const keepsLock = isCommitted || this.view.hasVoters || this.view.isReadmitting;
+      this.elections.yieldLock(keepsLock ? null : reigning.commitIndex, random, step);
     }
   }
 

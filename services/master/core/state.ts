@@ -21,6 +21,7 @@ import { Publisher } from './leadership/publisher';
 import type { Reign } from './leadership/reign';
 import { StallWatch } from './leadership/stall-watch';
 import { Membership } from './members/membership';
+import { Readmission } from './members/readmission';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
 
@@ -40,6 +41,7 @@ export class MasterState {
   readonly force = new ForceOrder();
   readonly handover = new Handover();
   readonly membership: Membership;
+  readonly readmission: Readmission;
   readonly announcer: Announcer;
   /** Null: this node's log has no failover without the lock. */
   readonly stalls: StallWatch | null;
@@ -79,6 +81,7 @@ export class MasterState {
     this.publisher = new Publisher(this.broker, this.sizeLimit, this.counters, settings);
     this.listening = new Listening(unhealthyAfterMs);
     this.membership = new Membership(settings, this.log.outline);
+    this.readmission = new Readmission(settings, this.broker, this.membership);
     const { self, log, membership: members } = this;
     this.stalls = this.hasPreVotes ? new StallWatch({ log, members }, heartbeatIntervalMs) : null;
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: this }, heartbeatIntervalMs);
@@ -128,6 +131,7 @@ export class MasterState {
   becomeCandidate(candidacy: Candidacy): void {
     this.current = { name: 'claiming', candidacy };
     this.counters.electionsStarted += 1;
+    this.readmission.recordClaim(candidacy.claim.epoch);
   }
 
   becomeLeader(reign: Reign): void {

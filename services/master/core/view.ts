@@ -162,6 +162,12 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.state.membership.quorum;
   }
 
+  /** Will restarted in-memory voters get their votes back without an operator? */
+  get isReadmitting(): boolean {
+    const { reigning, membership, readmission } = this.state;
+    return reigning?.open === true && membership.lostVoters.length > 0 && readmission.obstacle === null;
+  }
+
   /** The master that reigns instead, as last heard; null: none. */
   get reigningElsewhere(): LockOwner | null {
     return this.state.isLockedOut ? this.state.broker.owner : null;

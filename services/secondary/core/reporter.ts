@@ -44,8 +44,8 @@ export class Reporter {
     return this.parts.promotable && this.hasRoom ? { canLead: true, knowsStreams: true } : { knowsStreams: true };
   }
 
-  private get abilities(): Pick<MessageOf<'join'>, 'canLead' | 'knowsStreams' | 'knowsTrims'> {
-    return this.parts.inMemory ? this.ability : { knowsTrims: true, ...this.ability };
+  private get abilities(): Pick<MessageOf<'heartbeat'>, 'canLead' | 'knowsStreams' | 'knowsTrims' | 'storeKind'> {
+    return { ...(this.parts.inMemory ? { storeKind: 'memory' } : { knowsTrims: true }), ...this.ability };
   }
 
   /** The master has to learn something at the next tick. */
@@ -89,7 +89,7 @@ export class Reporter {
     out.push({
       do: 'send',
       to,
-      message: { type: 'join', ...following.id, ...self, ...end, storeKind, httpUrl, ...this.abilities },
+      message: { type: 'join', ...following.id, ...self, ...end, httpUrl, ...this.abilities, storeKind },
     });
   }
 

@@ -108,6 +108,8 @@ export const wireSchemas = {
     commit: position.optional(),
     /** No entry below this seq is in the sender's folder. Left out: 1, or an earlier release. */
     purged: position.optional(),
+    /** Repeats a join's `memory`, because the join may be lost. */
+    storeKind: storeKind.optional(),
     canLead,
     knowsTrims,
     knowsStreams,

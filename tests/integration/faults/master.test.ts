@@ -179,3 +179,22 @@ it(
   }),
   TEST_MS,
 );
+
+it(
+  'in-memory secondaries that have all restarted are voters again, without a force',
+  onCluster({ env: { LOG_STORE: 'memory' } }, async (cluster) => {
+    await cluster.start();
+    await cluster.untilAllVote();
+    const clients = new Clients(() => cluster.master);
+    for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+      await clients.burst(10, 'all');
+      await Promise.all(cluster.secondaryIds.map((id) => cluster.node(id).process.end(signal)));
+      await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id)));
+      await clients.append('majority');
+      await cluster.untilAllVote();
+    }
+    expect(await expectConverged(cluster, booksOf(clients))).toHaveLength(22);
+    expect(await cluster.master.health()).not.toHaveProperty('forcedEpoch');
+  }),
+  TEST_MS,
+);

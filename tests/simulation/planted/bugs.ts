@@ -39,6 +39,7 @@ import { PLANTED_AVAILABILITY_BUGS } from './availability';
 import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LIST_BUGS } from './lists';
+import { PLANTED_MEMORY_BUGS } from './memory';
 import type { PlantedBug } from './planted-bug';
 import { replace, secondariesThat } from './planting';
 import { PLANTED_READINESS_BUGS } from './readiness';
@@ -240,4 +241,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_TRIM_BUGS,
   ...PLANTED_READINESS_BUGS,
   ...PLANTED_STREAM_BUGS,
+  ...PLANTED_MEMORY_BUGS,
 ];

@@ -1,6 +1,7 @@
 /** Planted bugs in the rules by which a log gives up its beginning. */
-import type { MasterEffect, MasterEvent } from '#master/core/events';
+
 import { Elections } from '#master/core/elections';
+import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Reign } from '#master/core/leadership/reign';
 import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';

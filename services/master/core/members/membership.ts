@@ -175,6 +175,16 @@ export class Membership {
     return this.votersAlive.map(({ node }) => node);
   }
 
+  /** Names of the voters whose node has come back with another store. */
+  get lostVoters(): readonly string[] {
+    const { voterStores: voters, table } = this;
+    const isLost = (node: string): boolean => {
+      const store = table.tracker.storeOf(node);
+      return store !== '' && !includesVoter(voters, { node, store });
+    };
+    return this.voters.filter(isLost);
+  }
+
   /** All nodes that matter to the log: this one, the members, and other voters. */
   get nodes(): readonly string[] {
     return [...new Set([this.self.node, ...this.members, ...this.voters])];
