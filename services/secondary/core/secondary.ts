@@ -44,6 +44,8 @@ export class SecondaryMachine {
   private wasRemoved = false;
   /** The log is being replaced by a snapshot: what is said or stored now would be lost. */
   private isReplaced = false;
+  /** The reign that was last traced as followed. A blank node saves it again with the id of its log. */
+  private tracedReign: string | null = null;
 
   constructor(private readonly parts: SecondaryParts) {
     this.view = new SecondaryView(parts);
@@ -297,7 +299,9 @@ export class SecondaryMachine {
     if (log.trimPoint.recordSaved(promised)) this.proceed(out);
     if (!ballot.recordSaved(promised)) return;
     const { epoch, identity } = promised;
-    out.push(trace('info', 'leader.followed', { epoch, log: `${log.outline}`, identity }));
+    if (promised.reign === this.tracedReign) out.push(trace('info', 'log.adopted', { log: identity }));
+    else out.push(trace('info', 'leader.followed', { epoch, log: `${log.outline}`, identity }));
+    this.tracedReign = promised.reign;
     const request = ballot.takeWaiting();
     if (request !== null) this.vote(request, out);
     else this.join(now, out);

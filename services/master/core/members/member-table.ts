@@ -46,6 +46,8 @@ export class MemberTable {
   private readonly following = new Set<string>();
   /** Stores that came back with less than they had acknowledged, by member. They do not count. */
   private readonly rolledBack = new Map<string, string>();
+  /** The store of each member's last traced join. A member repeats its join until it knows a master. */
+  private readonly joined = new Map<string, string>();
 
   constructor(
     bounds: { readonly suspectAfterMs: number; readonly unhealthyAfterMs: number },
@@ -67,11 +69,13 @@ export class MemberTable {
     for (const node of [...this.outdated]) if (!members.includes(node)) this.outdated.delete(node);
     for (const node of [...this.promotable.keys()]) if (!members.includes(node)) this.promotable.delete(node);
     for (const node of [...this.rolledBack.keys()]) if (!members.includes(node)) this.rolledBack.delete(node);
+    for (const node of [...this.joined.keys()]) if (!members.includes(node)) this.joined.delete(node);
   }
 
   /** A message of a member is a sign of life, except `leave`. */
   recordHeard(now: number, message: WireMessage & { readonly node: string }, out: MasterEffect[]): void {
     const { node, type } = message;
+    if (!this.isAlive(node)) this.joined.delete(node);
     this.recordAbility(message);
     this.recordDisk(message, out);
     const canReplicate = this.checkFormat(node, out);
@@ -160,6 +164,8 @@ export class MemberTable {
   recordJoin(voter: Voter & { readonly lastIndex: number; readonly lastEpoch: number }, out: MasterEffect[]): void {
     const { node, store, lastIndex, lastEpoch } = voter;
     const isNew = this.recordStore(voter);
+    if (this.joined.get(node) === store) return;
+    this.joined.set(node, store);
     const event = isNew ? 'member.joined-with-new-store' : 'member.joined';
     out.push(trace(isNew ? 'warn' : 'info', event, { peer: node, store, lastIndex, lastEpoch }));
   }

@@ -46,6 +46,8 @@ export class Ballot {
   private waiting: VoteRequest | null = null;
   /** Commit index of the promise saved last. */
   private savedCommit: number;
+  /** The claims of the last traced grant and refusal. A candidate repeats its claim. */
+  private readonly traced = { 'vote.granted': '', 'vote.refused': '' };
 
   constructor(
     private readonly parts: BallotParts,
@@ -177,7 +179,10 @@ export class Ballot {
     const { epoch: claimed } = claim;
     const vote = { granted, claimed, ...end, storeKind, voters, ...log.saidFirst, ...ability } as const;
     out.push({ do: 'send', to, message: { type: 'vote', ...this.id, ...self, ...vote } });
-    out.push(trace('info', granted ? 'vote.granted' : 'vote.refused', { peer: claim.node, epoch: claimed }));
+    const event = granted ? 'vote.granted' : 'vote.refused';
+    const key = `${voterKey(claim)} ${claimed}`;
+    if (this.traced[event] !== key) out.push(trace('info', event, { peer: claim.node, epoch: claimed }));
+    this.traced[event] = key;
   }
 
   /**

@@ -159,7 +159,7 @@ describe('a member holds another log', () => {
     const told = said((out) => book.recordJoin({ node: 's1', store: 'new', ...end }, out));
     expect(told).toEqual(['s1 member.joined-with-new-store']);
     expect(book.agrees('s1')).toBe(true);
-    expect(said((out) => book.recordJoin({ node: 's1', store: 'new', ...end }, out))).toEqual(['s1 member.joined']);
+    expect(said((out) => book.recordJoin({ node: 's1', store: 'new', ...end }, out))).toEqual([]);
   });
 });
 
