@@ -16,7 +16,8 @@ endWithNpm();
 void runProcess(start, host);
 
 async function start(): Promise<RunningService | null> {
-  const settings = readLauncherSettings(process.argv.slice(2), process.env);
+  const environment = { ...process.env, LOG_REPLICATION: process.env.LOG_REPLICATION || 'true' };
+  const settings = readLauncherSettings(process.argv.slice(2), environment);
   if (settings === null) {
     say(usageOf(PROGRAM));
     return null;

@@ -1,6 +1,7 @@
 /**
  * The log lines of a node: all of them in a file, and from a level on, readable, on the launcher's
  * terminal. Lines that are no JSON (of the runtime, or before there is a logger) are always shown.
+ * The default level, `warn`, also shows the lines of LOG_REPLICATION.
  * Each start of the launcher begins the file anew. A full file is renamed to `<name>.log.1`, in
  * place of the one before, so a node has at most two.
  */
@@ -11,6 +12,7 @@ import { prettyFactory } from 'pino-pretty';
 import type { LogLevel } from '#process/node-settings';
 import type { LogEvent } from '#protocol/log-events';
 import { messageOf } from './broker/launch-error';
+import { compact, fieldsOf, type LogLine } from './log-line';
 
 /** Some 80,000 lines. */
 const FILE_BYTES_MAX = 16 * 2 ** 20;
@@ -44,11 +46,14 @@ export class NodeLog {
 
   take(line: string): void {
     this.write(() => this.append(`${line}\n`));
-    const { level = null, event } = fieldsOf(line);
-    const readable = level === null ? line : pretty(line).trimEnd();
+    const fields = fieldsOf(line);
+    const { level = null, event } = fields ?? {};
+    const isReplication = fields?.event?.startsWith('replication.') === true;
+    const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);
     const isSevere = level === null || level >= (pino.levels.values[this.level] ?? Number.POSITIVE_INFINITY);
-    if (isSevere || (MISTYPED.some((each) => each === event) && this.level !== 'silent'))
+    const isMistyped = MISTYPED.some((each) => each === event) && this.level !== 'silent';
+    if (isSevere || isMistyped || (isReplication && this.level === 'warn'))
       this.show(prefixed(`${this.node} | `, readable));
   }
 
@@ -82,14 +87,8 @@ export class NodeLog {
   }
 }
 
-/** Empty: not a line of our logger. */
-function fieldsOf(line: string): { readonly level?: number; readonly event?: unknown } {
-  try {
-    const { level, event } = JSON.parse(line) as { readonly level?: unknown; readonly event?: unknown };
-    return typeof level === 'number' ? { level, event } : {};
-  } catch {
-    return {};
-  }
+function timed(line: LogLine): string {
+  return `[${new Date(line.time).toTimeString().slice(0, 8)}] ${compact(line)}`;
 }
 
 function prefixed(prefix: string, text: string): string {

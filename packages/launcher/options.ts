@@ -43,6 +43,7 @@ export const PROGRAM = defineProgram({
     '--log-level': option(
       'LEVEL',
       "what this terminal shows of the nodes' logs: fatal, error, warn, info, debug, trace, silent (warn);\n" +
+        'warn includes each step of replication, unless LOG_REPLICATION=false;\n' +
         'their files have info and above, or more when LEVEL is more',
       wordField(LOG_LEVELS, 'warn'),
       { variable: 'LOG_LEVEL' },

@@ -2,6 +2,7 @@
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { ReplicationLog } from '#node/replication-log';
 import type { NodeContext } from '#node/role';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
 import { isInMemory } from '#protocol/store-kind';
@@ -23,6 +24,7 @@ import { RecordedMachine } from './history/recorded-machine';
 import { ReignLeases } from './leases/reign-leases';
 import { AppendMeter } from './metrics/append-meter';
 import type { MasterPort } from './ports';
+import { MasterLines } from './replication/replication-lines';
 import { AppendRequests } from './requests/append-requests';
 import { OperatorRequests } from './requests/operator-requests';
 import { PendingRequests } from './requests/pending-requests';
@@ -84,7 +86,8 @@ function createCore(context: Context, late: Late) {
   const tie = (settings.retention?.ageMs ?? null) === null ? 'earlier' : 'later';
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
-  return { machine, view, history, lookups, reader, leases, dispatch, clocks, entryTime, tracing };
+  const lines = settings.logsReplication ? new MasterLines(view, new ReplicationLog(logger)) : null;
+  return { machine, view, history, lookups, reader, leases, dispatch, clocks, entryTime, tracing, lines };
 }
 
 function createRequests(

@@ -21,6 +21,7 @@ import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
 import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
 import { isDamage, isPassing } from '#storage/storage-fault';
+import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
 
@@ -89,6 +90,8 @@ export interface DriverParts<Event, Effect> {
   readonly restart: (error: unknown) => void;
   /** Left out or null: nobody traces the entries. */
   readonly tracing?: StepObserver<Event, Effect> | null;
+  /** Left out or null: LOG_REPLICATION is off. */
+  readonly lines?: (StepObserver<Event, Effect> & { readonly log: ReplicationLog }) | null;
 }
 
 /** The shared part of a role's driver. */
@@ -135,6 +138,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     clearInterval(this.tender);
     await this.parts.broker.close();
     await this.parts.store.close();
+    this.parts.lines?.log.flush();
   }
 
   dispatch(event: Event | SharedEvent): void {
@@ -266,12 +270,13 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   }
 }
 
-/** Chosen once, so that a step costs nothing more where nobody traces. */
-function stepOf<Event, Effect>({ machine, tracing = null }: Pick<DriverParts<Event, Effect>, 'machine' | 'tracing'>) {
-  if (tracing === null) return (now: number, event: Event) => machine.step(now, event);
+/** Chosen once, so that a step costs nothing more where nobody observes it. */
+function stepOf<Event, Effect>({ machine, tracing, lines }: DriverParts<Event, Effect>) {
+  const observers = [tracing, lines].flatMap((each) => each ?? []);
+  if (observers.length === 0) return (now: number, event: Event) => machine.step(now, event);
   return (now: number, event: Event) => {
     const effects = machine.step(now, event);
-    tracing.observe(event, effects);
+    for (const observer of observers) observer.observe(event, effects);
     return effects;
   };
 }

@@ -7,6 +7,7 @@ import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import { controlOptionsOf } from '#node/control/control-link';
+import { ReplicationLog } from '#node/replication-log';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts } from '#node/state/node-facts';
 import { logEvent } from '#process/logger';
@@ -26,6 +27,7 @@ import { FaultInjector } from './faults/injector';
 import { secondaryHealth, secondaryReadiness } from './health';
 import type { SecondaryPort } from './http/ports';
 import { secondaryReadings } from './metrics/readings';
+import { SecondaryLines } from './replication-lines';
 import { SecondaryReporter } from './report';
 import { SecondaryTracing } from './tracing';
 
@@ -78,6 +80,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     injector,
     catchUp,
     tracing,
+    lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
 
   const health = () => {

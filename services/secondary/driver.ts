@@ -19,12 +19,14 @@ import type { SecondaryMachine } from './core/secondary';
 import { DeliveryHandles } from './delivery-handles';
 import type { FaultInjector } from './faults/injector';
 import type { FaultChange } from './faults/settings';
+import type { SecondaryLines } from './replication-lines';
 
 interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffect> {
   readonly machine: Pick<SecondaryMachine, 'httpUrl' | 'hasRoom' | 'step' | 'view'>;
   readonly broker: SecondaryBroker;
   readonly injector: FaultInjector;
   readonly catchUp: Pick<CatchUpReport, 'tick'>;
+  readonly lines?: SecondaryLines | null;
 }
 
 type Effect<Kind extends SecondaryEffect['do']> = Extract<SecondaryEffect, { do: Kind }>;
@@ -57,14 +59,15 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
-    this.parts.injector.take({ hand, lose: () => undefined });
+    this.parts.injector.take({ hand, lose: () => undefined, injected: this.parts.lines?.arrive(message, 'fetched') });
   }
 
   receiveDelivery(message: WireMessage, handle: DeliveryHandle): void {
     if (message.type === 'entries') this.batches.observe(entriesIn(message.records));
     const tag = this.handles.add(handle);
     const hand = (fail: boolean) => this.dispatch({ type: 'delivery', message, tag, fail });
-    this.parts.injector.take({ hand, lose: () => this.handles.settle(tag) });
+    const injected = this.parts.lines?.arrive(message, handle.isRedelivered ? 'redelivered' : 'queued');
+    this.parts.injector.take({ hand, lose: () => this.handles.settle(tag), injected });
   }
 
   /** The broker brings again what was not settled. */

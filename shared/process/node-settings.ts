@@ -96,6 +96,8 @@ export interface WatchedConsumer {
 export interface NodeSettings {
   readonly nodeId: string;
   readonly logLevel: LogLevel;
+  /** Each step of replication is logged. */
+  readonly logsReplication: boolean;
   readonly http: {
     readonly host: string;
     /** 0 for any free port. */
@@ -163,6 +165,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
   return {
     NODE_ID: nameField(fallback.nodeId),
     LOG_LEVEL: wordField(LOG_LEVELS, 'info'),
+    LOG_REPLICATION: flagField(false),
     HTTP_HOST: hostField('127.0.0.1'),
     HTTP_PORT: wholeNumberField({ min: 0, max: 65_535, fallback: fallback.httpPort }),
     PUBLIC_URL: webUrlField(),
@@ -234,6 +237,7 @@ export function nodeSettings(
   return {
     nodeId: values.NODE_ID,
     logLevel: values.LOG_LEVEL,
+    logsReplication: values.LOG_REPLICATION,
     http: Object.freeze({
       host: values.HTTP_HOST,
       port: values.HTTP_PORT,

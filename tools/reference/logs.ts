@@ -22,6 +22,21 @@ changes.
 
 \`npm run reference\` generates this page.
 
+## Replication
+
+With \`LOG_REPLICATION=true\`, a node logs each step of an append at \`info\`, as the
+\`replication.*\` events below. \`npm start\` and Compose set it; the default is off.
+
+| Node | Steps | Further fields |
+| --- | --- | --- |
+| Master | \`appended\`, \`published\`, \`acknowledged\`, \`answered\` | \`peer\`; \`w\`, \`acks\`, \`repeated\` for a known entry, and \`outcome\` unless the write concern was met |
+| Secondary | \`received\` or \`redelivered\`, then \`stored\`, \`duplicate\` or \`gap\` | \`fetched\`, if the entries did not come through its queue |
+| Secondary | \`*-injected\`, for each [injected fault](../tutorial.md#the-exercise) | \`delayMs\` |
+
+A line names the entry \`seq\`, or the entries from \`first\` to \`seq\`. A gap names the missing
+ones. Beyond 20 lines a second, a node writes one \`replication.summary\` a second instead, whose
+\`counts\` say how many lines of each kind it replaces.
+
 ## Events and their messages
 
 ${events.map(([event, message]) => itemOf(event, message)).join('')}`;

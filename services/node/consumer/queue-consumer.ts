@@ -40,6 +40,10 @@ export class DeliveryHandle implements WaitingClient {
     private readonly closed: () => void,
   ) {}
 
+  get isRedelivered(): boolean {
+    return this.delivery.fields.redelivered;
+  }
+
   onLeave(listener: (() => void) | null): void {
     this.listener = listener;
   }

@@ -12,7 +12,11 @@ export interface FaultyDelivery {
   readonly hand: (fail: boolean) => void;
   /** It is lost: whoever sent it need not keep it. */
   readonly lose: () => void;
+  /** Learns of each fault before it takes effect. */
+  readonly injected?: ((fault: InjectedFault, facts?: object) => void) | undefined;
 }
+
+type InjectedFault = 'delay' | 'failure' | 'loss' | 'duplicate' | 'reorder';
 
 /** Calls `run` once after `ms`, unless what it returns is called before. */
 export type Timer = (ms: number, run: () => void) => () => void;
@@ -64,8 +68,8 @@ export class FaultInjector {
   }
 
   take(batch: FaultyDelivery): void {
-    if (this.chance(this.faults.dropRate)) return batch.lose();
-    if (this.chance(this.faults.reorderRate)) return this.holdBack(batch);
+    if (this.strikes(batch, 'loss', this.faults.dropRate)) return batch.lose();
+    if (this.strikes(batch, 'reorder', this.faults.reorderRate)) return this.holdBack(batch);
     this.delay(batch);
     this.overtake();
   }
@@ -101,6 +105,7 @@ export class FaultInjector {
   private delay(batch: FaultyDelivery): void {
     const { delayMs } = this.faults;
     if (delayMs === 0) return this.hand(batch);
+    batch.injected?.('delay', { delayMs });
     const cancel = this.timer(delayMs, () => {
       this.delayed.delete(cancel);
       this.hand(batch);
@@ -108,12 +113,14 @@ export class FaultInjector {
     this.delayed.add(cancel);
   }
 
-  private hand({ hand }: FaultyDelivery): void {
-    const times = this.chance(this.faults.duplicateRate) ? 2 : 1;
-    for (let time = 0; time < times; time += 1) hand(this.chance(this.faults.failRate));
+  private hand(batch: FaultyDelivery): void {
+    const times = this.strikes(batch, 'duplicate', this.faults.duplicateRate) ? 2 : 1;
+    for (let time = 0; time < times; time += 1) batch.hand(this.strikes(batch, 'failure', this.faults.failRate));
   }
 
-  private chance(rate: number): boolean {
-    return rate > 0 && this.random() < rate;
+  private strikes({ injected }: FaultyDelivery, fault: InjectedFault, rate: number): boolean {
+    const strikes = rate > 0 && this.random() < rate;
+    if (strikes) injected?.(fault);
+    return strikes;
   }
 }

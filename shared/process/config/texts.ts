@@ -21,6 +21,7 @@ export type SettingTexts<Fields extends SettingFields> = { readonly [Variable in
 export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   NODE_ID: { does: 'Unique name of this node: letters, digits, `-`, `_`.' },
   LOG_LEVEL: { does: '`fatal`, `error`, `warn`, `info`, `debug`, `trace` or `silent`.' },
+  LOG_REPLICATION: { does: 'Log [each step of replication](logs.md#replication). `npm start` and Compose set it.' },
   HTTP_HOST: { does: 'Address to listen on. Set a token before using `0.0.0.0`.' },
   HTTP_PORT: { does: 'Port to listen on. 0 picks a free port and logs it.' },
   PUBLIC_URL: {

@@ -29,6 +29,16 @@ describe('the terminal shows', () => {
     expect(shown).toEqual([expect.stringMatching(/^master \| \[\d\d:\d\d:\d\d\] WARN: is behind \{"lag":7\}$/)]);
   });
 
+  it.each([
+    ['warn', 1],
+    ['info', 1],
+    ['error', 0],
+  ] as const)('a step of replication at the level %s %d times, in brief', (level, times) => {
+    open(level).take(remark.replace('"lag":7', '"event":"replication.acknowledged","first":3,"seq":5,"peer":"a"'));
+    const line = expect.stringMatching(/^master \| \[\d\d:\d\d:\d\d\] replication.acknowledged seq=3..5 peer=a$/);
+    expect(shown).toEqual(Array(times).fill(line));
+  });
+
   it('a misspelt setting, though other warnings are hidden during the start', () => {
     const log = open('error');
     log.take(warning);

@@ -19,6 +19,7 @@ describe('the settings of a master', () => {
     expect(readMasterSettings({})).toEqual({
       nodeId: 'master',
       logLevel: 'info',
+      logsReplication: false,
       http: {
         host: '127.0.0.1',
         port: 8000,

@@ -1,0 +1,48 @@
+/** Derives the master's `replication.*` lines from the steps of its core, which knows nothing of them. */
+import type { StepObserver } from '#node/driver';
+import { type ReplicationLog, seqsOf } from '#node/replication-log';
+import type { Answer, MasterEffect, MasterEvent } from '../core/events';
+import type { MasterView } from '../core/view';
+
+export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
+  /** Seqs as of the last step: the durable head, and what each member held. */
+  private head: number;
+  private readonly acked = new Map<string, number>();
+
+  constructor(
+    private readonly view: Pick<MasterView, 'head' | 'reign' | 'ackedBy'>,
+    readonly log: ReplicationLog,
+  ) {
+    this.head = view.head;
+  }
+
+  observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
+    const { head, reign } = this.view;
+    // A candidate's head moves by fetches.
+    if (head > this.head && reign !== null) this.log.write('appended', { first: this.head + 1, seq: head });
+    this.head = head;
+    if (event.type === 'wire' && 'store' in event.message) this.noteAcked(event.message.node);
+    for (const effect of effects) {
+      const published = effect.do === 'publish' ? seqsOf(effect.publish.records) : null;
+      if (published !== null) this.log.write('published', published);
+      if (effect.do === 'answer') this.noteAnswer(effect.answer);
+    }
+  }
+
+  private noteAcked(peer: string): void {
+    const [before, seq] = [this.acked.get(peer) ?? 0, this.view.ackedBy(peer)];
+    if (seq > before) this.log.write('acknowledged', { first: before + 1, seq }, { peer });
+    if (seq === 0) this.acked.delete(peer);
+    else this.acked.set(peer, seq);
+  }
+
+  private noteAnswer(answer: Answer): void {
+    // The lines of a split request are answered one by one.
+    if (answer.outcome === 'split') return;
+    const failure =
+      answer.outcome === 'acknowledged' ? {} : { outcome: 'problem' in answer ? answer.problem : answer.outcome };
+    if (!('acks' in answer)) return this.log.write('answered', null, failure);
+    const { w, acks, repeated } = answer;
+    this.log.write('answered', answer, { w, acks, ...failure, ...(repeated && { repeated }) });
+  }
+}

@@ -1,0 +1,59 @@
+/** Derives a secondary's `replication.*` lines from its arrivals and from the steps of its core. */
+import type { StepObserver } from '#node/driver';
+import { type ReplicationLog, type Seqs, seqsOf } from '#node/replication-log';
+import type { WireMessage } from '#protocol/wire/messages';
+import type { SecondaryEffect, SecondaryEvent } from './core/events';
+import type { SecondaryView } from './core/view';
+import type { FaultyDelivery } from './faults/injector';
+
+type View = Pick<SecondaryView, 'applied' | 'outline' | 'counters' | 'bufferedRanges' | 'head' | 'isSynced'>;
+
+export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEffect> {
+  /** As of the last step: the seqs that were durable and appended, and the count of duplicates. */
+  private before: { readonly applied: number; readonly lastSeq: number; readonly duplicates: number };
+  /** First seq of the gap that was logged last; 0: none. */
+  private gapAt = 0;
+
+  constructor(
+    private readonly view: View,
+    readonly log: ReplicationLog,
+  ) {
+    this.before = this.position;
+  }
+
+  /** A message has come from the broker. @returns the listener for faults that are injected into it */
+  arrive(message: WireMessage, how: 'queued' | 'fetched' | 'redelivered'): FaultyDelivery['injected'] {
+    const seqs = message.type === 'entries' ? seqsOf(message.records) : null;
+    if (seqs === null) return undefined;
+    this.log.write(how === 'redelivered' ? how : 'received', seqs, how === 'fetched' ? { fetched: true } : {});
+    return (fault, facts) => this.log.write(`${fault}-injected`, seqs, facts);
+  }
+
+  observe(event: SecondaryEvent, effects: readonly SecondaryEffect[]): void {
+    const { before, position: now } = this;
+    this.before = now;
+    const batch = 'message' in event && event.message.type === 'entries' ? seqsOf(event.message.records) : null;
+    if (batch !== null && now.duplicates > before.duplicates && batch.first <= before.lastSeq)
+      this.log.write('duplicate', { first: batch.first, seq: Math.min(batch.seq, before.lastSeq) });
+    if (now.applied > before.applied) this.log.write('stored', { first: before.applied + 1, seq: now.applied });
+    const isFetching = effects.some((effect) => effect.do === 'send' && effect.message.type === 'fetch');
+    const gap = batch !== null || isFetching ? this.gap(isFetching) : null;
+    if (gap === null || gap.first === this.gapAt) return;
+    this.gapAt = gap.first;
+    this.log.write('gap', gap);
+  }
+
+  private get position(): SecondaryLines['before'] {
+    const { applied, outline, counters } = this.view;
+    return { applied, lastSeq: outline.lastSeq, duplicates: counters.duplicates };
+  }
+
+  /** An announced head alone shows no gap before it is fetched: its batch is usually on its way. */
+  private gap(isFetching: boolean): Seqs | null {
+    const { outline, bufferedRanges, head, isSynced } = this.view;
+    const first = outline.lastSeq + 1;
+    const [early] = bufferedRanges;
+    const seq = early === undefined ? (isFetching ? head : 0) : early.from - 1;
+    return isSynced && seq >= first ? { first, seq } : null;
+  }
+}

@@ -1,0 +1,51 @@
+import pino from 'pino';
+import { ReplicationLog } from '#node/replication-log';
+
+let lines: Record<string, unknown>[];
+let log: ReplicationLog;
+
+beforeEach(() => {
+  jest.useFakeTimers();
+  lines = [];
+  const destination = { write: (line: string) => lines.push(JSON.parse(line)) };
+  log = new ReplicationLog(pino({ base: null, timestamp: false }, destination));
+});
+afterEach(() => jest.useRealTimers());
+
+/** The lines of one second in which these entries are stored one by one. */
+function second(first: number, count: number) {
+  for (let seq = first; seq < first + count; seq += 1) log.write('stored', { first: seq, seq });
+  jest.advanceTimersByTime(1_000);
+  return lines.splice(0);
+}
+
+test('a line names one entry by its seq, and several by the first too', () => {
+  log.write('acknowledged', { first: 3, seq: 3 }, { peer: 'a' });
+  log.write('gap', { first: 4, seq: 6 });
+  expect(lines).toEqual([
+    { level: 30, event: 'replication.acknowledged', seq: 3, peer: 'a', msg: expect.any(String) },
+    { level: 30, event: 'replication.gap', first: 4, seq: 6, msg: expect.any(String) },
+  ]);
+});
+
+test('beyond 20 lines a second, one summary a second replaces them until the load has passed', () => {
+  expect(second(1, 20)).toHaveLength(20);
+  const burst = second(21, 25);
+  expect(burst).toHaveLength(21);
+  expect(burst.at(-1)).toMatchObject({ event: 'replication.summary', first: 41, seq: 45, counts: { stored: 5 } });
+  expect(second(46, 1_000)).toMatchObject([{ first: 46, seq: 1_045, counts: { stored: 1_000 } }]);
+  expect(second(1_046, 2)).toMatchObject([{ counts: { stored: 2 } }]);
+  expect(second(1_048, 1)).toMatchObject([{ event: 'replication.stored', seq: 1_048 }]);
+  expect(jest.getTimerCount()).toBe(0);
+});
+
+test('a node that stops writes its last summary', () => {
+  for (let count = 0; count < 22; count += 1) log.write('answered', null);
+  log.flush();
+  expect(lines.at(-1)).toEqual({
+    level: 30,
+    event: 'replication.summary',
+    counts: { answered: 2 },
+    msg: expect.any(String),
+  });
+});
