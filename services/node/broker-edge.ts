@@ -11,10 +11,11 @@
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { Logger } from 'pino';
 import { BrokerAddresses } from '#amqp/addresses';
-import { AmqpError } from '#amqp/error';
+import type { AmqpConnection } from '#amqp/connection';
+import { AmqpError, describeUrl } from '#amqp/error';
 import { AmqpLink, type LinkOptions, type LinkStatus } from '#amqp/link';
 import { Outbox } from '#amqp/outbox';
-import { PROBE_TYPE } from '#amqp/probe';
+import { losesProbe, PROBE_TYPE, SELF_PROBE } from '#amqp/probe';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Trace, TraceLevel } from '#amqp/trace';
 import { bodyOf, type Envelope, type Malformed, propertiesOf, readWire } from '#amqp/wire';
@@ -37,8 +38,8 @@ export interface EdgeOptions {
   readonly topology: Topology;
   readonly node: string;
   /**
-   * How long a broker is kept through which no other node is heard. The limit grows with each broker
-   * that was left in vain, as when the other nodes are stopped.
+   * How long no other node may be heard before the broker is probed. The limit grows with each broker
+   * that was left in vain.
    */
   readonly silence: RetryPolicy;
 }
@@ -89,6 +90,8 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   protected heardAtMs = 0;
   /** Brokers in a row that were left because no other node was heard. */
   private silentBrokers = 0;
+  /** Called when this node's own probe has arrived. */
+  private onProbe: () => void = () => undefined;
   /** Deliveries that came before `up`, a few at most. Null: deliveries are passed on at once. */
   private held: ConsumeMessage[] | null = null;
 
@@ -212,7 +215,8 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   }
 
   protected receive(queue: string, delivery: ConsumeMessage): void {
-    if (delivery.properties.type === PROBE_TYPE) return;
+    const { type, correlationId } = delivery.properties;
+    if (type === PROBE_TYPE) return correlationId === SELF_PROBE ? this.onProbe() : undefined;
     this.heardAtMs = performance.now();
     this.silentBrokers = 0;
     this.take(queue, delivery);
@@ -224,22 +228,39 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   }
 
   /**
-   * Ends the session, and so goes on to the next broker, when no other node has been heard for long:
-   * this broker may be cut off from those of the others. A broker that blocks publishers silences all
-   * nodes, and gives none a new session. A single address is redialed too, because it may be a load
-   * balancer. Runs as long as the session.
+   * Ends the session, and so goes on to the next broker, when this one is cut off from the others. Long
+   * silence only raises the suspicion, because the other nodes may be stopped. A broker that blocks
+   * publishers silences all nodes, and gives none a new session. Runs as long as the session.
    */
   private async leaveSilentBroker(session: AmqpSession): Promise<void> {
     const { silence } = this.options;
     const silentMsMax = retryDelayMs(silence, this.silentBrokers + 1, Math.random());
+    const isSuspect = (): boolean =>
+      performance.now() - this.heardAtMs >= silentMsMax && !session.publish.isBlocked && !this.worksAlone();
     this.heardAtMs = performance.now();
     while (session.isOpen) {
       const leftMs = this.heardAtMs + silentMsMax - performance.now();
-      if (leftMs <= 0 && !session.publish.isBlocked && !this.worksAlone()) {
-        this.silentBrokers += 1;
-        session.end(unheard(silentMsMax));
-      } else await pause(leftMs > 0 ? leftMs : silentMsMax, session.signal);
+      await pause(leftMs > 0 ? leftMs : silentMsMax, session.signal);
+      const url = session.isOpen && isSuspect() ? await this.findUnlinkedBroker(session) : null;
+      if (url === null || !isSuspect()) continue;
+      this.silentBrokers += 1;
+      session.end(unheard(silentMsMax, url));
     }
+  }
+
+  /**
+   * Sends a probe to this node's own queue through each address, on a connection of its own. The present
+   * address is among them, because it may be a load balancer.
+   * @returns an address that takes a connection and does not deliver the probe; null: there is none
+   */
+  private async findUnlinkedBroker(session: AmqpSession): Promise<string | null> {
+    for (const url of this.options.brokers.all) {
+      const arrival = new AbortController();
+      this.onProbe = () => arrival.abort();
+      const dial = (): Promise<AmqpConnection> => this.link.dial(url, 'probe');
+      if (await losesProbe(dial, this.ownQueue, AbortSignal.any([arrival.signal, session.signal]))) return url;
+    }
+    return null;
   }
 
   /** Reads a wire message. @returns null when it is none, which was reported */
@@ -286,8 +307,8 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   }
 }
 
-function unheard(silentMs: number): AmqpError {
-  const message = `no other node was reachable through this broker for ${Math.round(silentMs / 1000)} s`;
+function unheard(silentMs: number, url: string): AmqpError {
+  const message = `no other node was heard for ${Math.round(silentMs / 1000)} s, and messages sent through ${describeUrl(url)} do not reach this broker`;
   return new AmqpError(message, { code: 'timeout', blastRadius: 'connection' });
 }
 

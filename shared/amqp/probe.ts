@@ -6,7 +6,10 @@
  * A probe expires at once where no consumer takes it, so that it is no part of a backlog.
  */
 import type { QueueState } from '#protocol/exclusive-names';
-import type { AmqpSession } from './session';
+import { AmqpChannel } from './channel';
+import type { AmqpConnection } from './connection';
+import { AmqpError } from './error';
+import { type AmqpSession, pause } from './session';
 
 /** The AMQP `type` of a probe; a receiver drops messages of this type. */
 export const PROBE_TYPE = 'probe';
@@ -55,5 +58,35 @@ export async function probeQueue(session: ProbingSession, queue: string): Promis
   } finally {
     clearInterval(check);
     await channel.close(CLOSE_MS);
+  }
+}
+
+/** The correlation id of a probe that a node sends to its own queue. */
+export const SELF_PROBE = 'self';
+/** A delivery takes milliseconds. Leaving a broker in vain costs more than waiting. */
+const DELIVERY_MS = 5_000;
+
+/**
+ * Sends a probe to `queue` on a new connection.
+ * @param arrived aborts when the probe has arrived, or its fate no longer matters
+ * @returns true when the broker took it and it did not arrive; an unreachable or blocking broker shows nothing
+ */
+export async function losesProbe(
+  dial: () => Promise<AmqpConnection>,
+  queue: string,
+  arrived: AbortSignal,
+): Promise<boolean> {
+  let connection: AmqpConnection | undefined;
+  try {
+    connection = await dial();
+    const channel = await AmqpChannel.open(connection, 'probe');
+    channel.publish('', queue, Buffer.alloc(0), { type: PROBE_TYPE, correlationId: SELF_PROBE });
+    await pause(DELIVERY_MS, arrived);
+    return !arrived.aborted && channel.isOpen && !connection.isBlocked;
+  } catch (error) {
+    if (error instanceof AmqpError) return false;
+    throw error;
+  } finally {
+    await connection?.close(CLOSE_MS);
   }
 }

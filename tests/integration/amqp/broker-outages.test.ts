@@ -3,7 +3,9 @@
  * objects removed from inside.
  */
 
+import { AmqpConnection } from '#amqp/connection';
 import { AmqpError } from '#amqp/error';
+import { freePorts } from '#launcher/broker/ports';
 import type { WireMessage } from '#protocol/wire/messages';
 import { eventually } from '#tests/support/eventually';
 import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
@@ -203,23 +205,50 @@ testWithPrivateNode(
   },
 );
 
-testWithPrivateNode('a single silent address is redialed, because it may be a load balancer', async () => {
-  cast.urls = [node.url];
-  cast.silence = { delayMsMin: 500, delayMsMax: 500 };
-  const master = cast.master({ worksAlone: () => false });
-  await master.seen.next('up');
-  expect(await master.seen.next('down')).toMatchObject({ message: expect.stringContaining('no other node') });
-  await master.seen.next('up');
+/** Resolves once the node has begun so many probes of its brokers; each follows the end of the one before. */
+function probesOf(name: string): (count: number) => Promise<void> {
+  const open = jest.spyOn(AmqpConnection, 'open');
+  const begun = () => open.mock.calls.filter(([options]) => options.name === `${name} probe`).length;
+  return (count) =>
+    eventually(`${name} probes`, () => expect(begun()).toBeGreaterThanOrEqual(count), { withinMs: 30_000 }).finally(
+      () => open.mockRestore(),
+    );
+}
+
+testWithPrivateNode('absent nodes and dead addresses are no reason to leave a broker', async () => {
+  const [unused] = await freePorts([undefined]);
+  cast.urls = [node.url, `amqp://127.0.0.1:${unused}`];
+  cast.silence = { delayMsMin: 200, delayMsMax: 200 };
+  const probed = probesOf('alone');
+  const master = cast.master({ node: 'alone', worksAlone: () => false });
+  await probed(5);
+  expect([master.seen.count('up'), master.seen.count('down')]).toEqual([1, 0]);
+  expect(master.broker.status().trouble).toBeNull();
 });
 
+testWithPrivateNode(
+  'a single address is redialed once it leads to another broker, as a load balancer may',
+  async () => {
+    const urls = [node.url];
+    cast.urls = urls;
+    cast.silence = { delayMsMin: 500, delayMsMax: 500 };
+    const master = cast.master({ worksAlone: () => false });
+    await master.seen.next('up');
+    urls[0] = await cutOffBroker('balanced');
+    expect(await master.seen.next('down')).toMatchObject({ message: expect.stringContaining('no other node') });
+    await master.seen.next('up');
+  },
+);
+
 testWithPrivateNode('a broker that blocks its publishers is kept, although no other node is heard', async () => {
-  cast.urls = [node.url, node.url];
+  cast.urls = [node.url];
+  const probed = probesOf('s2');
   cast.silence = { delayMsMin: 1_000, delayMsMax: 1_000 };
   const master = cast.master({ worksAlone: () => false });
   await master.seen.next('up');
   const secondary = cast.secondary();
   await secondary.seen.next('up');
-  // It publishes nothing, so the broker does not block it, and it leaves after the others would have.
+  // It publishes nothing, so the broker does not block it, and it probes after the others would have left.
   cast.silence = { delayMsMin: 4_000, delayMsMax: 4_000 };
   const unblocked = cast.secondary('s2');
   await unblocked.seen.next('up');
@@ -229,14 +258,14 @@ testWithPrivateNode('a broker that blocks its publishers is kept, although no ot
   }, 100);
   try {
     await node.ctl('set_vm_memory_high_watermark', '0.00001');
-    await unblocked.seen.next('down');
+    await probed(2);
     await node.ctl('set_vm_memory_high_watermark', '0.4');
     await unblocked.seen.next('control');
   } finally {
     clearInterval(heartbeats);
   }
   expect([master.seen.count('blockedChanged'), secondary.seen.count('blockedChanged')]).toEqual([2, 2]);
-  expect([master.seen.count('down'), secondary.seen.count('down')]).toEqual([0, 0]);
+  expect([master, secondary, unblocked].map(({ seen }) => seen.count('down'))).toEqual([0, 0, 0]);
 });
 
 testWithPrivateNode('a master that releases the lock stays with its broker', async () => {
