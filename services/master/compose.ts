@@ -52,7 +52,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     leaderUrl: () => (view.phaseName === 'standby' ? (view.reigningElsewhere?.httpUrl ?? null) : null),
     leadingElsewhere: () => (view.phaseName === 'standby' ? view.reigningElsewhere : null),
     nodes: () => view.nodes,
-    whatIf: (lost) => view.whatIf(performance.now(), lost),
+    whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),
     removeMember: (node) => operators.changeMember('remove', node),
     admitMember: (node) => operators.changeMember('admit', node),
     forcePlan: (begin) => view.forcePlan(performance.now(), begin),

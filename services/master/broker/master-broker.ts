@@ -27,7 +27,7 @@ import type { MasterTracing } from '../tracing';
 import { EntriesPublisher } from './publisher';
 import { QueueRenewal } from './renewal';
 import { type SessionWork, WorkLink } from './session-work';
-import { StandbyListener } from './standby-listener';
+import { HeardStandbys, StandbyListener } from './standby-listener';
 import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
 
 /** The settings of a master's broker edge. */
@@ -93,6 +93,7 @@ const LOCK_ANSWER_MS = 3000;
 
 /** The broker edge of a master. */
 export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterBrokerEvents> {
+  readonly standbys: HeardStandbys;
   private readonly topology: MasterTopology;
   private readonly standbyListener: StandbyListener;
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
@@ -110,6 +111,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     const shape = control === undefined ? {} : { anchor: control, connections: spareOf(options), purpose: 'publish' };
     super(options, { ...events, troubleChanged }, topology.repliesQueue, shape, control?.sizes);
     this.topology = new MasterTopology(topology, options, events.trace);
+    this.standbys = new HeardStandbys(options.controlExpiresMs);
     this.standbyListener = new StandbyListener(topology, node, {
       heard: (delivery) => this.receive(topology.controlQueue(node), delivery),
       threw: (error) => events.callbackThrew(error),
@@ -359,6 +361,11 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private async renewQueue(session: AmqpSession, queue: string): Promise<void> {
     await this.topology.discard(session, queue);
     await this.declareAll(session);
+  }
+
+  protected override receive(queue: string, delivery: ConsumeMessage): void {
+    this.standbys.record(delivery);
+    super.receive(queue, delivery);
   }
 
   protected override take(queue: string, delivery: ConsumeMessage): void {

@@ -354,11 +354,12 @@ export class MasterView extends ElectionView implements GateFacts {
   /**
    * What would be left if these nodes were lost now, disks included. A refusal: this node does not
    * reign, and knows no positions.
+   * @param standbys the standby masters that are up
    */
-  whatIf(now: number, lost: readonly string[]): WhatIf | Refused {
+  whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
     const { head, commit, phaseName } = this;
     const refusal = phaseName === 'reigning' ? null : this.refusal(now);
-    return refusal ?? this.state.membership.whatIf(lost, { head, commit });
+    return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys });
   }
 
   /** Names of all nodes that matter to the log: this one, the members, and other voters. */

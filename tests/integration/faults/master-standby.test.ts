@@ -161,3 +161,19 @@ async function setPaused(cluster: RealCluster, paused: boolean): Promise<void> {
     }
   });
 }
+
+it(
+  'what-if counts on a standby only while it is up',
+  onCluster({}, async (cluster) => {
+    const { holder, standby } = await startBoth(cluster);
+    const expectWithoutMaster = (holds: boolean) =>
+      eventually(`the log would be writable: ${holds}`, async () => {
+        const found = (await holder.get(`/members/what-if?lose=${holder.id}`)).json();
+        expect(found).toMatchObject({ canElect: holds, canCommit: holds, writable: holds });
+      });
+    await expectWithoutMaster(true);
+    await standby.kill();
+    await expectWithoutMaster(false);
+  }),
+  TEST_MS,
+);

@@ -103,7 +103,11 @@ export class LabHost {
     },
     whatIf: (lost) => {
       const { stage, nowMs } = this.session;
-      const answer = foremostMaster(stage.world)?.machine.view.whatIf(nowMs, lost) ?? null;
+      const { world } = stage;
+      const standbys = world.options.masters.filter(
+        (node) => world.masterOf(node)?.machine.view.phaseName === 'standby',
+      );
+      const answer = foremostMaster(world)?.machine.view.whatIf(nowMs, lost, standbys) ?? null;
       if (answer === null) throw new Error('No master is up, and only a master knows the positions of all nodes.');
       if ('outcome' in answer) throw new Error(answer.detail);
       return answer;

@@ -24,7 +24,7 @@ import type { MasterCoreSettings } from '../settings';
 import { nextConfiguration, type WantedConfiguration } from './configuration-change';
 import { type MemberState, MemberTable } from './member-table';
 import { Promotions } from './promotions';
-import { type Copy, type WhatIf, whatIf } from './what-if';
+import { type Copies, type Copy, type WhatIf, whatIf } from './what-if';
 
 /** The answer to an operator's change that needs no new configuration. */
 type Unchanged = { readonly outcome: 'own-node' | 'unknown' } | { readonly outcome: 'done'; readonly isNew: false };
@@ -192,9 +192,9 @@ export class Membership {
 
   /**
    * What would be left if these nodes were lost now, disks included.
-   * @param log the seqs of this master
+   * @param log the seqs of this master, and the standbys that it hears
    */
-  whatIf(lost: readonly string[], log: { readonly head: number; readonly commit: number }): WhatIf {
+  whatIf(lost: readonly string[], log: Pick<Copies, 'head' | 'commit' | 'standbys'>): WhatIf {
     const { self, members, settings, nodes } = this;
     return whatIf(lost, {
       ...log,
@@ -330,7 +330,8 @@ export class Membership {
     const store = table.tracker.storeOf(node);
     const isVoter = voterStores.some((voter) => voter.node === node && (store === '' || voter.store === store));
     const held = Math.min(table.tracker.appliedOf(node), head);
-    return { node, isVoter: isVoter && table.agrees(node), isUp: table.isAlive(node), held };
+    const mayLead = this.settings.promotable === true && table.canLead(node) !== false;
+    return { node, isVoter: isVoter && table.agrees(node), isUp: table.isAlive(node), mayLead, held };
   }
 
   private newPromotions(): Promotions {

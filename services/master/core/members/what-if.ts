@@ -2,7 +2,7 @@
  * Computes what would be left of a log if some of its nodes were lost now, disks included.
  *
  * An election and a commit need a majority of the voters; the gate of appends needs a majority of
- * the nodes to be up. Which entries would stay follows from Raft's rules:
+ * the nodes to be up. Without the master, another node must be able to lead. Which entries would stay follows from Raft's rules:
  *
  * - The master stays: it has them all.
  * - The master is lost and a majority of the voters is left: the next master has the votes of a
@@ -20,6 +20,8 @@ export interface Copy {
   readonly isVoter: boolean;
   /** It is Healthy or Suspected. */
   readonly isUp: boolean;
+  /** It is promotable. Left out: it is not. */
+  readonly mayLead?: boolean;
   /** Seq up to which it is known to hold the log; 0: not known. */
   readonly held: number;
 }
@@ -29,6 +31,8 @@ export interface Copies {
   /** All nodes: the master, the members and other voters. */
   readonly copies: readonly Copy[];
   readonly master: string;
+  /** The standby masters that are up. Left out: none. */
+  readonly standbys?: readonly string[];
   /** Number of voters of the configuration, also of those whose stores are lost. */
   readonly voters: number;
   /** Number of nodes: n. */
@@ -42,9 +46,9 @@ export interface Copies {
 
 /** What would be left. */
 export interface WhatIf {
-  /** Enough voters are left, up or not, to elect a master. */
+  /** Enough voters are left, up or not, to elect a master, and a node that may be it. */
   readonly canElect: boolean;
-  /** Enough of them are up to commit an entry. */
+  /** Enough of them are up to commit an entry, and so is that node. */
   readonly canCommit: boolean;
   /** Appends would be accepted, by this master or by the next one. */
   readonly writable: boolean;
@@ -54,20 +58,29 @@ export interface WhatIf {
   readonly why: string;
 }
 
+const NO_SUCCESSOR =
+  'No other node may lead: none has PROMOTABLE=true, and no standby is heard. Appends stop until a master is started.';
+
 /** @param lost names of nodes; others than those in `copies` change nothing */
 export function whatIf(lost: readonly string[], log: Copies): WhatIf {
   const left = log.copies.filter(({ node }) => !lost.includes(node));
   const voters = left.filter(({ isVoter }) => isVoter);
   const required = majority(log.voters);
-  const canElect = voters.length >= required;
-  const canCommit = voters.filter(({ isUp }) => isUp).length >= required;
   const hasMaster = !lost.includes(log.master);
+  const standbys = (log.standbys ?? []).filter((node) => !lost.includes(node)).map((node) => ({ node, isUp: true }));
+  const leaders = hasMaster
+    ? [{ node: log.master, isUp: true }]
+    : [...standbys, ...left.filter((each) => each.mayLead)];
+  const isLed = leaders.some(({ isUp }) => isUp);
+  const canElect = voters.length >= required && leaders.length > 0;
+  const canCommit = voters.filter(({ isUp }) => isUp).length >= required && isLed;
   const isOpen = log.needsQuorum ? left.filter(({ isUp }) => isUp).length >= majority(log.nodes) : hasMaster;
   const kept = hasMaster ? log.head : Math.min(log.head, keptWithoutMaster(left, log));
   const atRisk = kept < log.head ? { from: kept + 1, to: log.head, count: log.head - kept } : null;
   const writable = isOpen && (canCommit || !log.needsQuorum);
   const found = { canElect, canCommit, writable, atRisk };
-  return { ...found, why: reasons(found, { left, hasMaster, log }) };
+  const successors = hasMaster ? null : leaders.map(({ node }) => node);
+  return { ...found, why: reasons(found, { left, successors, log }) };
 }
 
 /** Seq up to which the next master has the log at least. */
@@ -80,23 +93,33 @@ function keptWithoutMaster(left: readonly Copy[], { voters, commit }: Copies): n
   return Math.max(committed, held.sort((a, b) => a - b)[required - 1] ?? 0);
 }
 
+interface Remains {
+  readonly left: readonly Copy[];
+  /** The nodes that may lead instead of the master; null: the master is left. */
+  readonly successors: readonly string[] | null;
+  readonly log: Copies;
+}
+
 function reasons(
   { canElect, canCommit, writable, atRisk }: Omit<WhatIf, 'why'>,
-  { left, hasMaster, log }: { readonly left: readonly Copy[]; readonly hasMaster: boolean; readonly log: Copies },
+  { left, successors, log }: Remains,
 ): string {
   const voters = left.filter(({ isVoter }) => isVoter);
   const down = left.filter(({ isUp }) => !isUp).map(({ node }) => node);
   const said = [
     `${voters.length} of ${log.voters} voters would be left, and an election or a commit needs ${majority(log.voters)}.`,
   ];
-  if (!canElect) said.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
-  else if (!hasMaster) said.push('A node that may lead, a standby or one with PROMOTABLE=true, has to take over.');
+  const hasVoters = voters.length >= majority(log.voters);
+  if (!hasVoters) said.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
+  else if (!canElect) said.push(NO_SUCCESSOR);
+  else if (successors !== null)
+    said.push(`A node that may lead has to take over: ${successors.map(nodeLabel).join(', ')}.`);
   const absent = down.map(nodeLabel).join(', ');
   if (canElect && !(canCommit && writable) && down.length > 0)
     said.push(`Appends are refused until ${down.length === 1 ? `${absent} is` : `enough of ${absent} are`} up.`);
   if (atRisk !== null)
     said.push(
-      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${canElect ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
+      `Entries ${atRisk.from} to ${atRisk.to} may be lost: ${hasVoters ? 'the next master may lack them' : 'no remaining node is known to hold them'}.`,
     );
   return said.join(' ');
 }

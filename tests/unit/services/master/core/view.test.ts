@@ -231,7 +231,8 @@ describe('what if nodes were lost', () => {
   test('is computed from the voters and their positions', () => {
     const { view, state } = openMaster();
     expect(view.nodes).toEqual(['master', 's1', 's2']);
-    expect(view.whatIf(0, ['master'])).toMatchObject({ canElect: true, writable: true, atRisk: null });
+    expect(view.whatIf(0, ['master'])).toMatchObject({ canElect: false, writable: false, atRisk: null });
+    expect(view.whatIf(0, ['master'], ['standby'])).toMatchObject({ canElect: true, writable: true, atRisk: null });
     expect(view.whatIf(0, ['s1', 's2'])).toMatchObject({ canElect: false, writable: false, atRisk: null });
     state.membership.table.tracker.reset();
     expect(view.whatIf(0, ['master', 's1'])).toMatchObject({ atRisk: { from: 1, to: ENTRIES } });

@@ -14,6 +14,7 @@ const copy = (node: string, held: number, said: Partial<Copy> = {}): Copy => ({
 const LOG: Copies = {
   copies: [copy('master', 10), copy('s1', 9), copy('s2', 8)],
   master: 'master',
+  standbys: ['standby'],
   voters: 3,
   nodes: 3,
   head: 10,
@@ -37,6 +38,16 @@ test.each([
   const range = found.atRisk === null ? null : [found.atRisk.from, found.atRisk.to];
   expect(range).toEqual(atRisk);
   expect(found.atRisk?.count ?? 0).toBe(atRisk === null ? 0 : (atRisk[1] ?? 0) - (atRisk[0] ?? 0) + 1);
+});
+
+test.each([
+  ['no other node may lead', {}, STUCK, 'No other node may lead'],
+  ['a promotable node is up', { mayLead: true }, WELL, 'take over: s1'],
+  ['the promotable node is down', { mayLead: true, isUp: false }, { ...STUCK, canElect: true }, 'until s1 is up'],
+])('without the master and a standby, where %s', (_, s1, expected, why) => {
+  const copies = [copy('master', 10), copy('s1', 10, s1), ...['s2', 's3', 's4'].map((node) => copy(node, 10))];
+  const found = whatIf(['master', 'standby'], { ...LOG, copies, voters: 5, nodes: 5 });
+  expect(found).toMatchObject({ ...expected, atRisk: null, why: expect.stringContaining(why) });
 });
 
 test('a voter that is down can elect and commit again once it is up', () => {
