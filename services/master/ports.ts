@@ -90,6 +90,8 @@ export interface MasterHealth {
   readonly commit: number;
   readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean };
   readonly readOnly: boolean;
+  /** While `read-only`: why, and what would end it. */
+  readonly reason?: string;
   /** `trouble`: why there is no session with it, in its own words, and what ends that. */
   readonly broker: {
     readonly connected: boolean;

@@ -330,10 +330,11 @@ export const PROBLEM_KINDS = {
   noQuorum: {
     name: 'no-quorum',
     status: 503,
-    title: 'Read-only: too few nodes are alive',
-    meaning: 'An append needs a majority of the nodes, and "missing" names those that are unreachable.',
+    title: 'Read-only: no quorum',
+    meaning:
+      'An append needs a majority of the nodes and of the voters. "missing" names the unreachable nodes; a node that is back with a new store has no vote yet.',
     stored: AS_SAID,
-    remedy: 'Start the missing nodes. Appends resume once a majority is reachable; reads still work.',
+    remedy: 'Start the missing nodes. If a majority has lost its stores, "detail" asks for a force. Reads still work.',
   },
   recovering: {
     name: 'recovering',

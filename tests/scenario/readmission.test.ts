@@ -24,9 +24,11 @@ function stop(cluster: SimCluster, nodes: readonly string[]): void {
   cluster.run(4_000);
 }
 
-function expectReadOnly(cluster: SimCluster): void {
+function expectReadOnly(cluster: SimCluster, why: RegExp): void {
   cluster.run(30_000);
-  expect(cluster.masterMachine.view.refusal(cluster.now)?.problem).toBe('no-quorum');
+  const { view } = cluster.masterMachine;
+  expect(view.refusal(cluster.now)).toMatchObject({ problem: 'no-quorum', detail: expect.stringMatching(why) });
+  expect(view.commitQuorum.ok).toBe(false);
 }
 
 test.each([[BOTH], [['secondary-2']]])('after both have stopped, appends resume with %j, again and again', (back) => {
@@ -61,21 +63,21 @@ test('a master that has reconnected since its election readmits nobody', () => {
   acknowledge(cluster, 'after the reconnection');
   stop(cluster, BOTH);
   cluster.start(...BOTH);
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, /lost its lock.*rlog force/);
 });
 
 test('stores on disk are not readmitted, because a lost disk may come back', () => {
   const cluster = ready({ inMemory: false });
   stop(cluster, BOTH);
   cluster.start(...BOTH);
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, /no vote: secondary-1, secondary-2\. If .* rlog force/);
 });
 
 test.each([
-  { heard: 'a promotable node', fields: { canLead: true } },
-  { heard: 'a higher epoch of a blank node', fields: { epoch: 9 } },
-  { heard: 'a new store on disk', fields: { node: 'secondary-2', storeKind: 'disk' } },
-] as const)('after $heard, nobody is readmitted', ({ fields }) => {
+  { heard: 'a promotable node', fields: { canLead: true }, why: /promotable node/ },
+  { heard: 'a higher epoch of a blank node', fields: { epoch: 9 }, why: /higher epoch/ },
+  { heard: 'a new store on disk', fields: { node: 'secondary-2', storeKind: 'disk' }, why: /LOG_STORE=memory/ },
+] as const)('after $heard, nobody is readmitted', ({ fields, why }) => {
   const cluster = ready();
   stop(cluster, BOTH);
   const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
@@ -83,7 +85,7 @@ test.each([
   const message = { type: 'join', ...blank, ...end, ...fields } as const;
   cluster.tellMaster('master', { type: 'wire', message, replyTo: null });
   cluster.start('secondary-1');
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, why);
 });
 
 test('only a confirmation that was requested after the last new store counts', () => {
@@ -95,13 +97,13 @@ test('only a confirmation that was requested after the last new store counts', (
   cluster.world.masterOf('master').confirmLock = () => false;
   stop(cluster, BOTH);
   cluster.start('secondary-1');
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, /have caught up/);
   stop(cluster, ['secondary-1']);
   cluster.start('secondary-1');
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, /have caught up/);
   const [earlier, later] = rounds;
   for (const round of [undefined, earlier]) cluster.tellMaster('master', { type: 'lockConfirmed', round });
-  expectReadOnly(cluster);
+  expectReadOnly(cluster, /have caught up/);
   cluster.tellMaster('master', { type: 'lockConfirmed', round: later });
   acknowledge(cluster, 'next', 'majority');
 });

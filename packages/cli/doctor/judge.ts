@@ -18,6 +18,7 @@ interface Details extends Health {
   readonly log: string | null;
   readonly version: string;
   readonly waitingFor?: string;
+  readonly reason?: string;
   readonly warning?: string;
   readonly unsurvivable?: { readonly detail: string };
   readonly foreign?: unknown;
@@ -98,8 +99,8 @@ function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<S
   for (const { name, health } of masters) {
     const { status, waitingFor, unsurvivable, secondaries = [] } = health;
     const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';
-    if (!isOpen)
-      yield ['fault', `${name} is ${status}${waitingFor === undefined ? '' : `: it waits for ${waitingFor}`}.`];
+    const cause = waitingFor === undefined ? '' : `: it waits for ${waitingFor}`;
+    if (!isOpen) yield ['fault', `${name} is ${status}${cause}. ${health.reason ?? ''}`.trimEnd()];
     for (const { id, status: state } of secondaries)
       if (state !== 'Healthy') yield ['warning', `${capitalLabel(id)} is ${state}.`];
     if (unsurvivable !== undefined) yield ['warning', unsurvivable.detail];

@@ -413,15 +413,14 @@ export class MasterMachine {
       this.leading.tickReign(reigning, step);
       const isCommitted = reigning.open && reigning.commitIndex >= this.state.log.durableIndex;
       // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
-      const keepsLock = isCommitted || this.view.hasVoters || this.view.isReadmitting;
+      const keepsLock = isCommitted || this.view.hasVoters || this.view.lostVoters.isReadmitting;
       this.elections.yieldLock(keepsLock ? null : reigning.commitIndex, random, step);
     }
   }
 
   private traceReadOnly(step: Step): void {
     if (this.view.phaseName !== 'reigning') return;
-    const { required, alive, ...quorum } = this.view.quorum;
-    const ok = quorum.ok && this.view.hasVoters;
+    const { required, alive, ok } = this.view.commitQuorum;
     if (this.readOnly === !ok) return;
     this.readOnly = !ok;
     const facts = { required, alive, voters: this.view.voters };

@@ -42,16 +42,33 @@ export function noQuorum(situation: Situation, nodes: number, trouble?: string):
   return refused('no-quorum', detail, situation);
 }
 
+/** The voters whose nodes have come back with another store. */
+export interface LostVoters {
+  readonly nodes: readonly string[];
+  /** They are in memory, and will be voters again without an operator. */
+  readonly isReadmitting: boolean;
+  /** Why they are not, as words that follow "because"; null: they are, or this master's store is on disk. */
+  readonly obstacle: string | null;
+}
+
+const FORCE = 'an operator has to force a new configuration: rlog force, or POST /members/force';
+
 /** Builds the refusal for too few voters: enough nodes are alive, but they could not commit. */
-export function withoutVoters(voters: readonly string[], situation: Situation): Refused {
+export function withoutVoters(voters: readonly string[], situation: Situation, lost?: LostVoters): Refused {
+  const { nodes = [], isReadmitting = false, obstacle = null } = lost ?? {};
   const required = majority(voters.length);
-  const { missing } = situation;
-  const end =
-    missing.length === 0
-      ? 'All nodes are up, but some have lost the store that they voted with. If those stores are lost permanently, an operator has to force a new configuration (POST /members/force).'
-      : `Missing: ${missing.map(describe).join(', ')}. Appends are accepted again as soon as enough of them are reachable.`;
-  const detail = `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with their original store. ${end}`;
-  return refused('no-quorum', detail, situation);
+  const missing = situation.missing.filter(({ id }) => voters.includes(id) && !nodes.includes(id));
+  const said = [
+    `A commit needs ${required} of the voters (${voters.join(', ')}), and fewer are up with their original store.`,
+  ];
+  if (nodes.length > 0) said.push(`Back with a new store, which has no vote: ${nodes.map(nodeLabel).join(', ')}.`);
+  if (missing.length > 0) said.push(`Missing: ${missing.map(describe).join(', ')}.`);
+  if (nodes.length > 0 && obstacle !== null) said.push(`New stores are not readmitted, because ${obstacle}.`);
+  if (isReadmitting) said.push('Appends are accepted again as soon as enough new stores have caught up.');
+  else if (missing.length > 0 && voters.length - nodes.length >= required)
+    said.push('Appends are accepted again as soon as enough missing voters are back with their stores.');
+  else said.push(`If the original stores are lost permanently, ${FORCE}.`);
+  return refused('no-quorum', said.join(' '), situation);
 }
 
 /** Sentences that name the full disks and the remedy. */

@@ -18,7 +18,7 @@ import type { Reign } from './leadership/reign';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
 import type { Quorum } from './quorum-gate';
-import type { Refused, Situation } from './refusals';
+import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
 
 /**
@@ -162,10 +162,18 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.state.membership.quorum;
   }
 
-  /** Will restarted in-memory voters get their votes back without an operator? */
-  get isReadmitting(): boolean {
-    const { reigning, membership, readmission } = this.state;
-    return reigning?.open === true && membership.lostVoters.length > 0 && readmission.obstacle === null;
+  /** The quorum as it is reported: live nodes are not enough if their stores have no vote. */
+  get commitQuorum(): Quorum {
+    const { quorum } = this;
+    return { ...quorum, ok: quorum.ok && this.hasVoters && this.state.claiming?.lacksVoters !== true };
+  }
+
+  get lostVoters(): LostVoters {
+    const { reigning, claiming, membership, readmission, settings } = this.state;
+    const nodes = claiming?.lostVoters ?? membership.lostVoters;
+    const obstacle = settings.inMemory ? readmission.obstacle : null;
+    const isReadmitting = settings.inMemory && reigning?.open === true && nodes.length > 0 && obstacle === null;
+    return { nodes, isReadmitting, obstacle };
   }
 
   /** The master that reigns instead, as last heard; null: none. */

@@ -29,7 +29,7 @@ interface MasterParts {
 /** The metrics at this moment. A standby hears no member, and says nothing of them. */
 export function masterReadings(parts: MasterParts): RoleReadings {
   const { view, broker, appends, batches, fetches, now } = parts;
-  const { firstVisible: first, head, commit, counters, elections, link, phaseName, quorum, hasVoters, voters } = view;
+  const { firstVisible: first, head, commit, counters, elections, link, phaseName, commitQuorum, voters } = view;
   const isStandby = phaseName === 'standby';
   const members = isStandby ? [] : parts.members;
   return {
@@ -68,7 +68,8 @@ export function masterReadings(parts: MasterParts): RoleReadings {
       { labels: { outcome: 'won' }, value: elections.won },
       { labels: { outcome: 'lost' }, value: elections.lost },
     ],
-    rlog_quorum_ok: isStandby ? null : Number(quorum.ok && hasVoters),
+    rlog_quorum_ok: isStandby ? null : Number(commitQuorum.ok),
+    rlog_voters_lost: isStandby ? null : view.lostVoters.nodes.length,
     rlog_voters: voters.length === 0 ? null : voters.length,
   };
 }

@@ -49,14 +49,15 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     idsFrom,
     head,
     commit,
-    quorum,
+    commitQuorum: quorum,
     forcedEpoch,
     reigningElsewhere: holder,
     identity,
     young,
   } = view;
   const phase = view.isBeginning(now) && !quorum.ok ? 'reigning' : view.phaseName;
-  const readOnly = view.refusal(now) !== null || shortage !== null;
+  const refusal = view.refusal(now);
+  const readOnly = refusal !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;
   const foreign = view.foreign(now);
   const { fullNodes: full, unpurged } = view;
@@ -87,6 +88,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     commit,
     quorum,
     readOnly,
+    ...(status === 'read-only' && refusal !== null ? { reason: refusal.detail } : {}),
     broker: { ...view.link, ...(policiesUnknown === null ? {} : { policies: `not known: ${policiesUnknown}` }) },
     voters: { names: voters, up: votersUp === null ? null : votersUp.filter((node) => voters.includes(node)).length },
     counters: { ...view.counters, ...counted },

@@ -112,9 +112,13 @@ export const METRICS = {
   },
   rlog_quorum_ok: {
     type: 'gauge',
-    help: '1 while enough nodes are alive to commit an entry. Exported by the master, also while it recovers.',
+    help: '1 while enough voters are up to commit an entry, like `quorum.ok` in `/health`. Exported by the master, also while it recovers.',
   },
   rlog_voters: { type: 'gauge', help: 'Voters of the newest configuration in the log of this node.' },
+  rlog_voters_lost: {
+    type: 'gauge',
+    help: 'Voters whose node has come back with a new store. If a majority stays lost, the log needs a force.',
+  },
   rlog_store_sync_duration_seconds: {
     type: 'histogram',
     help: 'Duration of a sync of the log to the disk. None with LOG_STORE=memory.',

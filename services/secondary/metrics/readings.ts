@@ -54,6 +54,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     ],
     rlog_retention_clock_faults: null,
     rlog_quorum_ok: null,
+    rlog_voters_lost: null,
     rlog_voters: outline.newestConfiguration().members?.voters.length ?? null,
   };
 }

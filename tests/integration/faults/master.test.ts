@@ -4,6 +4,7 @@
  * acknowledged where it was said to be; where the master's store was lost, everything that a
  * majority held (promised.ts). Takeovers are in master-standby.test.ts.
  */
+
 import { rmSync } from 'node:fs';
 import { expectConverged } from '#tests/support/checks/converged';
 import { booksOf, Witnesses } from '#tests/support/checks/witnesses';
@@ -11,6 +12,7 @@ import { eventually } from '#tests/support/eventually';
 import { Clients, type WriteConcern } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import type { RealProcess } from '#tests/support/real/process';
+import { runRlog } from '#tests/support/run-rlog';
 import { expectPromised } from './promised';
 
 const TEST_MS = 90_000;
@@ -195,6 +197,34 @@ it(
     }
     expect(await expectConverged(cluster, booksOf(clients))).toHaveLength(22);
     expect(await cluster.master.health()).not.toHaveProperty('forcedEpoch');
+  }),
+  TEST_MS,
+);
+
+it(
+  'where a force is needed, the refusal, /health, the metrics and rlog doctor say so, also after a restart',
+  onCluster({}, async (cluster) => {
+    let master = await cluster.start();
+    await cluster.untilAllVote();
+    await Promise.all(cluster.secondaryIds.map((id) => cluster.node(id).stop()));
+    await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id, { LOG_STORE: 'memory' })));
+    for (const status of ['read-only', 'recovering']) {
+      const cause = /(new store, which has no vote: secondary-1, secondary-2|secondary-2's former store).*rlog force/;
+      await eventually(`the master is ${status}, and says why`, async () => {
+        const health = await master.health();
+        expect(health).toMatchObject({ status, quorum: { required: 2, alive: 3, ok: false } });
+        expect(health.reason ?? health.waitingFor).toMatch(cause);
+        const refused = (await master.post({ message: 'refused', w: 1 })).json();
+        expect(refused).toMatchObject({
+          title: expect.not.stringContaining('alive'),
+          detail: expect.stringMatching(cause),
+        });
+        expect((await master.get('/metrics')).text).toMatch(/^rlog_quorum_ok\S* 0$.*^rlog_voters_lost\S* 2$/ms);
+        expect((await runRlog(['doctor'], { environment: { RLOG_URL: master.url } })).out).toMatch(cause);
+      });
+      await master.stop();
+      master = await cluster.startMaster();
+    }
   }),
   TEST_MS,
 );

@@ -41,7 +41,7 @@ export function clusterView(shown: Shown): ClusterView {
     head: view?.head ?? Math.max(0, ...nodes.map(({ applied }) => applied)),
     commit: view?.commit ?? Math.max(0, ...nodes.map(({ commit }) => commit)),
     nodes,
-    quorum: view?.quorum ?? null,
+    quorum: view?.commitQuorum ?? null,
     closed: closedBy(master, world.now),
     exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
     waiting: master === null ? [] : waitingAt(master),

@@ -7,7 +7,15 @@ import { capitalLabel } from '#protocol/node-label';
 import { nodeCount } from '#protocol/write-concern';
 import type { LockOwner } from '../broker-link';
 import type { Quorum } from '../quorum-gate';
-import { noQuorum, type Refused, refused, type Situation, withoutRoom, withoutVoters } from '../refusals';
+import {
+  type LostVoters,
+  noQuorum,
+  type Refused,
+  refused,
+  type Situation,
+  withoutRoom,
+  withoutVoters,
+} from '../refusals';
 
 /** Clients that may wait at once. Each costs some hundred bytes here and a socket at the edge. */
 const WAITERS_MAX = 100_000;
@@ -36,6 +44,7 @@ export interface GateFacts {
   /** Could an entry that is appended now be committed? */
   readonly hasVoters: boolean;
   readonly voters: readonly string[];
+  readonly lostVoters: LostVoters;
   /** Full disks keep new entries from being stored or committed. */
   readonly isOutOfRoom: boolean;
   /** The nodes whose disks are full. */
@@ -72,7 +81,7 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
   if (master.link.blocked)
     return refuse('overloaded', 'The broker has blocked its publishers: its memory or disk alarm is on.');
   if (!quorum.ok) return withoutQuorum();
-  if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now));
+  if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
   if (master.isUnheard)
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
   if (master.isOutOfRoom) return refuse('storage', withoutRoom(master.fullNodes));

@@ -19,6 +19,7 @@ import { nodeLabel } from '#protocol/node-label';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
+import { majority } from '#protocol/write-concern';
 import type { MasterEffect } from '../events';
 import { type BirthFacts, isTornBirth, mayBegin } from './birth';
 import { CatchUp } from './catch-up';
@@ -99,6 +100,18 @@ export class Candidacy {
   get needsNobody(): boolean {
     const { members } = this.log.outline.newestConfiguration();
     return members?.voters.length === 1 && !this.isForced && this.options.needsVotes;
+  }
+
+  /** Names of the voters whose node has another store now. */
+  get lostVoters(): readonly string[] {
+    return this.election.lost.map(({ node }) => node);
+  }
+
+  /** Are so many of the voters' stores lost that this claim cannot be won? */
+  get lacksVoters(): boolean {
+    const { voters, lost } = this.election;
+    const isPending = this.catchUp === null && !this.isForced && this.options.needsVotes;
+    return isPending && lost.length > 0 && voters.length - lost.length < majority(voters.length);
   }
 
   /** Has the node answered this claim? */
@@ -200,8 +213,9 @@ export class Candidacy {
     }
     if (!this.isBlank && !this.isWhole) return this.wordOfALog(birth);
     const { votes, from } = this.election.missing;
+    const force = this.lacksVoters ? ', or else for an operator to force a new configuration (rlog force)' : '';
     if (from.length > 0)
-      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}`;
+      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}${force}`;
     if (!this.isBlank) return 'answers from its members';
     return this.wordOfALog(birth);
   }

@@ -36,6 +36,8 @@ export class Election {
   readonly granted: Voter[] = [];
   /** The answers of the nodes that have promised this claim. */
   private readonly answers = new Map<string, Answer>();
+  /** The store that each node has answered with. */
+  private readonly stores = new Map<string, string>();
   private ahead: Refuser | null = null;
 
   /**
@@ -55,6 +57,7 @@ export class Election {
   recordVote(vote: MessageOf<'vote'>, replyTo: string | null): void {
     const voter = { node: vote.node, store: vote.store };
     const last = endOf(vote);
+    this.stores.set(vote.node, vote.store);
     if (isSameEpoch(vote, this.claim))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
@@ -83,9 +86,15 @@ export class Election {
     return this.answers;
   }
 
+  /** The voters whose node has another store now, the candidate's own included. */
+  get lost(): readonly Voter[] {
+    const storeOf = (node: string) => (node === this.self.node ? this.self.store : this.stores.get(node));
+    return this.voters.filter(({ node, store }) => (storeOf(node) ?? store) !== store);
+  }
+
   /**
-   * Number of votes that are still needed, and the voters that could give them. A former store of
-   * the candidate's own node is named as such.
+   * Number of votes that are still needed, and the voters that could give them. A former store is
+   * named as such.
    */
   get missing(): { readonly votes: number; readonly from: readonly string[] } {
     const open = this.voters.filter((voter) => !includesVoter(this.granted, voter));
@@ -93,7 +102,7 @@ export class Election {
       votes: Math.max(0, majority(this.voters.length) - (this.voters.length - open.length)),
       from: open
         .filter((voter) => !sameVoter(voter, this.self))
-        .map(({ node }) => (node === this.self.node ? `${node}'s former store` : node)),
+        .map((voter) => (this.lost.includes(voter) ? `${voter.node}'s former store` : voter.node)),
     };
   }
 

@@ -114,6 +114,7 @@ export const MASTER_HEALTH = z
       .array(z.strictObject({ id: z.string(), log: z.string().nullable(), lastSeq: WHOLE }))
       .describe('Nodes that hold another log.'),
     outdated: z.array(z.string()).exactOptional().describe('Nodes whose release is too old to follow this log.'),
+    reason: z.string().exactOptional().describe('While read-only: why, and what would end it.'),
     waitingFor: z.string().exactOptional().describe('While recovering: the condition that the master waits for.'),
     holder: z.string().nullable().exactOptional().describe('While standby: the current master.'),
     holderUrl: z.string().nullable().exactOptional(),
