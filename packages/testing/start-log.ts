@@ -9,22 +9,13 @@
  * The nodes are those of `npm start`, on free ports, with their disks in a temporary folder. They end
  * with the process that has started them, however it ends.
  */
-import { randomUUID } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RlogClient } from '#client/client';
 import { checked, type Names } from '#client/options';
 import { messageOf } from '#launcher/broker/launch-error';
-import { OwnBroker } from '#launcher/broker/own-broker';
-import { provideBroker } from '#launcher/broker/provide';
 import { retry } from '#launcher/broker/retry';
-import { Launcher } from '#launcher/launcher';
-import { checkNodes, planNodes } from '#launcher/node-plan';
-import { type LauncherSettings, readLauncherSettings } from '#launcher/options';
-import { deleteBrokerObjects } from './broker-objects';
+import { planNodes } from '#launcher/node-plan';
 import { Cleanup } from './cleanup';
-import { freePortRow } from './free-port-row';
+import { launchLog } from './launch-log';
 
 /** Of a log for tests; every one may be left out. */
 export interface LogOptions {
@@ -108,25 +99,7 @@ export async function startLog(options: LogOptions = {}): Promise<TestLog> {
 }
 
 async function launch(options: LogOptions, say: (text: string) => void, cleanup: Cleanup): Promise<TestLog> {
-  const dataDir = await mkdtemp(join(tmpdir(), 'replicated-log-'));
-  cleanup.add(() => rm(dataDir, { recursive: true, force: true }));
-  const wanted = settingsOf(options, dataDir);
-  checkNodes(wanted, null);
-  const env = { ...process.env, AMQP_URL: options.amqpUrl ?? process.env.AMQP_URL };
-  const broker = await provideBroker({ name: 'rlog-testing', env, log: say });
-  cleanup.add(() => broker.stop());
-  const { amqpUrl, management } = broker;
-  const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
-  // Ports are looked for last: until its nodes listen, another log could take them.
-  const settings = { ...wanted, environment, port: await freePortRow(planNodes(wanted).length) };
-  if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
-  const end = new AbortController();
-  const launcher = new Launcher(settings, { busy: Promise.resolve(), interrupted: end.signal }, say);
-  cleanup.add(() => {
-    end.abort();
-    return launcher.stop();
-  });
-  await launcher.start();
+  const { launcher, settings, amqpUrl } = await launchLog(options, say, cleanup);
   const urls = planNodes(settings).map(({ url }) => url);
   const connect = (to: readonly string[], more = {}) =>
     new RlogClient({ urls: to, token: settings.token?.value ?? '', ...more });
@@ -147,14 +120,6 @@ async function launch(options: LogOptions, say: (text: string) => void, cleanup:
     dispose: () => cleanup.run(),
     [Symbol.asyncDispose]: () => cleanup.run(),
   };
-}
-
-function settingsOf({ secondaries = 2, equal = false, env = {} }: LogOptions, dataDir: string): LauncherSettings {
-  const args = ['--data', dataDir, '--secondaries', `${secondaries}`];
-  const LOG_NAME = `test-${randomUUID().slice(0, 8)}`;
-  const environment = { LOG_NAME, ...env };
-  // Null is the answer to --help.
-  return readLauncherSettings(equal ? [...args, '--equal'] : args, environment) as LauncherSettings;
 }
 
 async function requireVotes(client: RlogClient): Promise<void> {

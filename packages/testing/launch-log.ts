@@ -1,0 +1,63 @@
+/** Launches a log under a name of its own, on free ports and in a temporary folder. */
+import { randomUUID } from 'node:crypto';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { OwnBroker } from '#launcher/broker/own-broker';
+import { provideBroker } from '#launcher/broker/provide';
+import { Launcher } from '#launcher/launcher';
+import { checkNodes, planNodes } from '#launcher/node-plan';
+import { type LauncherSettings, readLauncherSettings } from '#launcher/options';
+import { deleteBrokerObjects } from './broker-objects';
+import type { Cleanup } from './cleanup';
+import { freePortRow } from './free-port-row';
+
+/** As in `LogOptions` (start-log.ts). */
+export interface LaunchOptions {
+  readonly secondaries?: number | undefined;
+  readonly equal?: boolean | undefined;
+  readonly amqpUrl?: string | undefined;
+  readonly env?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface LaunchedLog {
+  readonly launcher: Launcher;
+  readonly settings: LauncherSettings;
+  readonly amqpUrl: string;
+}
+
+/** Resolves when the launcher has printed its table. Whatever was started is in `cleanup`, also after a failure. */
+export async function launchLog(
+  options: LaunchOptions,
+  say: (text: string) => void,
+  cleanup: Cleanup,
+): Promise<LaunchedLog> {
+  const dataDir = await mkdtemp(join(tmpdir(), 'replicated-log-'));
+  cleanup.add(() => rm(dataDir, { recursive: true, force: true }));
+  const wanted = settingsOf(options, dataDir);
+  checkNodes(wanted, null);
+  const env = { ...process.env, AMQP_URL: options.amqpUrl ?? process.env.AMQP_URL };
+  const broker = await provideBroker({ name: 'rlog-testing', env, log: say });
+  cleanup.add(() => broker.stop());
+  const { amqpUrl, management } = broker;
+  const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
+  // Ports are looked for last: until its nodes listen, another log could take them.
+  const settings = { ...wanted, environment, port: await freePortRow(planNodes(wanted).length) };
+  if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
+  const end = new AbortController();
+  const launcher = new Launcher(settings, { busy: Promise.resolve(), interrupted: end.signal }, say);
+  cleanup.add(() => {
+    end.abort();
+    return launcher.stop();
+  });
+  await launcher.start();
+  return { launcher, settings, amqpUrl };
+}
+
+function settingsOf({ secondaries = 2, equal = false, env = {} }: LaunchOptions, dataDir: string): LauncherSettings {
+  const args = ['--data', dataDir, '--secondaries', `${secondaries}`];
+  const LOG_NAME = `test-${randomUUID().slice(0, 8)}`;
+  const environment = { LOG_NAME, ...env };
+  // Null is the answer to --help.
+  return readLauncherSettings(equal ? [...args, '--equal'] : args, environment) as LauncherSettings;
+}
