@@ -1,8 +1,8 @@
 /** Finds the ports of a log for tests: the launcher gives its nodes consecutive ones. */
 import { findRefused } from '#launcher/broker/ports';
 
-/** Below the ports that brokers draw (../broker/ports.ts), and those of outgoing connections. */
-const RANGE = { from: 10_000, to: 20_000 };
+/** Below the ports that brokers draw (../broker/ports.ts), and those of outgoing connections. `fetch` refuses 10080. */
+const RANGE = { from: 10_100, to: 20_000 };
 /** Logs that are started at once by several processes look at different places. */
 const APART = 10;
 
