@@ -138,6 +138,7 @@ export default tseslint.config(
   ),
   // It hands out a client of the log that it has started.
   room('packages/testing/**/*.ts', only(...SHARED, 'launcher', 'client')),
+  room('packages/demo/**/*.ts', only('process', 'launcher', 'testing')),
   room('packages/emmett/**/*.ts', only('client')),
   room('services/node/**/*.ts', only('protocol', 'storage', 'amqp', 'http', 'process', 'node'), inside),
   room('services/*/core/**/*.ts', packages, only('protocol')),

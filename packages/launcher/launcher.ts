@@ -55,8 +55,11 @@ export class Launcher {
     this.signal = host.interrupted;
   }
 
-  /** Returns when the table is printed. @throws ConfigError; LaunchError; the signal's reason. */
-  async start(): Promise<void> {
+  /**
+   * Returns when the table is printed. @throws ConfigError; LaunchError; the signal's reason.
+   * @param absent secondaries that stay down until they are started by name
+   */
+  async start(absent: readonly string[] = []): Promise<void> {
     const { settings, plans, logsDir, signal, say } = this;
     const { dataDir, memory, logLevel, token, logName, isEqual } = settings;
     const folders = plans.flatMap((plan) => plan.dataDir ?? []);
@@ -83,8 +86,9 @@ export class Launcher {
       const environment = environmentOf(plan, settings, { broker, logId: kept.id, controlUrl: control.url });
       return new Node({ plan, environment, logLevel, logsDir, signal, say, rlog, onHopeless });
     });
-    this.startStopped();
-    const nodes = await this.awaitNodes();
+    const present = this.nodes.filter(({ name }) => !absent.includes(name));
+    for (const node of present) node.start();
+    const nodes = await this.awaitNodes(present);
     const keeping = memory ? null : this.keepLogId(kept.id);
     if (nodes[0].notReady === null) await keeping;
     const facts = {
@@ -180,14 +184,14 @@ export class Launcher {
   }
 
   /** Returns when all are ready, or the time is over. @throws LaunchError; the signal's reason. */
-  private async awaitNodes(): Promise<GreetingFacts['nodes']> {
+  private async awaitNodes(present: readonly Node[]): Promise<GreetingFacts['nodes']> {
     const signal = AbortSignal.any([this.signal, this.startFailed.signal]);
     const look = async (node: Node): Promise<GreetedNode> => {
       const notReady = await awaitReady(node.plan, READY_MS_MAX, signal);
       const health = await readHealth(node.plan, this.settings.token?.value ?? null);
       return { plan: node.plan, pid: node.pid, notReady, health };
     };
-    const nodes = await Promise.all(this.nodes.map(look));
+    const nodes = await Promise.all(present.map(look));
     for (const node of this.nodes) node.endStart();
     return nodes as [GreetedNode, ...GreetedNode[]];
   }

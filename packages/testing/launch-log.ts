@@ -12,12 +12,18 @@ import { deleteBrokerObjects } from './broker-objects';
 import type { Cleanup } from './cleanup';
 import { freePortRow } from './free-port-row';
 
-/** As in `LogOptions` (start-log.ts). */
+/** The first four are those of `LogOptions` (start-log.ts). */
 export interface LaunchOptions {
   readonly secondaries?: number | undefined;
   readonly equal?: boolean | undefined;
   readonly amqpUrl?: string | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
+  /** Secondaries that are not started yet. */
+  readonly absent?: readonly string[];
+  /** The master's port. Left out: a free one. */
+  readonly port?: number | undefined;
+  /** Interrupts the launch. */
+  readonly signal?: AbortSignal;
 }
 
 export interface LaunchedLog {
@@ -42,15 +48,17 @@ export async function launchLog(
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
   // Ports are looked for last: until its nodes listen, another log could take them.
-  const settings = { ...wanted, environment, port: await freePortRow(planNodes(wanted).length) };
+  const port = options.port ?? (await freePortRow(planNodes(wanted).length));
+  const settings = { ...wanted, environment, port };
   if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
   const end = new AbortController();
-  const launcher = new Launcher(settings, { busy: Promise.resolve(), interrupted: end.signal }, say);
+  const interrupted = AbortSignal.any([end.signal, options.signal ?? end.signal]);
+  const launcher = new Launcher(settings, { busy: Promise.resolve(), interrupted }, say);
   cleanup.add(() => {
     end.abort();
     return launcher.stop();
   });
-  await launcher.start();
+  await launcher.start(options.absent);
   return { launcher, settings, amqpUrl };
 }
 

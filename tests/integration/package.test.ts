@@ -142,6 +142,13 @@ it('is imported and required in Node as the same classes', async () => {
   expect(await evaluate('tarball', script)).toBe('true true function\n');
 });
 
+it('rlog demo plays steps of the exercise', async () => {
+  const rlog = pathOf('tarball', 'node_modules/.bin/rlog');
+  const env = { ...process.env, AMQP_URL: process.env.RLOG_TEST_AMQP_URL };
+  const { stdout } = await promisify(execFile)(rlog, ['demo', 'echo', 'retry'], { cwd: pathOf('tarball'), env });
+  expect(stdout).toContain('2 of 2 steps passed');
+});
+
 it('rlog lab serves the lab', async () => {
   const lab = execFile(pathOf('tarball', 'node_modules/.bin/rlog'), ['lab', '--port', '0']);
   try {

@@ -1,0 +1,96 @@
+/** The process behind `npm run demo` and `rlog demo`: plays the steps in order, and stops at the first failure. */
+import { constants } from 'node:os';
+import { createInterface } from 'node:readline';
+import { messageOf } from '#launcher/broker/launch-error';
+import { provideBroker } from '#launcher/broker/provide';
+import { START } from '#launcher/commands';
+import { type Arguments, defineProgram, flag, type ValuesOf } from '#process/cli/program';
+import { runProgram, terminate } from '#process/cli/run-program';
+import { ECHO, playEcho } from './echo';
+import { play } from './play';
+import { Screen } from './screen';
+import { type Requirement, STEPS } from './steps';
+
+/** Settings with which a reader can break the cluster. No other variable reaches the nodes. */
+const PASSED = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE', 'DROP_RATE', 'DUPLICATE_RATE', 'REORDER_RATE'];
+const ALL: readonly Requirement[] = [ECHO, ...STEPS];
+const IDS = ALL.map(({ id }) => id);
+
+const PROGRAM = defineProgram({
+  does: 'Plays the replicated log exercise on real processes and a real RabbitMQ, and checks each step.',
+  synopsis: ['npm run demo -- [STEP …] [options]', 'rlog demo [STEP …] [options]'],
+  // Without a "--" before it, npm takes the option and leaves it in this variable.
+  options: { '--step': { ...flag('wait for Enter before each step'), variable: 'npm_config_step' } },
+  operands: { min: 0, max: IDS.length, rule: `At most ${IDS.length} steps can be given.` },
+  notes: `The steps are ${IDS.join(', ')}. Each has a new log, on free ports and in a temporary folder.
+
+AMQP_URL names a RabbitMQ to use instead of one of our own. To see a step fail, break the nodes with one of
+${PASSED.join(', ')}.
+
+Exit codes: 0 every step passed; 1 one failed; 2 wrong use.
+
+Examples:
+  rlog demo --step
+  QUORUM_APPEND=false rlog demo quorum`,
+});
+
+const screen = new Screen(process.stdout);
+const interruption = new AbortController();
+const { signal } = interruption;
+
+async function main({ values, operands }: Arguments<ValuesOf<typeof PROGRAM>>): Promise<number> {
+  const unknown = operands.find((id) => !IDS.includes(id));
+  if (unknown !== undefined) {
+    process.stderr.write(`${JSON.stringify(unknown)} is not a step; the steps are ${IDS.join(', ')}.\n`);
+    return 2;
+  }
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => interruption.abort(name));
+  const chosen = ALL.filter(({ id }) => operands.length === 0 || operands.includes(id));
+  const keys = values['--step'] ? createInterface({ input: process.stdin, terminal: false, signal }) : null;
+  try {
+    await playAll(chosen, keys?.[Symbol.asyncIterator]() ?? null);
+    return 0;
+  } catch (error) {
+    if (signal.aborted) return 128 + constants.signals[signal.reason as NodeJS.Signals];
+    process.stderr.write(`\n${messageOf(error)}\n`);
+    return 1;
+  } finally {
+    keys?.close();
+  }
+}
+
+/** @param keys the lines of stdin, one for each step until they end; null: no step waits */
+async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<string> | null): Promise<void> {
+  const startedAt = performance.now();
+  const settings = PASSED.flatMap((name) => (process.env[name] ? [[name, process.env[name]] as const] : []));
+  screen.say('The replicated log exercise: a master and two secondaries, replicated through RabbitMQ', 'bold');
+  const log = (line: string): void => screen.say(line, 'dim', '  ');
+  for (const [name, value] of settings) log(`${name}=${value} is set for all nodes`);
+  const broker = await provideBroker({ name: 'rlog-demo', env: process.env, log, signal });
+  try {
+    const venue = { amqpUrl: broker.amqpUrl, env: Object.fromEntries(settings), signal, actorFor: () => screen };
+    for (const [at, requirement] of chosen.entries()) {
+      const name = `Step ${at + 1} of ${chosen.length}: ${requirement.title}`;
+      screen.say(`\n${name} (iteration ${requirement.iteration})`, 'bold');
+      screen.say(`${requirement.asks}\n`);
+      if (keys !== null) screen.say('Press Enter to run it.', 'dim');
+      await keys?.next();
+      signal.throwIfAborted();
+      const step = STEPS.find((each) => each === requirement);
+      await (step === undefined ? playEcho(screen, signal) : play(step, venue)).catch((cause: unknown) => {
+        if (!signal.aborted) screen.say(`✗ failed: ${messageOf(cause)}`, 'red', '  ');
+        throw new Error(`${name} failed.`, { cause });
+      });
+      screen.say('✓ passed', 'green', '  ');
+    }
+  } finally {
+    await broker.stop();
+  }
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  screen.say(`\n${chosen.length} of ${chosen.length} steps passed in ${seconds} s.`, 'bold');
+  screen.say(
+    `For a cluster of your own, run "${START.replace(/ --$/, '')}". In a clone, "docker compose up" runs it in Docker.`,
+  );
+}
+
+void runProgram(PROGRAM, main, { onReaderGone: terminate });

@@ -1,0 +1,42 @@
+/** Plays one step on a cluster of its own, and removes that cluster however the step ends. */
+import { messageOf } from '#launcher/broker/launch-error';
+import { awaitReady } from '#launcher/readiness';
+import { Cleanup } from '#testing/cleanup';
+import { type LaunchedLog, type LaunchOptions, launchLog } from '#testing/launch-log';
+import type { Actor } from './actor';
+import { check, NODES, Stage } from './stage';
+import type { Step } from './steps';
+
+/** The demo writes a few kilobytes, so a nearly full disk will do. */
+const SETTINGS = { LOG_REPLICATION: 'true', DISK_FREE_MIN: '0' };
+
+export interface Venue extends Pick<LaunchOptions, 'amqpUrl' | 'env' | 'port'> {
+  readonly signal: AbortSignal;
+  readonly actorFor: (log: LaunchedLog) => Actor;
+}
+
+/** @throws Error that says what was expected and what was seen; the signal's reason */
+export async function play(step: Step, { actorFor, ...venue }: Venue): Promise<void> {
+  const { absent = [] } = step;
+  const cleanup = new Cleanup();
+  const over = new AbortController();
+  const signal = AbortSignal.any([venue.signal, over.signal]);
+  const trouble: string[] = [];
+  const say = (text: string): void => {
+    if (/ERROR|FATAL|killed by|exit code [1-9]/.test(text)) trouble.push(text);
+  };
+  try {
+    const env = { ...venue.env, ...SETTINGS, ...step.env };
+    const log = await launchLog({ ...venue, env, absent, signal }, say, cleanup);
+    for (const name of NODES.filter((each) => !absent.includes(each))) {
+      const notReady = await awaitReady(log.launcher.node(name).plan, 0, signal);
+      check(notReady === null, `${name} is not ready: ${notReady}`);
+    }
+    await step.play(new Stage(log, actorFor(log), signal));
+  } catch (cause) {
+    throw new Error([messageOf(cause), ...trouble].join('\n'), { cause });
+  } finally {
+    over.abort();
+    await cleanup.run();
+  }
+}

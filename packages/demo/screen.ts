@@ -1,0 +1,102 @@
+/** Performs and prints the steps of the demo: plain text in a file, with colours in a terminal. */
+import { styleText } from 'node:util';
+import { compact, type LogLine } from '#launcher/log-line';
+import { canPause, type Node } from '#launcher/node';
+import type { Action, Actor, Answer, Health, Lists, Request } from './actor';
+
+const COLUMNS = 100;
+/** Of the column with the names of the nodes. */
+const NAME_WIDTH = 13;
+
+const DONE: Readonly<Record<Action, string>> = {
+  stop: 'is stopped',
+  start: 'is started',
+  pause: 'is frozen',
+  resume: 'runs again',
+};
+
+type Style = Parameters<typeof styleText>[0];
+
+export class Screen implements Actor {
+  constructor(private readonly out: NodeJS.WriteStream) {}
+
+  /** Prints a paragraph, wrapped between words. */
+  say(text: string, style: Style | null = null, indent = ''): void {
+    const width = Math.max(40, Math.min(COLUMNS, this.out.columns || COLUMNS) - indent.length);
+    const wrapped = text.replace(new RegExp(`^(?=.{${width + 1}})(.{1,${width}}) `, 'm'), '$1\n');
+    if (wrapped !== text) return this.say(wrapped, style, indent);
+    for (const line of text.split('\n')) this.out.write(line === '' ? '\n' : `${indent}${this.styled(style, line)}\n`);
+  }
+
+  request(node: string, text: string): void {
+    this.row(`> ${node}`, text, 'cyan');
+  }
+
+  answer(status: number, elapsedMs: number, text: string): void {
+    const time = elapsedMs < 1_000 ? `${Math.round(elapsedMs)} ms` : `${(elapsedMs / 1_000).toFixed(2)} s`;
+    this.row(`< ${status}`, `after ${time}: ${text}`, status < 300 ? 'green' : 'yellow');
+  }
+
+  async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
+    const json = JSON.stringify(body);
+    this.request(node.name, `${method} ${path} ${json}${isBackground ? ' (in the background)' : ''}`);
+    const sentAt = performance.now();
+    const response = await fetch(node.url + path, {
+      method,
+      headers: { 'Content-Type': 'application/json' },
+      body: json,
+      signal,
+    });
+    const answer = {
+      status: response.status,
+      body: (await response.json()) as Answer['body'],
+      elapsedMs: performance.now() - sentAt,
+    };
+    const { seq, message, acks, title, detail } = answer.body;
+    if (acks !== undefined)
+      this.answer(answer.status, answer.elapsedMs, `${message} has seq ${seq}, acks: ${acks.join(', ')}`);
+    else if (title !== undefined) this.answer(answer.status, answer.elapsedMs, title);
+    if (detail !== undefined) this.say(detail, null, ' '.repeat(NAME_WIDTH + 4));
+    return answer;
+  }
+
+  /** Windows cannot freeze a process. A killed one is as silent. */
+  async control(action: Action, node: Node): Promise<void> {
+    this.row(`! ${node.name}`, DONE[action], 'magenta');
+    if (action === 'stop') await node.halt();
+    else if (action === 'start' || (action === 'resume' && !canPause())) node.start();
+    else if (canPause()) node.pause(action === 'pause');
+    else if (node.pid !== null) process.kill(node.pid);
+  }
+
+  lists(lists: Lists): void {
+    this.request('each node', 'GET /messages');
+    for (const [name, list] of Object.entries(lists))
+      this.row(`  ${name}`, list === null ? 'not running' : `[${list.join(', ')}]`, null);
+  }
+
+  health({ status, secondaries }: Health): void {
+    this.request('master', 'GET /health');
+    this.row('< 200', [status, ...secondaries.map((each) => `${each.id} ${each.status}`)].join(', '), 'green');
+  }
+
+  logs(lines: readonly LogLine[]): void {
+    this.say('\nLog lines, with the seconds since the first:', 'dim', '  ');
+    const start = Date.parse(lines[0]?.time ?? '');
+    for (const line of lines)
+      this.row(`  ${line.node}`, `${((Date.parse(line.time) - start) / 1_000).toFixed(3)}  ${compact(line)}`, 'dim');
+    this.say('');
+  }
+
+  note(text: string): void {
+    this.say(`# ${text}`, 'italic', '  ');
+  }
+
+  private row(label: string, text: string, style: Style | null): void {
+    this.out.write(`  ${this.styled(style, label.padEnd(NAME_WIDTH + 2))}${text}\n`);
+  }
+
+  private styled(style: Style | null, text: string): string {
+    return style !== null && this.out.isTTY && this.out.hasColors() ? styleText(style, text) : text;
+  }
+}

@@ -1,0 +1,160 @@
+/** The cluster of one step: acts on it, and checks what its nodes answer, list and log. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf } from '#launcher/broker/launch-error';
+import { retry } from '#launcher/broker/retry';
+import { fieldsOf, type LogLine } from '#launcher/log-line';
+import type { LaunchedLog } from '#testing/launch-log';
+import type { Faults } from '#testing/start-log';
+import type { Action, Actor, Answer, Health, Lists, Request } from './actor';
+
+export const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
+type Name = (typeof NODES)[number];
+
+/** The longest wait of a step is 5 s. The rest is for a busy machine. */
+export const WAIT_MS_MAX = 20_000;
+const LOOK_MS = 50;
+
+/** A log line that must be written: its node, its event and some of its fields. */
+export type Expected = readonly [Name, string, Readonly<Record<string, unknown>>?];
+
+/** @throws Error with this text unless the condition holds */
+export function check(holds: boolean, failure: string): void {
+  if (!holds) throw new Error(failure);
+}
+
+/** Every method rejects when what it expects does not happen within `WAIT_MS_MAX`. */
+export class Stage {
+  /** Earlier log lines belong to the start of the cluster. */
+  private readonly beganAt = new Date().toISOString();
+
+  constructor(
+    private readonly log: LaunchedLog,
+    private readonly actor: Actor,
+    private readonly signal: AbortSignal,
+  ) {}
+
+  note(text: string): void {
+    this.actor.note(text);
+  }
+
+  control(action: Action, name: Name): Promise<void> {
+    return this.actor.control(action, this.log.launcher.node(name));
+  }
+
+  async inject(name: Name, faults: Faults): Promise<void> {
+    const { status } = await this.send(name, { method: 'PUT', path: '/faults', body: faults });
+    check(status === 200, `${name} answered PUT /faults with ${status}`);
+  }
+
+  post(body: { readonly message: string; readonly w?: number }, isBackground = false): Promise<Answer> {
+    return this.send('master', { method: 'POST', path: '/messages', body, isBackground });
+  }
+
+  /** Expects an answer that names these nodes, and not sooner than after `delayMs`. */
+  async expectAcks(sent: Promise<Answer>, acks: readonly Name[], delayMs = 0): Promise<void> {
+    const { status, body, elapsedMs } = await sent;
+    check(status === 201, `the append was answered with ${status}, not 201`);
+    const isNamed = acks.every((name) => body.acks?.includes(name));
+    check(isNamed, `the append was acknowledged by ${body.acks?.join(', ')}, not by ${acks.join(', ')}`);
+    check(elapsedMs >= delayMs, `the append returned before the delay of ${delayMs} ms had passed`);
+  }
+
+  /** Expects these lists now; the other nodes are only shown. */
+  async expectLists(expected: Lists): Promise<void> {
+    const lists = await this.readLists();
+    await this.actor.lists(lists);
+    compare(lists, expected);
+  }
+
+  /** Waits for these lists, and does not show them. */
+  awaitLists(expected: Lists): Promise<void> {
+    return this.until(async () => compare(await this.readLists(), expected));
+  }
+
+  /** Waits until `/health` gives the master this status, and the secondaries these. */
+  async awaitHealth(status: string, secondaries: readonly string[]): Promise<void> {
+    await this.actor.health(await this.until(() => this.requireHealth([status, ...secondaries])));
+  }
+
+  /** Waits for these log lines, and does not show them. @returns them in the order of their times */
+  awaitLogs(...expected: readonly Expected[]): Promise<LogLine[]> {
+    return this.until(async () => {
+      const lines = (await Promise.all(NODES.map((name) => this.readLog(name)))).flat();
+      const found = expected.map((each) => take(lines, each));
+      return found.sort((a, b) => a.time.localeCompare(b.time));
+    });
+  }
+
+  async expectLogs(...expected: readonly Expected[]): Promise<void> {
+    this.actor.logs(await this.awaitLogs(...expected));
+  }
+
+  private send(name: Name, request: Omit<Request, 'node'>): Promise<Answer> {
+    const node = this.log.launcher.node(name);
+    return this.actor.send({ node, ...request }, this.bounded()).catch((cause: unknown) => {
+      throw new Error(`${name} did not answer ${request.method} ${request.path}: ${messageOf(cause)}`, { cause });
+    });
+  }
+
+  private async requireHealth(expected: readonly string[]): Promise<Health> {
+    const health = await this.get<Health>('master', '/health');
+    const statuses = [health, ...health.secondaries].map(({ status }) => status);
+    check(isDeepStrictEqual(statuses, expected), `/health says ${statuses.join(', ')}, not ${expected.join(', ')}`);
+    return health;
+  }
+
+  private async readLists(): Promise<Lists> {
+    const listOf = async (name: Name): Promise<[Name, string[] | null]> => {
+      if (this.log.launcher.node(name).state !== 'running') return [name, null];
+      const entries = await this.get<readonly { readonly message: string }[]>(name, '/messages');
+      return [name, entries.map(({ message }) => message)];
+    };
+    return Object.fromEntries(await Promise.all(NODES.map(listOf)));
+  }
+
+  private async readLog(name: Name): Promise<LogLine[]> {
+    const text = await readFile(join(this.log.settings.dataDir, 'logs', `${name}.log`), 'utf8').catch(() => '');
+    const lines = text.split('\n').flatMap((line) => fieldsOf(line) ?? []);
+    return lines.filter(({ time }) => time >= this.beganAt);
+  }
+
+  private async get<Body>(name: Name, path: string): Promise<Body> {
+    const response = await fetch(this.log.launcher.node(name).url + path, { signal: this.bounded() });
+    check(response.ok, `${name} answered GET ${path} with ${response.status}`);
+    return (await response.json()) as Body;
+  }
+
+  private until<T>(attempt: () => Promise<T>): Promise<T> {
+    return retry(attempt, { boundMs: WAIT_MS_MAX, everyMs: LOOK_MS, signal: this.signal });
+  }
+
+  /** Node 20 may collect a signal of `AbortSignal.timeout` that only `AbortSignal.any` refers to. */
+  private bounded(): AbortSignal {
+    const late = new AbortController();
+    setTimeout(() => late.abort(new Error(`no answer within ${WAIT_MS_MAX / 1000} s`)), WAIT_MS_MAX).unref();
+    return AbortSignal.any([this.signal, late.signal]);
+  }
+}
+
+function compare(lists: Lists, expected: Lists): void {
+  for (const [name, list] of Object.entries(expected))
+    check(
+      isDeepStrictEqual(lists[name], list),
+      `${name} lists ${JSON.stringify(lists[name])}, not ${JSON.stringify(list)}`,
+    );
+}
+
+/** Removes the first line that fits. A line about a range of entries fits each seq in it. */
+function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
+  const has = (line: LogLine, [name, value]: [string, unknown]): boolean =>
+    name === 'seq'
+      ? Number(line.first ?? line.seq) <= Number(value) && Number(value) <= Number(line.seq)
+      : line[name] === value;
+  const fits = (line: LogLine): boolean =>
+    line.node === node && line.event === event && Object.entries(facts).every((fact) => has(line, fact));
+  const at = lines.findIndex(fits);
+  check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}`);
+  return lines.splice(at, 1)[0] as LogLine;
+}
