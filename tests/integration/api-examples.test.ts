@@ -1,7 +1,7 @@
 /** The examples of the OpenAPI documents, sent to a fresh `npm start`. */
 import type { OpenApiDocument } from '#http/openapi/document';
 import { eventually } from '#tests/support/eventually';
-import { EVERY_PARAMETER, EXAMPLES, type ExampleRequest, exampleRequests } from '#tests/support/http/examples';
+import { type ExampleRequest, exampleRequests } from '#tests/support/http/examples';
 import { makePlace, NpmStart, type Place, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
 
@@ -48,19 +48,10 @@ test.each([
   ['the master', 0],
   ['a secondary', 1],
 ])('every example succeeds at %s, and leaves the cluster and its entries whole', async (_, node) => {
-  const requests = exampleRequests(await documentOf(node), EXAMPLES);
+  const requests = exampleRequests(await documentOf(node));
   expect(requests.length).toBeGreaterThan(40);
   expect(await failuresOf(node, requests)).toEqual([]);
   await eventually('all members vote', async () =>
     expect(await (await fetch(`${urlOf(0)}/health`)).json()).toMatchObject({ first: 1, voters: { up: 3 } }),
   );
-});
-
-test('appends and reads succeed, also repeatedly, when a converter fills in every parameter', async () => {
-  const requests = exampleRequests(await documentOf(0), EVERY_PARAMETER).filter(
-    ({ operation, headers }) =>
-      /^(GET|POST) \/(messages|streams|backup|readyz|state)/.test(operation) &&
-      headers?.['Content-Type'] !== 'application/x-ndjson',
-  );
-  expect(await failuresOf(0, [...requests, ...requests])).toEqual([]);
 });

@@ -41,11 +41,6 @@ function notice(description: string): Document {
   return { openapi: '3.1.0', info, paths: {}, components } as Document;
 }
 
-/** Those defaults are for converters (shared/http/openapi/with-examples.ts). The form would send them. */
-function withoutHeaderDefaults(_name: string, value: { in?: unknown; schema?: object } | null): unknown {
-  return value?.in === 'header' ? { ...value, schema: { ...value.schema, allOf: undefined } } : value;
-}
-
 async function load(): Promise<Document> {
   const token = sessionStorage.getItem(TOKEN);
   try {
@@ -54,7 +49,7 @@ async function load(): Promise<Document> {
     if (response.status === 401)
       return notice(`${token === null ? 'This node needs a token' : 'The token was refused'}: click **Authorize**.`);
     if (!response.ok) return notice(`\`openapi.json\` returned ${response.status}. Reload the page to retry.`);
-    const served = JSON.parse(await response.text(), withoutHeaderDefaults) as Document;
+    const served = (await response.json()) as Document;
     // The document may name another origin, such as PUBLIC_URL, which the page may not call.
     const loaded = { ...served, servers: [{ url: base.slice(0, -1) }] };
     paths = loaded.paths;

@@ -84,12 +84,13 @@ const ATOMIC = BULK_QUERY.shape.atomic
 
 export const APPEND_OPERATION = {
   summary: 'Append an entry, or many',
-  // `Rlog-Holds` is no parameter: it has no neutral value, and converters send every header.
   description:
-    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line, and with `atomic=lines` that append may have several `entries`.\n\nWith the header `Rlog-Holds`, the log must hold its comma-separated resume tokens, or nothing is appended. Browsers may send it as `Last-Event-ID`.',
+    'Answered once `w` nodes hold the entry. A JSON body is one append. The lines of an NDJSON body are appended all or none; with `atomic=false` each is a separate append with its own response line, and with `atomic=lines` that append may have several `entries`.',
   query: z.strictObject({ ...APPEND_QUERY.shape, ...BULK_QUERY.shape, atomic: ATOMIC }),
   headers: {
     'Idempotency-Key': 'Another way to give the `id`.',
+    'Rlog-Holds':
+      'Comma-separated resume tokens that the log must hold, or nothing is appended. Browsers may send it as `Last-Event-ID`.',
     'Rlog-Import': '`true`: the NDJSON lines come from an export, whose additions do not count against the body limit.',
     'Rlog-Order': 'Keeps the overlapping requests of a producer in order: `producer=NAME, request=7, after=6`.',
   },

@@ -1,6 +1,5 @@
 /** The body and the query of `POST /messages`. A master serves the route, and both roles describe it. */
 import { z } from 'zod';
-import { EXAMPLE_APPEND } from '#http/openapi/examples';
 import { WHOLE } from '#http/openapi/schemas';
 import type { RequestFault } from '#http/problem';
 import { idField } from '#http/query';
@@ -58,8 +57,6 @@ export const APPEND_BODY = z
   } satisfies EveryField<NewEntry> & z.ZodRawShape)
   .meta({
     id: 'Append',
-    // Without it, tools invent every optional member.
-    default: EXAMPLE_APPEND,
     description: '`w`, `timeoutMs`, `expectedSeq` and `id` mean the same as the query parameters.',
     dependentRequired: { expectedVersion: ['stream'], position: ['expectedVersion'] },
   });

@@ -22,7 +22,7 @@ interface Section {
   readonly examples: Readonly<Record<string, Example>>;
 }
 
-export const EXAMPLE_APPEND = { message: 'Hello', stream: 'greetings', type: 'Greeted' };
+const EXAMPLE_APPEND = { message: 'Hello', stream: 'greetings', type: 'Greeted' };
 
 const LINES = [EXAMPLE_APPEND, { ...EXAMPLE_APPEND, message: 'Hello again' }];
 const ADD_MEMBER = { id: 'secondary-2' };

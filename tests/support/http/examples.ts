@@ -7,30 +7,14 @@ export interface ExampleRequest extends Asked {
   readonly operation: string;
 }
 
-/** The value of a parameter; undefined: it is not sent. */
-type Fill = (parameter: Json) => unknown;
-
-/** As Swagger UI. */
-export const EXAMPLES: Fill = ({ example, schema }) => example ?? (schema as Json).default;
-
-/** As Postman's converter, which sends every parameter and invents a value where it finds no default. */
-export const EVERY_PARAMETER: Fill = ({ schema }) => defaultOf(schema as Json) ?? '<invented>';
-
-function defaultOf({ default: own, anyOf, allOf }: Json): unknown {
-  const inner = (anyOf as Json[] | undefined)?.[0] ?? (allOf as Json[] | undefined)?.at(-1);
-  return inner === undefined ? own : defaultOf(inner);
-}
-
 /** In the document's order, one for each media type. Throws if a required part has no example. */
-export function exampleRequests({ paths }: OpenApiDocument, fill: Fill): readonly ExampleRequest[] {
+export function exampleRequests({ paths }: OpenApiDocument): readonly ExampleRequest[] {
   return Object.entries(paths).flatMap(([template, methods]) =>
-    Object.entries(methods).flatMap(([method, operation]) =>
-      requestsOf(method.toUpperCase(), template, operation, fill),
-    ),
+    Object.entries(methods).flatMap(([method, operation]) => requestsOf(method.toUpperCase(), template, operation)),
   );
 }
 
-function requestsOf(method: string, template: string, described: Json, fill: Fill): readonly ExampleRequest[] {
+function requestsOf(method: string, template: string, described: Json): readonly ExampleRequest[] {
   const operation = `${method} ${template}`;
   const missing = (part: string) => new Error(`${operation} has no ${part}: add it to shared/http/openapi/examples.ts`);
   if (described.tags === undefined) throw missing('example');
@@ -40,7 +24,7 @@ function requestsOf(method: string, template: string, described: Json, fill: Fil
   for (const parameter of (described.parameters ?? []) as readonly Json[]) {
     const name = String(parameter.name);
     if (parameter.required === true && parameter.example === undefined) throw missing(`example of ${name}`);
-    for (const value of [fill(parameter) ?? []].flat().map(String)) {
+    for (const value of [parameter.example ?? (parameter.schema as Json).default ?? []].flat().map(String)) {
       if (parameter.in === 'path') path = path.replace(`{${name}}`, value);
       else if (parameter.in === 'query') query.append(name, value);
       else headers[name] = value;

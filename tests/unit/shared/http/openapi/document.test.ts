@@ -12,7 +12,7 @@ import { SECONDARY_OPERATIONS } from '#secondary/http/operations';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { FakeSecondary } from '#tests/support/fakes/secondary';
 import { type Description, descriptionOf, routerOf, WHERE } from '#tests/support/http/description';
-import { EXAMPLES, exampleRequests } from '#tests/support/http/examples';
+import { exampleRequests } from '#tests/support/http/examples';
 
 const logger = pino({ level: 'silent' });
 const { signal: stopping } = new AbortController();
@@ -68,7 +68,7 @@ describe.each(ROLES)('the document of a %s', (role, app, operations) => {
   });
 
   it('begins with appending and reading, and has an example of every operation', () => {
-    const operations = new Set(exampleRequests(document, EXAMPLES).map(({ operation }) => operation));
+    const operations = new Set(exampleRequests(document).map(({ operation }) => operation));
     expect([...operations].slice(0, 2)).toEqual(['POST /messages', 'GET /messages']);
     expect(operations.size).toBe(all.length);
   });
@@ -88,7 +88,7 @@ test('the schemas of requests are those that validate', () => {
     name: 'limit',
     in: 'query',
     description: 'Maximum number of entries.',
-    schema: { type: 'integer', minimum: 1, allOf: [{ default: 100 }] },
+    schema: { type: 'integer', minimum: 1 },
     example: 100,
   });
   expect(paths['/members/what-if']?.get?.parameters).toMatchObject([{ name: 'lose', required: true }]);
