@@ -57,8 +57,8 @@ export const APPEND_BODY = z
   } satisfies EveryField<NewEntry> & z.ZodRawShape)
   .meta({
     id: 'Append',
-    description: '`w`, `timeoutMs`, `expectedSeq` and `id` mean the same as the query parameters.',
-    dependentRequired: { expectedVersion: ['stream'], position: ['expectedVersion'] },
+    description:
+      '`w`, `timeoutMs`, `expectedSeq` and `id` mean the same as the query parameters. `expectedVersion` needs `stream`, and `position` needs `expectedVersion`.',
   });
 
 /** Describes a line of an atomic bulk append that writes nothing. */

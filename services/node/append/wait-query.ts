@@ -20,7 +20,13 @@ const writeConcern = once
     context.addIssue({ code: 'custom', message: W_RULE });
     return z.NEVER;
   })
-  .meta({ type: ['integer', 'string'], anyOf: [{ type: 'integer', minimum: 1 }, { enum: ['majority', 'all'] }] });
+  .meta({
+    type: ['integer', 'string'],
+    anyOf: [
+      { type: 'integer', minimum: 1 },
+      { type: 'string', enum: ['majority', 'all'] },
+    ],
+  });
 
 /** The parameters that say how long to wait, and for what. */
 const waitSchema = z.strictObject({

@@ -10,6 +10,7 @@ import { PROBLEM_KINDS, type ProblemRow } from '../problem-kinds';
 import { SECTIONS } from './examples';
 import type { Contents, DescribedAnswer, Operation, Operations } from './operation';
 import { problemSchemaId, problemSchemas } from './problem-schemas';
+import { widen } from './widen';
 import { withExample } from './with-examples';
 
 /** A part of the document. */
@@ -69,13 +70,13 @@ export function openApiDocument(role: string, operations: Operations): OpenApiDo
   return JSON.parse(JSON.stringify(document).replaceAll('"#/$defs/', '"#/components/schemas/')) as OpenApiDocument;
 }
 
-/** The JSON schema; the named schemas in it go to `schemas`. */
+/** The JSON schema of a body; the named schemas in it go to `schemas`. */
 function jsonOf(schema: z.ZodType, io: 'input' | 'output', schemas: Record<string, Json>): Json {
   const {
     $schema: _,
     $defs = {},
     ...json
-  } = z.toJSONSchema(schema, { io, unrepresentable: 'any' }) as {
+  } = widen(z.toJSONSchema(schema, { io, unrepresentable: 'any' }), io) as {
     readonly $schema?: string;
     readonly $defs?: Readonly<Record<string, Json>>;
   };
@@ -107,7 +108,7 @@ function operationOf(route: string, operation: Operation, schemas: Record<string
 
 function parametersOf(place: 'path' | 'query', schema: z.ZodObject | undefined): readonly Json[] {
   if (schema === undefined) return [];
-  const { properties = {}, required = [] } = jsonOf(schema, 'input', {}) as {
+  const { properties = {}, required = [] } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' }) as {
     readonly properties?: Readonly<Record<string, Json>>;
     readonly required?: readonly string[];
   };

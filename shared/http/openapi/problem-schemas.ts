@@ -84,7 +84,7 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
 };
 
 const STORED = z
-  .literal([true, false, 'unknown'])
+  .union([z.boolean(), z.enum(['unknown'])])
   .optional()
   .describe('Of an append: whether the entry is in the log of the master.');
 
@@ -106,7 +106,7 @@ export function problemSchemas(): ReadonlyMap<string, z.ZodType> {
       const key = keys[at];
       const schema = z.strictObject({
         type: z.literal(`/problems/${name}`),
-        title: z.literal(title),
+        title: z.string().meta({ examples: [title] }),
         status: z.literal(status),
         detail: z.string(),
         ...(key === undefined ? {} : MEMBERS[key]),

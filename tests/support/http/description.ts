@@ -128,11 +128,18 @@ export class Description {
 
   private parserFrom(schema: Schema): z.ZodType {
     const whole = JSON.stringify({ ...schema, $defs: this.document.components.schemas });
-    return z.fromJSONSchema(JSON.parse(whole.replaceAll('#/components/schemas/', '#/$defs/')));
+    return z.fromJSONSchema(JSON.parse(whole.replaceAll('#/components/schemas/', '#/$defs/'), closed));
   }
 }
 
 const PROBLEM = 'application/problem+json';
+
+/** The document leaves room for the members and values of later releases. This release must list its own. */
+function closed(_: string, part: Schema | null): unknown {
+  if (part?.type === 'object') return { additionalProperties: false, ...part };
+  const [known, other] = (part?.anyOf ?? []) as readonly Schema[];
+  return known?.enum !== undefined && known.type === other?.type ? known : part;
+}
 
 /** Of a choice between schemas, the faults with the one that fits best. */
 function faultsIn(issues: readonly z.core.$ZodIssue[]): readonly string[] {

@@ -1,6 +1,7 @@
 /** The OpenAPI documents of both roles. That answers fit them is checked by every test that asks. */
 import type Koa from 'koa';
 import pino from 'pino';
+import { z } from 'zod';
 import type { Json } from '#http/openapi/document';
 import type { Operations } from '#http/openapi/operation';
 import { routesOf } from '#http/pages/document-routes';
@@ -33,6 +34,12 @@ const ROLES: readonly [role: string, app: Koa, operations: Operations][] = [
   ['master', master(), masterOperations('rlog')],
   ['secondary', secondary(true), SECONDARY_OPERATIONS],
 ];
+
+/** The objects with this key, at any depth. */
+function partsWith(key: string, part: unknown): readonly Json[] {
+  if (typeof part !== 'object' || part === null) return [];
+  return [...(key in part ? [part as Json] : []), ...Object.values(part).flatMap((inner) => partsWith(key, inner))];
+}
 
 describe.each(ROLES)('the document of a %s', (role, app, operations) => {
   const { document } = descriptionOf(app) as Description;
@@ -73,6 +80,16 @@ describe.each(ROLES)('the document of a %s', (role, app, operations) => {
     expect(operations.size).toBe(all.length);
   });
 
+  it('has no default but the one that the node applies', () => {
+    expect(new Set(partsWith('default', document).map((part) => part.default))).toEqual(new Set(['asc']));
+  });
+
+  it('has enumerations of one type each', () => {
+    const enumerations = partsWith('enum', document);
+    expect(enumerations.length).toBeGreaterThan(5);
+    expect(enumerations.filter(({ type }) => typeof type !== 'string')).toEqual([]);
+  });
+
   it('has the parameters of each path', () => {
     for (const [path, methods] of Object.entries(document.paths))
       for (const { parameters = [] } of Object.values(methods)) {
@@ -104,6 +121,42 @@ test('the schemas of requests are those that validate', () => {
   expect(paths['/members/force']?.post?.requestBody).toMatchObject({
     content: { 'application/json': { schema: { properties: { log: { enum: ['rlog', 'new'] } } } } },
   });
+});
+
+describe('what a later release may answer', () => {
+  const description = descriptionOf(master()) as Description;
+  const { schemas } = description.document.components;
+  const index = { role: 'master', links: {} };
+  const problem = { type: '/problems/no-quorum', title: 'Reworded', status: 503, detail: '', stored: false };
+  const fits = (schema: unknown, value: unknown): boolean => z.fromJSONSchema(schema as Json).safeParse(value).success;
+
+  test.each([
+    ['another member', { ...index, added: 1 }, /Unrecognized key: "added"/],
+    ['another value of an enumeration', { ...index, role: 'witness' }, /role: Invalid option/],
+  ])('%s fits the document, but fails the tests of this release', (_, value, fault) => {
+    const [json] = partsWith('application/json', description.document.paths['/']);
+    expect(fits((json?.['application/json'] as Json | undefined)?.schema, value)).toBe(true);
+    const answer = { status: 200, headers: { 'content-type': 'application/json' }, text: JSON.stringify(value) };
+    expect(() => description.check({ path: '/' }, answer)).toThrow(fault);
+  });
+
+  test('another title and nested member fit a problem, but another type does not', () => {
+    expect(fits(schemas['problem.no-quorum'], { ...problem, quorum: { required: 2, alive: 1, added: 1 } })).toBe(true);
+    expect(fits(schemas['problem.no-quorum'], { ...problem, type: '/problems/standby' })).toBe(false);
+  });
+});
+
+test.each(ROLES)('in the requests to a %s, exactly the optional members may be null', (_, app) => {
+  const { paths, components } = (descriptionOf(app) as Description).document;
+  const bodies = partsWith('requestBody', paths).map(({ requestBody }) => requestBody);
+  const objects = partsWith('properties', [bodies, components.schemas.Append, components.schemas.BulkLine]);
+  expect(objects.length).toBeGreaterThan(2);
+  for (const { properties, required = [] } of objects)
+    for (const [name, member] of Object.entries(properties as Record<string, Json>)) {
+      // A list of entries refers to other schemas, and is never null.
+      const takesNull = member.type !== 'array' && z.fromJSONSchema(member).safeParse(null).success;
+      expect([name, takesNull]).toEqual([name, !(required as string[]).includes(name)]);
+    }
 });
 
 test('a route that is off is not in it', () => {
