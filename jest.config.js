@@ -11,7 +11,7 @@ for (const name of Object.keys(process.env))
 
 /** Pure tests are quick, except these: exhaustive searches, and tests that run many programs or write many files. */
 const PURE_SYSTEM = [
-  'contract/generated-client',
+  'contract/generated-',
   'model/',
   'simulation/planted/',
   'simulation/sweep',
