@@ -6,6 +6,7 @@
  * console in this tab.
  */
 import './api-docs.css';
+import { foldParameters } from './fold-parameters';
 import { type Node, send } from './send';
 
 interface Document {
@@ -79,7 +80,7 @@ async function start(): Promise<void> {
   const viewer: Viewer = SwaggerUIBundle({
     dom_id: '#swagger-ui',
     spec: await load(),
-    plugins: [() => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown)))],
+    plugins: [foldParameters, () => keepToken((shown) => viewer.specActions.updateSpec(JSON.stringify(shown)))],
     // Its default is a badge from swagger.io.
     validatorUrl: null,
     deepLinking: true,

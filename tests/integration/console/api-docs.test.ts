@@ -8,6 +8,8 @@ import { makePlace, removePlace } from '#tests/support/real/npm-start';
 jest.setTimeout(180_000);
 
 const TOKEN = 'a-token-of-this-test-0123456789';
+/** The height of a small laptop's window. */
+const SCREEN_PX = 600;
 /** Would be an element if it were not text. */
 const MARKUP = '<img src=x id=markup> **Київ**';
 
@@ -82,16 +84,22 @@ testInBrowser(
       ]);
       expect(await page.locator('.info code').allInnerTexts()).toContain('npm start');
 
-      expect(await execute(page, 'postMessages')).toMatchObject({
-        status: 201,
-        text: expect.stringContaining('Hello'),
+      const example = await execute(page, 'postMessages', async (operation) => {
+        const button = await operation.getByRole('button', { name: 'Execute' }).boundingBox();
+        const top = await operation.boundingBox();
+        expect(Number(button?.y) - Number(top?.y)).toBeLessThan(SCREEN_PX);
       });
+      expect(example).toMatchObject({ status: 201, text: expect.stringContaining('Hello') });
       const body = JSON.stringify({ message: MARKUP });
       const edited = await execute(page, 'postMessages', async (operation) => {
+        await operation.getByRole('button', { name: /^Show \d+ optional parameters$/ }).click();
         await operation.getByPlaceholder('w', { exact: true }).fill('majority');
         await operation.locator('textarea').fill(body);
       });
       expect(edited.status).toBe(201);
+      await execute(page, 'postMessages', async (operation) =>
+        expect(await operation.getByPlaceholder('w', { exact: true }).inputValue()).toBe('majority'),
+      );
       expect(await execute(page, 'getMessages')).toMatchObject({ status: 200, text: expect.stringContaining(MARKUP) });
       const tail = await execute(page, 'getMessages', async (operation) => {
         expect(await operation.getByText(MARKUP).count()).toBeGreaterThan(0);
