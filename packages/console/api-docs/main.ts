@@ -63,11 +63,12 @@ async function load(): Promise<Document> {
 /** A plugin of Swagger UI that keeps the token, and loads the document with it. */
 function keepToken(show: (shown: Document) => void): object {
   const authorize = (original: (given: unknown) => unknown) => (given: { token?: { value?: string } }) => {
-    const token = given.token?.value ?? '';
+    // Swagger UI adds the scheme, which is often pasted with the token.
+    const token = (given.token?.value ?? '').replace(/^\s*(Authorization:\s*)?Bearer\s/i, '').trim();
     const isNew = token !== sessionStorage.getItem(TOKEN);
     sessionStorage.setItem(TOKEN, token);
     if (isNew && Object.keys(paths).length === 0) void load().then(show);
-    return original(given);
+    return original({ token: { ...given.token, value: token } });
   };
   const logout = (original: (given: unknown) => unknown) => (given: unknown) => {
     sessionStorage.removeItem(TOKEN);

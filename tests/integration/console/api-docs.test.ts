@@ -129,7 +129,7 @@ testInBrowser(
       await page.getByText('This node needs a token').waitFor();
       await authorize(page, 'a-wrong-token');
       await page.getByText('The token was refused').waitFor();
-      await authorize(page, TOKEN);
+      await authorize(page, `Bearer ${TOKEN} `);
       expect(await execute(page, 'postMessages')).toMatchObject({ status: 201 });
 
       await page.reload();
