@@ -1,5 +1,5 @@
 /** Defines the options that select entries or set an entry's fields, validated by the master's rules. */
-import { option } from '#process/cli/program';
+import { option, selector } from '#process/cli/program';
 import { type textField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { idFault, type NewEntry } from '#protocol/entry';
@@ -37,7 +37,11 @@ const headersField = settingField<Record<string, string> | null>((text) => {
   return fault === null ? { value } : { fault };
 }, null);
 
-export const STREAM_FILTER = option('NAME', 'only the committed entries of this stream', checkedField(streamNameFault));
+export const STREAM_FILTER = selector(
+  'NAME',
+  'only the committed entries of this stream',
+  checkedField(streamNameFault),
+);
 
 const typesField = settingField<readonly string[] | null>((text) => {
   const types = [...new Set(text.split(SEPARATOR))];
@@ -52,7 +56,7 @@ const typesField = settingField<readonly string[] | null>((text) => {
 /** What selects a consumer's input. The options can be combined. */
 export const FILTER_OPTIONS = {
   '--stream': STREAM_FILTER,
-  '--prefix': option('TEXT', 'only the streams whose name begins with this text', checkedField(streamNameFault)),
+  '--prefix': selector('TEXT', 'only the streams whose name begins with this text', checkedField(streamNameFault)),
   '--type': option('TYPE', 'only the entries of this type; may be repeated', typesField, {
     isList: true,
     separator: SEPARATOR,
@@ -76,13 +80,13 @@ export function filterIn(values: FilterValues): Filter {
 }
 
 export const FIELD_OPTIONS = {
-  '--stream': option('NAME', 'append to this stream', checkedField(streamNameFault)),
-  '--type': option('TYPE', 'the kind of event', checkedField(idFault)),
+  '--stream': selector('NAME', 'append to this stream', checkedField(streamNameFault)),
+  '--type': selector('TYPE', 'the kind of event', checkedField(idFault)),
   '--header': option('NAME=VALUE', 'set a header; may be repeated', headersField, {
     isList: true,
     separator: SEPARATOR,
   }),
-  '--expect-version': option('N', 'append only if the stream has this version; 0: never written', numberField(0)),
+  '--expect-version': selector('N', 'append only if the stream has this version; 0: never written', numberField(0)),
 };
 
 interface FieldValues {

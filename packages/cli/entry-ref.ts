@@ -1,14 +1,14 @@
 /** Reads which entry a command means. A failover can give an uncommitted entry's seq to another one. */
 import type { Position } from '#client/position';
-import { option } from '#process/cli/program';
+import { selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { parsePosition } from '#protocol/position';
 import { given, numberField, seqIn } from './command';
 import { WrongUse } from './outcome';
 
 export const IDENTITY = {
-  '--id': option('ID', 'fail unless the entry has this id', textField(null)),
-  '--epoch': option('N', 'fail unless the entry has this epoch; SEQ:EPOCH:ID gives all three', numberField(1)),
+  '--id': selector('ID', 'fail unless the entry has this id', textField(null)),
+  '--epoch': selector('N', 'fail unless the entry has this epoch; SEQ:EPOCH:ID gives all three', numberField(1)),
 };
 
 interface Identity {

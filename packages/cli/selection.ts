@@ -2,14 +2,14 @@
 import type { RlogClient } from '#client/client';
 import { isRefusal } from '#client/errors';
 import { isFiltering } from '#client/read/filter';
-import { flag, option } from '#process/cli/program';
+import { flag, selector } from '#process/cli/program';
 import { given, numberField } from './command';
 import { FILTER_OPTIONS, type Filter, type FilterValues, filterIn } from './entry-options';
 import { WrongUse } from './outcome';
 
 export const SELECTION_OPTIONS = {
-  '--from': option('SEQ', 'start at this entry', numberField(1)),
-  '--from-version': option('N', 'with --stream: start at this version', numberField(1)),
+  '--from': selector('SEQ', 'start at this entry', numberField(1)),
+  '--from-version': selector('N', 'with --stream: start at this version', numberField(1)),
   ...FILTER_OPTIONS,
   '--no-positions': flag('omit the positions and fences of consumers'),
   '--committed': flag('only committed entries, which survive any failover'),

@@ -2,7 +2,7 @@
 import type { Receipt } from '#client/answers';
 import type { AppendOptions } from '#client/append/pending-append';
 import { isRefusal, RlogError } from '#client/errors';
-import { defineProgram, flag, option } from '#process/cli/program';
+import { defineProgram, flag, selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
 import { type EntryFields, FIELD_OPTIONS, fieldsIn, fieldsOfLine } from '../entry-options';
@@ -29,8 +29,8 @@ const PROGRAM = defineProgram({
   synopsis: ['rlog append MESSAGE [options]', 'rlog append [-] [options] < FILE'],
   options: {
     ...CONCERN,
-    '--id': option('ID', 'idempotency key: a retry with the same id stores nothing twice', textField(null)),
-    '--expect': option('SEQ', 'append only if the last entry of the log has this seq', numberField(0)),
+    '--id': selector('ID', 'idempotency key: a retry with the same id stores nothing twice', textField(null)),
+    '--expect': selector('SEQ', 'append only if the last entry of the log has this seq', numberField(0)),
     ...FIELD_OPTIONS,
     '--bulk': flag('append the lines atomically, as consecutive entries: all or none'),
   },

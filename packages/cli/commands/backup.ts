@@ -1,5 +1,5 @@
 /** `rlog backup`, `rlog restore`: a copy of the log in a file, and the folder of a node made of it. */
-import { defineProgram, flag, option } from '#process/cli/program';
+import { defineProgram, flag, option, selector } from '#process/cli/program';
 import { nameField, pathField, textField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { keptEntries } from '#protocol/entry';
@@ -21,7 +21,7 @@ export const BACKUP = defineCommand(
     synopsis: ['rlog backup FILE [options]'],
     options: {
       '--rate': option('MIB', 'limit the download to this many MiB per second', numberField(1)),
-      '--since': option(
+      '--since': selector(
         'EARLIER',
         'incremental backup: only the records after the backup file EARLIER',
         textField(null),
@@ -86,7 +86,7 @@ export const RESTORE = defineLocal(
       '--data': option('DIR', 'the new folder (DATA_DIR of the node); must be empty', pathField()),
       '--node': option('NAME', 'NODE_ID of the node that will use the folder (master)', nameField('master')),
       '--log-name': option('NAME', 'LOG_NAME of the node (default: from the backup)', nameField<string | null>(null)),
-      '--until': option(
+      '--until': selector(
         'SEQ|TIME',
         'point-in-time restore: stop after this seq, or before the first later timestamp',
         untilField,

@@ -1,6 +1,6 @@
 /** `rlog consumer`: shows and rewinds the position of a consumer. */
 import { type Input, inputOfMessage } from '#client/consume/input';
-import { defineProgram, option } from '#process/cli/program';
+import { defineProgram, selector } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand, numberField } from '../command';
 import { confirmChange, YES } from '../consent';
@@ -19,7 +19,7 @@ export const CONSUMER = defineCommand(
       'rlog consumer rewind NAME [--to SEQ]  makes it process entries again; asks first',
     ],
     options: {
-      '--to': option('SEQ', 'the new position: the entries after SEQ are processed again (0: all)', numberField(0)),
+      '--to': selector('SEQ', 'the new position: the entries after SEQ are processed again (0: all)', numberField(0)),
       '--yes': YES,
     },
     operands: { min: 1, max: 2, rule: 'the name of one consumer is needed' },

@@ -1,6 +1,6 @@
 /** `rlog export`: the committed entries as NDJSON, for other programs and other logs. */
 import type { Entry } from '#client/answers';
-import { defineProgram, flag, option } from '#process/cli/program';
+import { defineProgram, flag, selector } from '#process/cli/program';
 import { explained } from '../backup/explained';
 import { ALLOW_STALE, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { writeNewFile } from '../backup/new-file';
@@ -19,7 +19,7 @@ export const EXPORT = defineCommand(
     does: 'Writes the committed entries as NDJSON.',
     synopsis: ['rlog export [FILE] [options]'],
     options: {
-      '--from': option('SEQ', 'start at this entry', numberField(1)),
+      '--from': selector('SEQ', 'start at this entry', numberField(1)),
       '--stream': STREAM_FILTER,
       '--overwrite': flag('replace FILE if it exists'),
       '--allow-stale': ALLOW_STALE,

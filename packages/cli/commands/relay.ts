@@ -3,7 +3,7 @@ import { BrokerAddresses } from '#amqp/addresses';
 import { Authorities } from '#amqp/authorities';
 import { isShortString } from '#master/broker/short-string';
 import { readCertificates } from '#process/certificate-files';
-import { defineProgram, option } from '#process/cli/program';
+import { defineProgram, option, selector } from '#process/cli/program';
 import { brokerUrlsField, brokerUrlsFileField, pathField, textField } from '#process/setting-fields';
 import { streamNameFault } from '#protocol/stream';
 import { defineCommand, given, numberField } from '../command';
@@ -16,9 +16,9 @@ export const RELAY = defineCommand(
     does: 'Publishes committed entries to a RabbitMQ topic exchange.',
     synopsis: ['rlog relay NAME --exchange X [options]'],
     options: {
-      '--exchange': option('X', 'the topic exchange; declared durable if it is missing', textField(null)),
+      '--exchange': selector('X', 'the topic exchange; declared durable if it is missing', textField(null)),
       ...FILTER_OPTIONS,
-      '--from': option('SEQ', 'skip unpublished entries below this seq, also after a rewind', numberField(1)),
+      '--from': selector('SEQ', 'skip unpublished entries below this seq, also after a rewind', numberField(1)),
       '--amqp': option('URL', 'broker URLs, comma-separated (AMQP_URL)', brokerUrlsField(''), { variable: 'AMQP_URL' }),
       '--amqp-file': option('FILE', 'read them from this file instead (AMQP_URL_FILE)', brokerUrlsFileField(), {
         variable: 'AMQP_URL_FILE',

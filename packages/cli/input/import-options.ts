@@ -1,5 +1,5 @@
 /** Defines the options and the help of `rlog import`, and decides whether the input is an export. */
-import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
+import { defineProgram, flag, selector, type ValuesOf } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { idFault } from '#protocol/entry';
 import { CONCERN, given } from '../command';
@@ -17,15 +17,15 @@ export const IMPORT_PROGRAM = defineProgram({
   options: {
     '--w': CONCERN['--w'],
     '--raw': flag('store each array element or line as a message, byte for byte;\nthe three -field options imply it'),
-    '--stream-field': option('FIELD', "take each event's stream from this field", textField(null)),
-    '--type-field': option('FIELD', "take each event's type from this field", textField(null)),
-    '--id-field': option('FIELD', "take each event's unique id from this field", textField(null)),
+    '--stream-field': selector('FIELD', "take each event's stream from this field", textField(null)),
+    '--type-field': selector('FIELD', "take each event's type from this field", textField(null)),
+    '--id-field': selector('FIELD', "take each event's unique id from this field", textField(null)),
     '--stream': {
       ...FIELD_OPTIONS['--stream'],
       help: 'with --raw: the stream of the events that have no stream field',
     },
     '--type': { ...FIELD_OPTIONS['--type'], help: 'with --raw: the type of the events that have no type field' },
-    '--id-prefix': option('TEXT', 'with --raw: begin each id with this text, to keep sources apart', textField(null)),
+    '--id-prefix': selector('TEXT', 'with --raw: begin each id with this text, to keep sources apart', textField(null)),
     '--drop-unknown': flag('omit the members that an entry cannot keep, and name them'),
     '--drop-positions': flag(
       'set the positions of consumers to 0, so that they start over; with --renumber,\nomit their entries',

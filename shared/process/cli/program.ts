@@ -25,6 +25,8 @@ interface Option<Value> {
   readonly isList?: boolean;
   /** Replaces the comma, for a list whose values may contain commas. */
   readonly separator?: string;
+  /** Two different values are a fault; see `selector`. */
+  readonly isSelector?: boolean;
   /** The variable that is read when the option is not given. */
   readonly variable?: string;
 }
@@ -111,6 +113,14 @@ export function option<Value>(
   return { shows, help, field, ...more };
 }
 
+/**
+ * An option that selects what is read or written. It refuses two different values: the user may have
+ * meant both, and taking the last would omit data in silence.
+ */
+export function selector<Value>(shows: string, help: string, field: Field<Value>): Option<Value> {
+  return { shows, help, field, isSelector: true };
+}
+
 /** An option without a value. */
 export function flag(help: string): Option<boolean> {
   return { shows: null, help, field: flagField(false) };
@@ -191,7 +201,7 @@ function sort(program: Outline, args: readonly string[]) {
     if (token.kind !== 'option' || dashed.has(token.index)) continue;
     const name = fullNameOf(program.options, token.rawName);
     if (name === HELP.name && token.value === undefined) isHelp = true;
-    const fault = faultOf(program, name, token);
+    const fault = faultOf(program, name, token) ?? conflictOf(optionOf(program, name), given.get(name), token);
     const { isList = false, separator = ',' } = optionOf(program, name) ?? {};
     const before = isList ? given.get(name) : undefined;
     const value = token.value ?? 'true';
@@ -237,6 +247,15 @@ function faultOf(program: Outline, name: string, { rawName, value, inlineValue }
   if (known.shows === null) return value === undefined ? null : 'takes no value';
   const isMissing = value === undefined || value === '' || (inlineValue === false && value.startsWith('--'));
   return isMissing ? 'needs a value' : null;
+}
+
+function conflictOf(
+  known: Option<unknown> | undefined,
+  before: string | undefined,
+  { value }: OptionToken,
+): string | null {
+  if (known?.isSelector !== true || before === undefined || before === value) return null;
+  return `takes one value, but was given ${JSON.stringify(before)} and ${JSON.stringify(value)}`;
 }
 
 function isUnknownLetter({ options }: Outline, rawName: string): boolean {

@@ -158,6 +158,35 @@ describe('wrong use ends with 2', () => {
   });
 });
 
+describe('an option that is given twice', () => {
+  it.each(
+    Object.entries({
+      list: '--stream --prefix --from --from-version',
+      tail: '--stream --prefix --from --from-version',
+      'relay r': '--stream --prefix --from --exchange',
+      export: '--stream --from',
+      'append m': '--stream --type --id --expect --expect-version',
+      import: '--stream --type --stream-field --type-field --id-field --id-prefix',
+      'get 1': '--id --epoch',
+      'consumer rewind c': '--to',
+      'backup file': '--since',
+      'restore file': '--until',
+    }).flatMap(([command, names]) => names.split(' ').map((name) => [command, name])),
+  )('is refused by %s if it selects data: %s', async (command, name) => {
+    const { code, complaints } = await run([...command.split(' '), name, '1', `${name}=2`]);
+    expect([code, complaints]).toEqual([
+      2,
+      expect.stringContaining(`${name} takes one value, but was given "1" and "2"`),
+    ]);
+  });
+
+  it('may repeat its value, and other options take the last', async () => {
+    master.reader.moveHead(5);
+    const args = 'list --from 2 --from=2 --limit 3 --limit 1 --retry 1 --retry 2';
+    expect(await run(args.split(' '))).toMatchObject({ code: 0, out: '2\tMsg2\n' });
+  });
+});
+
 it('wrong use is answered in two lines, so that the error stays in sight', async () => {
   const { complaints } = await run(['append', '--bogus']);
   expect(complaints).toBe('unknown option --bogus\n--help shows how it is used.\n');
