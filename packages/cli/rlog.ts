@@ -34,44 +34,43 @@ import type { Host } from './host';
 import { EXIT, exitCodeOf, lineOf } from './outcome';
 import { PROGRAMS } from './programs';
 
-const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ['append', APPEND],
-  ['list', LIST],
-  ['get', GET],
-  ['tail', TAIL],
-  ['stream', STREAM],
-  ['consumer', CONSUMER],
-  ['relay', RELAY],
-  ['await', AWAIT],
-  ['history', HISTORY],
-  ['status', STATUS],
-  ['members', MEMBERS],
-  ['force', FORCE],
-  ['trim', TRIM],
-  ['upgrade', UPGRADE],
-  ['faults', FAULTS],
-  ['verify', VERIFY],
-  ['backup', BACKUP],
-  ['restore', RESTORE],
-  ['export', EXPORT],
-  ['import', IMPORT],
-  ['inspect', INSPECT],
-  ['begin', BEGIN],
-  ['doctor', DOCTOR],
-  ['bench', BENCH],
-  ['stop', STOP],
-  ['start', START],
-  ['pause', PAUSE],
-  ['resume', RESUME],
-  ['context', CONTEXT],
-  ['completion', completionOf(() => [...PROGRAMS, ...COMMANDS])],
-]);
+/** The sections of the help, after the programs: everyday commands first, dangerous ones last. */
+const GROUPS: Readonly<Record<string, Readonly<Record<string, Command>>>> = {
+  'Write and read': {
+    append: APPEND,
+    list: LIST,
+    get: GET,
+    tail: TAIL,
+    stream: STREAM,
+    await: AWAIT,
+    history: HISTORY,
+    consumer: CONSUMER,
+    relay: RELAY,
+    export: EXPORT,
+    import: IMPORT,
+  },
+  Check: { status: STATUS, doctor: DOCTOR, verify: VERIFY, inspect: INSPECT },
+  'Try failures': { stop: STOP, start: START, pause: PAUSE, resume: RESUME, faults: FAULTS },
+  'Set up your shell': { context: CONTEXT, completion: completionOf(() => [...PROGRAMS, ...COMMANDS]) },
+  Administer: { members: MEMBERS, backup: BACKUP, restore: RESTORE, bench: BENCH },
+  'Dangerous (cannot be undone)': { upgrade: UPGRADE, begin: BEGIN, trim: TRIM, force: FORCE },
+};
+
+const COMMANDS: ReadonlyMap<string, Command> = new Map(Object.values(GROUPS).flatMap(Object.entries<Command>));
+
+function sectionOf([title, commands]: [string, Readonly<Record<string, Pick<Command, 'does'>>>]): string {
+  return [`${title}:`, ...Object.entries(commands).map(([name, { does }]) => `  ${name.padEnd(10)}  ${does}`)].join(
+    '\n',
+  );
+}
 
 const HELP = `rlog: a replicated log at the command line.
 
   rlog COMMAND [options]      rlog COMMAND --help explains a command
 
-${[...PROGRAMS, ...COMMANDS].map(([name, { does }]) => `  ${name.padEnd(10)}  ${does}`).join('\n')}
+${Object.entries({ 'Get started': Object.fromEntries(PROGRAMS), ...GROUPS })
+  .map(sectionOf)
+  .join('\n\n')}
 
 Commands that talk to the log take --url URL[,URL] (or RLOG_URL), --token TOKEN (or RLOG_TOKEN), --token-file
 FILE, --context NAME (or RLOG_CONTEXT) and --retry MS. All take --json. Without --url they use the cluster

@@ -209,6 +209,14 @@ it.each([[['--help']], [['help', 'append']], [['append', '-h']], [['--version']]
   expect(await run(args)).toMatchObject({ code: 0, out: expect.stringMatching(/./), complaints: '' });
 });
 
+it('the help groups the commands, with everyday ones first and dangerous ones last', async () => {
+  const sections = (await run(['--help'])).out.split('\n\n');
+  const groups = sections.map((text) => text.match(/(?<=^ {2})[a-z]+(?= {2})/gm) ?? []).filter(({ length }) => length);
+  expect([groups[0], groups[1]?.[0]]).toEqual([[...PROGRAMS.keys()], 'append']);
+  expect(groups.at(-1)).toEqual(['upgrade', 'begin', 'trim', 'force']);
+  expect(sections).toContainEqual(expect.stringMatching(/^Dangerous.*:\n {2}upgrade/));
+});
+
 it('the help of every command has an example', async () => {
   const { out } = await run(['--help']);
   const names = [...out.matchAll(/^ {2}([a-z]+) {2,}[A-Z]/gm)].map(([, name = '']) => name);
