@@ -67,5 +67,5 @@ export async function forceLog(
             name === undefined ? `the log's name and --yes: ${logName} --yes` : '--yes',
           ),
   });
-  await output.row(forced, [forced.log, forced.detail], forced.result);
+  await output.row(forced, [forced.log, forced.result], forced.result);
 }

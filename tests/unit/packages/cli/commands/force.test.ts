@@ -40,7 +40,8 @@ describe.each([['force'], ['members force']])('rlog %s', (command) => {
     expect(await force(['other', '--yes'])).toMatchObject({ code: 1 });
     await force(['--yes']);
     expect(master.forced).toEqual([]);
-    expect(await force(['rlog'], { answer: 'rlog' })).toMatchObject({ code: 0, out: 'rlog\tIt keeps 7 entries.\n' });
+    const out = expect.stringMatching(/^rlog\tThe log continues in epoch .*\n$/);
+    expect(await force(['rlog'], { answer: 'rlog' })).toMatchObject({ code: 0, out });
     expect(await force(['rlog', '--yes'])).toMatchObject({ code: 0, questions: [] });
     expect(master.forced).toEqual(['best', 'best']);
   });
