@@ -48,29 +48,33 @@ export async function findNodes(context: Context): Promise<readonly SeenNode[]> 
   const nodes = [...seen, ...members]
     .map((node) => (node.health === null ? { ...node, name: nameOf(node, known) } : node))
     .filter((node, at, all) => all.findIndex(({ name }) => name === node.name) === at);
-  return withoutAliases(nodes, context.urls);
+  return withoutAliases(nodes, given);
 }
 
 /**
  * A dead node cannot say its name, so it may appear twice: under a given URL, and as a member whose
- * address is unknown or spelled differently. Such a URL is taken for the member with its port, or else
- * for a member without an address.
+ * address is unknown, wrong or that of another network. Such a URL is taken for a dead member with its
+ * port, or else for one that no given URL stands for.
  */
-function withoutAliases(nodes: readonly SeenNode[], given: readonly string[]): readonly SeenNode[] {
+function withoutAliases(nodes: readonly SeenNode[], given: readonly SeenNode[]): readonly SeenNode[] {
   const dead = nodes.filter(({ health }) => health === null);
-  const members = dead.filter(({ name, url }) => name !== url && !given.includes(url));
-  const aliases = new Map<SeenNode, SeenNode>();
-  for (const alias of dead.filter(({ name, url }) => name === url)) {
-    const free = members.filter((member) => !aliases.has(member));
-    const member = free.find(({ url }) => portOf(url) === portOf(alias.url)) ?? free.find(({ url }) => url === NO_URL);
-    if (member !== undefined) aliases.set(member, alias);
-  }
-  const merged = new Set(aliases.values());
+  const members = dead.filter(({ name, url }) => name !== url);
+  const memberOf = new Map<SeenNode, SeenNode>();
+  const isFree = (member: SeenNode): boolean =>
+    ![...memberOf.values()].includes(member) && !given.some(({ url, health }) => health === null && url === member.url);
+  const hasPort = (member: SeenNode, alias: SeenNode): boolean => portOf(member.url) === portOf(alias.url);
+  const rules: (typeof hasPort)[] = [(member, alias) => isFree(member) && hasPort(member, alias), isFree, hasPort];
+  for (const fits of rules)
+    for (const alias of dead.filter((node) => node.name === node.url && !memberOf.has(node))) {
+      const member = members.find((each) => fits(each, alias));
+      if (member !== undefined) memberOf.set(alias, member);
+    }
   return nodes
-    .filter((node) => !merged.has(node))
+    .filter((node) => !memberOf.has(node))
     .map((node) => {
-      const alias = aliases.get(node);
-      return alias === undefined ? node : { ...node, trouble: `${node.trouble.replace(/\.$/, '')}; ${alias.trouble}` };
+      const aliases = dead.filter((alias) => memberOf.get(alias) === node);
+      const trouble = [node.trouble.replace(/\.$/, ''), ...aliases.map((alias) => alias.trouble)].join('; ');
+      return aliases.length === 0 ? node : { ...node, trouble };
     });
 }
 

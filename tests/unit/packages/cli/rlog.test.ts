@@ -468,7 +468,7 @@ it('rlog faults names the secondaries where none is asked, or several nodes', as
 });
 
 describe('rlog verify', () => {
-  const verify = () => run(['verify', '--url', services.map(({ url }) => url).join()]);
+  const verify = (...more: string[]) => run(['verify', '--url', services.map(({ url }) => url).join(), ...more]);
 
   it('finds equal logs sound, and one that lags', async () => {
     master.reader.moveHead(300);
@@ -493,12 +493,21 @@ describe('rlog verify', () => {
     expect(await verify()).toMatchObject({ code: 4, out: expect.stringContaining('ECONNREFUSED') });
   });
 
-  it.each(['no', 'another'])('counts a dead node once, although the master knows %s address of it', async (known) => {
-    const httpUrl = known === 'no' ? null : services[1].url.replace('127.0.0.1', 'localhost');
-    const secondaries = [{ id: 'secondary-1', status: 'Unhealthy', acked: 0, lag: 0, lastSeenMs: 1, httpUrl }];
+  const respelled = (): string => services[1].url.replace('127.0.0.1', 'localhost');
+
+  it.each<[string, () => string | null, () => string[]]>([
+    ['no address of it', () => null, () => []],
+    ['another spelling', respelled, () => []],
+    ['another port', () => 'http://127.0.0.1:1', () => []],
+    ['its own address for it', () => services[0].url, () => []],
+    ['one of two given spellings', () => services[1].url, () => ['--url', respelled()]],
+  ])('counts a dead node once, although the master knows %s', async (_, known, more) => {
+    const secondaries = [{ id: 'secondary-1', status: 'Unhealthy', acked: 0, lag: 0, lastSeenMs: 1, httpUrl: known() }];
     jest.spyOn(master, 'health').mockReturnValue({ ...master.health(), secondaries });
     await services[1].stop();
-    expect((await verify()).out).toMatch(/ECONNREFUSED.*Only 1 of 2 nodes were compared. Not read: secondary-1\./s);
+    const { code, out } = await verify(...more());
+    expect(out).toMatch(/ECONNREFUSED.*Only 1 of 2 nodes were compared. Not read: secondary-1\./s);
+    expect(code).toBe(4);
   });
 });
 
