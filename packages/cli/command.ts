@@ -115,6 +115,7 @@ export function defineLocal<Values>(
 function variablesFor(args: readonly string[], environment: Environment): Environment {
   const has = (name: string) => args.some((arg) => arg === name || arg.startsWith(`${name}=`));
   if (has('--context')) return { ...environment, RLOG_URL: undefined, RLOG_TOKEN: undefined };
+  if (has('--data')) return { ...environment, RLOG_URL: undefined, RLOG_CONTEXT: undefined };
   return has('--url') ? { ...environment, RLOG_CONTEXT: undefined } : environment;
 }
 

@@ -73,8 +73,8 @@ ${Object.entries({ 'Get started': Object.fromEntries(PROGRAMS), ...GROUPS })
   .join('\n\n')}
 
 Commands that talk to the log take --url URL[,URL] (or RLOG_URL), --token TOKEN (or RLOG_TOKEN), --token-file
-FILE, --context NAME (or RLOG_CONTEXT) and --retry MS. All take --json. Without --url they use the cluster
-that rlog up or npm start runs in this folder, else a node at http://127.0.0.1:8000.
+FILE, --context NAME (or RLOG_CONTEXT), --data DIR and --retry MS. All take --json. Without --url they use
+the cluster that rlog up or npm start runs in this folder, else a node at http://127.0.0.1:8000.
 
 Examples:
   rlog up

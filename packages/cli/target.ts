@@ -12,7 +12,7 @@ import { nearestName } from '#process/nearest';
 import { pathField, textField, tokenField, tokenIn, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
 import { readContexts, type SavedContext } from './contexts';
-import { launchedNodes } from './launcher';
+import { type LaunchedNode, LauncherClient, launchedNodes } from './launcher';
 import { WrongUse } from './outcome';
 
 const URL_DEFAULT = 'http://127.0.0.1:8000';
@@ -46,6 +46,7 @@ export const NODE_OPTIONS = {
   '--context': option('NAME', 'use the URLs and token saved by rlog context', textField(null), {
     variable: 'RLOG_CONTEXT',
   }),
+  '--data': option('DIR', 'use the local cluster with this data folder', textField(null)),
 };
 
 export interface AddressValues {
@@ -56,6 +57,7 @@ export interface AddressValues {
 
 export interface NodeValues extends AddressValues {
   readonly '--context': string | null;
+  readonly '--data'?: string | null;
 }
 
 export interface Target {
@@ -70,19 +72,23 @@ const NO_NAMES: Target['names'] = new Map();
 
 /** @throws WrongUse for a context or a token that cannot be had */
 export async function targetOf(values: NodeValues, environment: Environment): Promise<Target> {
-  const { '--url': urls, '--token': token, '--token-file': file, '--context': name } = values;
+  const { '--url': urls, '--token': token, '--token-file': file, '--context': name, '--data': folder = null } = values;
   const given = file === null ? token : followToken(file);
-  if (urls !== null && name === null) return { urls, token: given, names: NO_NAMES };
-  if (urls !== null) throw new WrongUse('--context and --url are mutually exclusive');
+  const ways = (['--context', '--url', '--data'] as const).filter((way) => values[way] != null);
+  if (ways.length > 1) throw new WrongUse(`${ways.join(' and ')} are mutually exclusive`);
+  if (urls !== null) return { urls, token: given, names: NO_NAMES };
+  if (folder !== null) return localTarget(await (await LauncherClient.find(folder)).nodes(), given);
   const context = await contextNamed(name, environment);
-  if (context === null) {
-    const names = new Map((await launchedNodes(environment)).map(({ id, url }) => [url, id]));
-    return { urls: names.size > 0 ? [...names.keys()] : [URL_DEFAULT], token: given, names };
-  }
+  if (context === null) return localTarget(await launchedNodes(environment), given);
   if (context.urls.map(urlOf).includes(null)) throw new WrongUse(`the addresses of the context ${NO_CREDENTIALS}`);
   const { tokenFile } = context;
   const chosen = given ?? (tokenFile === undefined ? (context.token ?? null) : followToken(tokenFile));
   return { urls: context.urls, token: chosen, names: NO_NAMES };
+}
+
+function localTarget(nodes: readonly LaunchedNode[], token: Target['token']): Target {
+  const names = new Map(nodes.map(({ id, url }) => [url, id]));
+  return { urls: names.size > 0 ? [...names.keys()] : [URL_DEFAULT], token, names };
 }
 
 /** The one in use where `name` is null; null: there is none. */

@@ -1,6 +1,8 @@
 /** `rlog bench`: how many appends the log takes, and how long they take. */
 import { defineProgram, option } from '#process/cli/program';
-import { positiveField, wholeNumberField } from '#process/setting-fields';
+import { quantityOf } from '#process/config/quantities';
+import { wholeNumberField, wrong } from '#process/setting-fields';
+import { settingField } from '#process/settings';
 import { Load, type LoadOptions } from '../bench/load';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
 import { confirmChange, YES } from '../consent';
@@ -9,11 +11,16 @@ import { EXIT, WrongUse } from '../outcome';
 const PROGRESS_MS = 1_000;
 const PERCENTILES = { p50: 50, p90: 90, p99: 99, p999: 99.9, max: 100 };
 
+const secondsField = settingField<number>((text) => {
+  const value = /^[0-9.]+$/.test(text) ? Number(text) : quantityOf(text, 'ms') / 1_000;
+  return value > 0 ? { value } : wrong(text, 'must be a number above 0, or a duration such as 30s');
+}, 10);
+
 const PROGRAM = defineProgram({
   does: 'Measures append throughput and latency.',
   synopsis: ['rlog bench [--clients N | --rate N] [options]'],
   options: {
-    '--seconds': option('S', 'duration (10)', positiveField(10)),
+    '--seconds': option('S', 'duration, in seconds or with a unit (10)', secondsField),
     '--clients': option('N', 'closed loop: number of concurrent callers (64)', numberField(1)),
     '--rate': option('N', 'open loop: appends per second', numberField(1)),
     '--size': option(

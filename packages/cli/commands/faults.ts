@@ -1,7 +1,9 @@
 /** `rlog faults`: shows and changes the faults that a secondary injects. */
 
-import { RefusedError, RlogError } from '#client/errors';
+import type { RlogClient } from '#client/client';
+import { RefusedError, RlogError, UnreachableError } from '#client/errors';
 import { defineProgram } from '#process/cli/program';
+import { quantityOf } from '#process/config/quantities';
 import { type Context, defineCommand } from '../command';
 import { findNodes } from '../nodes';
 import { EXIT, WrongUse } from '../outcome';
@@ -10,36 +12,69 @@ type Faults = Readonly<Record<string, number | boolean>>;
 
 export const FAULTS = defineCommand(
   defineProgram({
-    does: 'Shows or sets fault injection on a secondary.',
-    synopsis: ['rlog faults --url URL [NAME=VALUE …]', 'rlog faults --url URL off'],
+    does: 'Shows or sets fault injection on secondaries.',
+    synopsis: ['rlog faults NODE … [NAME=VALUE …]', 'rlog faults NODE … off'],
     options: {},
-    operands: { min: 0, max: 20, rule: 'each fault once' },
-    notes: `The node must run with FAULT_INJECTION=true, as those of npm start do. Exit code 1: it does not.
+    operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '' },
+    notes: `Without NODE, --url must name one secondary. The node must run with FAULT_INJECTION=true, as those of
+npm start do. Exit code 1: it does not.
 
 Examples:
-  rlog faults --url http://127.0.0.1:8001 delayMs=5000
+  rlog faults secondary-1 delayMs=5s
+  rlog faults secondary-1 secondary-2 off
   rlog faults --url http://127.0.0.1:8001 failRate=0.2 dropRate=0.1`,
   }),
   async ({ operands }, context) => {
-    const { log, output } = context;
-    const now = await faultsNow(context);
-    const change = operands.length === 1 && operands[0] === 'off' ? noneOf(now) : changeIn(operands);
-    const faults = operands.length === 0 ? now : await log.call<Faults>('PUT', '/faults', change);
-    const rows = Object.entries(faults).map(([name, value]) => [name, String(value)]);
-    await output.table(faults, ['fault', 'value'], rows);
+    const settings = operands.filter((text) => text.includes('='));
+    const names = [...new Set(operands.filter((text) => !text.includes('=') && text !== 'off'))];
+    const isOff = operands.includes('off');
+    if (isOff && settings.length > 0) throw new WrongUse('give either off or NAME=VALUE');
+    const change = Object.fromEntries(settings.map(settingIn));
+    // Of several nodes, another one may answer each time.
+    if (names.length === 0 && context.urls.length > 1) throw await whichNode('Several nodes are given', context);
+    const clients = names.length === 0 ? [context.log] : await clientsOf(names, context);
+    // Every node is checked before any is changed.
+    const nodes = await Promise.all(clients.map(async (log) => ({ log, now: await faultsOf(log, context) })));
+    const [titles, isChange] = [['fault', 'value'], isOff || settings.length > 0];
+    for (const [at, { log, now }] of nodes.entries()) {
+      const faults = isChange ? await log.call<Faults>('PUT', '/faults', isOff ? noneOf(now) : change) : now;
+      const rows = Object.entries(faults).map(([name, value]) => [name, String(value)]);
+      const node = names[at] ?? '';
+      if (nodes.length === 1) await context.output.table(faults, titles, rows);
+      else
+        await context.output.table(
+          { node, ...faults },
+          ['node', ...titles],
+          rows.map((row) => [node, ...row]),
+        );
+    }
     return EXIT.done;
   },
+  ['off'],
 );
 
-/** @throws RlogError that names the secondaries, where it is not one secondary that is asked */
-async function faultsNow(context: Context): Promise<Faults> {
-  // Of several nodes, another one may answer each time.
-  if (context.urls.length > 1) throw await whichNode('Faults are set on one node at a time', context);
+async function clientsOf(names: readonly string[], context: Context): Promise<RlogClient[]> {
+  const nodes = await findNodes(context);
+  return names.map((name) => {
+    // A given URL that does not answer may be that of the node.
+    const node = nodes.find((each) => each.name === name) ?? nodes.find((each) => each.name === each.url);
+    if (node === undefined) {
+      const known = nodes.map((each) => each.name).join(', ');
+      throw new WrongUse(`"${name}" is not a fault setting (NAME=VALUE) or a node; the nodes are ${known}`);
+    }
+    if (node.health === null) throw new UnreachableError(`${name} cannot be reached: ${node.trouble}`, false);
+    if (node.isBalanced) throw new RlogError(`${node.url} is a load balancer: give the URL of ${name} in --url`, false);
+    return context.connect([node.url], context.retryMs);
+  });
+}
+
+/** @throws RlogError that names the secondaries, if the master is asked */
+async function faultsOf(log: RlogClient, context: Context): Promise<Faults> {
   try {
-    return await context.log.call<Faults>('GET', '/faults');
+    return await log.call<Faults>('GET', '/faults');
   } catch (error) {
     if (!(error instanceof RefusedError) || error.status !== 404) throw error;
-    const { node, role } = await context.log.health();
+    const { node, role } = await log.health();
     if (role === 'master') throw await whichNode(`${node} is the master, and only secondaries inject faults`, context);
     throw new RlogError(`${node} has fault injection disabled: it must run with FAULT_INJECTION=true`, false, {
       cause: error,
@@ -49,8 +84,8 @@ async function faultsNow(context: Context): Promise<Faults> {
 
 async function whichNode(reason: string, context: Context): Promise<RlogError> {
   const secondaries = (await findNodes(context)).filter(({ health }) => health?.role === 'secondary');
-  const choices = secondaries.map(({ name, url }) => `--url ${url} (${name})`).join(' or ');
-  return new RlogError(`${reason}: add ${choices || '--url with the address of one'}`, false);
+  const choices = secondaries.map(({ name, url }) => `${name} (--url ${url})`).join(' or ');
+  return new RlogError(`${reason}: name ${choices || 'a running secondary'}`, false);
 }
 
 function noneOf(faults: Faults): Faults {
@@ -60,12 +95,13 @@ function noneOf(faults: Faults): Faults {
 }
 
 /** The node checks names and ranges. */
-function changeIn(operands: readonly string[]): Faults {
-  const pairs = operands.map((text) => {
-    const [, name, value] = /^([A-Za-z]+)=(true|false|[0-9]+(?:\.[0-9]+)?)$/.exec(text) ?? [];
-    if (name === undefined || value === undefined)
-      throw new WrongUse(`"${text}" is not a fault setting: write NAME=VALUE, with a number, true or false`);
-    return [name, JSON.parse(value) as number | boolean] as const;
-  });
-  return Object.fromEntries(pairs);
+function settingIn(text: string): [string, number | boolean] {
+  const [, name = '', value = ''] = /^([A-Za-z]+)=(.*)$/.exec(text) ?? [];
+  if (value === 'true' || value === 'false') return [name, value === 'true'];
+  if (/^[0-9]*\.?[0-9]+$/.test(value)) return [name, Number(value)];
+  const durationMs = quantityOf(value, 'ms');
+  if (name.endsWith('Ms') && durationMs >= 0) return [name, durationMs];
+  throw new WrongUse(
+    `"${text}" is not a fault setting: write NAME=VALUE, with a number, true or false, or a duration as in delayMs=5s`,
+  );
 }

@@ -1,5 +1,6 @@
 /** The commands of `rlog`, in this process, against the real HTTP edge of nodes that do as the test says. */
 import { once } from 'node:events';
+import { LauncherClient } from '#cli/launcher';
 import { PROGRAMS } from '#cli/programs';
 import { createSecondaryApp } from '#secondary/http/app';
 import { eventually } from '#tests/support/eventually';
@@ -20,22 +21,19 @@ beforeEach(async () => {
   master = new FakeMaster();
   master.reader.messageOf = (seq) => master.requests[seq - 1]?.message ?? `Msg${seq}`;
   secondary = new FakeSecondary();
-  services = [
-    await serveMaster(master, LIMITS),
-    await HttpService.start(({ stopping }) =>
-      createSecondaryApp({
-        secondary,
-        logger: new LogLines().logger,
-        stopping,
-        settings: { faultInjection: true, http: { bodyBytesMax: 1024 } },
-      }),
-    ),
-  ];
+  services = [await serveMaster(master, LIMITS), await serveSecondary(secondary)];
   secondary.master = services[0].url;
 });
 afterEach(async () => {
   for (const service of services) await service.stop();
 });
+
+function serveSecondary(node: FakeSecondary): Promise<HttpService> {
+  const settings = { faultInjection: true, http: { bodyBytesMax: 1024 } };
+  return HttpService.start(({ stopping }) =>
+    createSecondaryApp({ secondary: node, logger: new LogLines().logger, stopping, settings }),
+  );
+}
 
 /** Runs a command at the master. */
 function run(args: readonly string[], more: World = {}): Promise<Ran> {
@@ -146,6 +144,12 @@ describe('wrong use ends with 2', () => {
     [['list', '--token-file', '/none'], 'the token file /none cannot be read: there is no such file or folder'],
     [['members', 'kill'], '"kill" is not one of list'],
     [['faults', 'delay'], '"delay" is not a fault setting'],
+    [['faults', 'secondary-9', 'off'], 'the nodes are secondary-1, master'],
+    [['faults', 'failRate=5s'], '"failRate=5s" is not a fault setting'],
+    [['faults', 'delayMs=5sec'], 'as in delayMs=5s'],
+    [['faults', 'off', 'delayMs=5'], 'either off or'],
+    [['list', '--data', 'a', '--context', 'b'], '--context and --data are mutually exclusive'],
+    [['bench', '--seconds', '0s'], '--seconds must be a number above 0'],
     [['bench', '--rate', '5', '--clients', '5'], 'give one'],
     [['bench'], 'add --yes'],
     [['completion', 'tcsh'], '"tcsh" is not one of bash, zsh, fish'],
@@ -460,11 +464,60 @@ it('rlog faults names the secondaries where none is asked, or several nodes', as
   master.health = () => ({ ...health, secondaries: [{ ...member, acked: 0, lag: 0 }] });
   expect(await run(['faults', 'delayMs=5'])).toMatchObject({
     code: 1,
-    complaints: `rlog: master is the master, and only secondaries inject faults: add --url ${atSecondary} (secondary-1)\n`,
+    complaints: `rlog: master is the master, and only secondaries inject faults: name secondary-1 (--url ${atSecondary})\n`,
   });
   const both = await run(['faults', 'delayMs=5', '--url', `${atMaster},${atSecondary}`]);
-  expect(both.complaints).toBe(`rlog: Faults are set on one node at a time: add --url ${atSecondary} (secondary-1)\n`);
+  expect(both.complaints).toBe(`rlog: Several nodes are given: name secondary-1 (--url ${atSecondary})\n`);
   expect(secondary.settings.delayMs).toBe(0);
+});
+
+describe('rlog faults with the names of nodes', () => {
+  let other: FakeSecondary;
+  let atOther: HttpService;
+
+  beforeEach(async () => {
+    other = new FakeSecondary();
+    jest.spyOn(other, 'health').mockReturnValue({ ...other.health(), node: 'secondary-2' });
+    atOther = await serveSecondary(other);
+    const member = { status: 'Healthy', lastSeenMs: 0, acked: 0, lag: 0 } as const;
+    const secondaries = [services[1], atOther].map(({ url }, at) => ({
+      ...member,
+      id: `secondary-${at + 1}`,
+      httpUrl: url,
+    }));
+    jest.spyOn(master, 'health').mockReturnValue({ ...master.health(), secondaries });
+  });
+  afterEach(() => atOther.stop());
+  const delays = (): number[] => [secondary, other].map(({ settings }) => settings.delayMs);
+
+  it('changes those nodes, whichever node is given, and takes durations', async () => {
+    const one = await run(['faults', 'secondary-2', 'delayMs=1.5s', '--json', '--url', services[1].url]);
+    expect([JSON.parse(one.out).delayMs, delays()]).toEqual([1_500, [0, 1_500]]);
+    const both = await run(['faults', 'secondary-1', 'secondary-2', 'delayMs=5s']);
+    expect([both.out, delays()]).toEqual([expect.stringContaining('secondary-2\tdelayMs\t5000\n'), [5_000, 5_000]]);
+    await run(['faults', 'off', 'secondary-1']);
+    expect(delays()).toEqual([0, 5_000]);
+  });
+
+  it.each([
+    ['master', 1, 'master is the master'],
+    ['secondary-3', 2, 'the nodes are master, secondary-1, secondary-2'],
+    ['secondary-2', 4, 'secondary-2 cannot be reached'],
+  ])('changes none if %s cannot be changed', async (name, code, said) => {
+    await atOther.stop();
+    const ran = await run(['faults', 'secondary-1', name, 'delayMs=5']);
+    expect([ran.code, ran.complaints, delays()]).toEqual([code, expect.stringContaining(said), [0, 0]]);
+  });
+
+  it('finds them by --data, and then never uses another log', async () => {
+    const nodes = [{ id: 'secondary-2', url: atOther.url, state: 'running', pid: 1 } as const];
+    const args = ['faults', 'secondary-2', 'delayMs=7', '--data', '/none'];
+    expect([(await run(args)).code, delays()]).toEqual([4, [0, 0]]);
+    const launcher = { nodes: async () => nodes } as unknown as LauncherClient;
+    jest.spyOn(LauncherClient, 'find').mockResolvedValueOnce(launcher);
+    await services[0].stop();
+    expect([(await run(args)).code, delays()]).toEqual([0, [0, 7]]);
+  });
 });
 
 describe('rlog verify', () => {
@@ -529,7 +582,7 @@ it('rlog bench says that it waits for the last answers', async () => {
   const progress = (line: string | null) => {
     if (line === '0 appends; waiting for the last 2 answers') lines.dispatchEvent(new Event('waiting'));
   };
-  const { code, out } = await run(['bench', '--yes', '--json', '--seconds', '0.1', '--clients', '2'], { progress });
+  const { code, out } = await run(['bench', '--yes', '--json', '--seconds', '100ms', '--clients', '2'], { progress });
   expect([code, JSON.parse(out).appends]).toEqual([0, 2]);
 });
 
