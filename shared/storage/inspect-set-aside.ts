@@ -1,4 +1,5 @@
 /** Reads for inspect.ts the intact entries that a scan of the log does not reach. */
+import { nullIfMissing } from '#process/system-error';
 import type { StorePlace } from './disk/files';
 import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/folder';
 import { readIntactEntries } from './disk/set-aside/frames';
@@ -8,7 +9,7 @@ import type { TakeEntries } from './log-walk';
 
 const BLOCK_RECORDS = 2 ** 20;
 
-interface Unreached {
+export interface Unreached {
   /** What the scan has found. */
   readonly own: OwnLog;
   /** The scan has ended at damage, so the folder's own segments may have more. */
@@ -35,13 +36,15 @@ export async function inspectUnreached(
   };
   if (isDamaged && takeEntries !== null) await readIntactEntries(place, isNew, takeEntries);
   const losses: string[] = [];
-  for (const name of setAsideAmong(await place.fileSystem.list(place.directory))) {
-    const folder = placeOf(place, name);
+  const inspectFolder = async (folder: StorePlace): Promise<void> => {
     const note = await readNote(folder);
-    if (note === null && takeEntries === null) continue;
-    if (standingOf(note ?? (await formerLogIn(folder)), own) !== 'missing') continue;
+    if (note === null && takeEntries === null) return;
+    if (standingOf(note ?? (await formerLogIn(folder)), own) !== 'missing') return;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
     if (takeEntries !== null) await readIntactEntries(folder, isNew, takeEntries);
-  }
+  };
+  // A running node may remove a folder meanwhile.
+  for (const name of setAsideAmong(await place.fileSystem.list(place.directory)))
+    await inspectFolder(placeOf(place, name)).catch(nullIfMissing);
   return losses;
 }

@@ -5,15 +5,16 @@
  *
  * It calls damage what an open would call damage (disk/segments/recovery.ts): both scan the frames with
  * frame-scan.ts and judge the tail with tail-verdict.ts (log-walk.ts). The files of a running node are
- * read one after the other, so the newest records may be missing or look torn.
+ * read one after the other, so the newest records may be missing or look torn. A purge can also remove
+ * or split files between two reads, so a fault counts only when the next scan finds it again.
  */
 import { join } from 'node:path';
-import { nullIfMissing } from '#process/system-error';
+import { nullIfMissing, systemErrorCode } from '#process/system-error';
 import type { Part } from '#protocol/entry';
 import { type Identity, isForeign, logIdOf, longerOf } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
-import type { LogFormat } from '#protocol/record';
+import { entryOf, type LogFormat } from '#protocol/record';
 import { hasBeginPermission } from './begin-permission';
 import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
@@ -29,11 +30,14 @@ import { readSplit } from './disk/segments/split';
 import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/segments/sync-marker';
 import { setAsideAmong } from './disk/set-aside/folder';
 import { segmentsAmong } from './disk/set-aside/parts';
-import { inspectUnreached } from './inspect-set-aside';
+import { inspectUnreached, type Unreached } from './inspect-set-aside';
 import { StorageError } from './log-store';
 import { type DamageFound, type EpochInspection, type ListInspection, LogWalk, type TakeEntries } from './log-walk';
 import { readRestoreNote } from './restore-note';
 import { identityOfRecords } from './store-identity';
+
+/** A folder whose faults differ in so many successive scans is reported as the last one found it. */
+const SCANS_MAX = 20;
 
 /** The report on one store. Positions are 0, and other fields null, where there is nothing. */
 export interface Inspection {
@@ -96,16 +100,48 @@ export interface Inspection {
 /**
  * Inspects the store in a folder; resolves with null when there is no store or no folder. Rejects
  * with the system error of a file that cannot be read, or with a `StorageError` `unknown-format`.
- * `takeEntries` receives the entries while the log is scanned.
+ * `takeEntries` receives each entry once, while the log is scanned.
  */
 export async function inspectStore(
   fileSystem: FileSystem,
   directory: string,
   takeEntries: TakeEntries | null = null,
 ): Promise<Inspection | null> {
-  const names = await fileSystem.list(directory).catch(nullIfMissing);
-  const inspector = new Inspector({ fileSystem, directory }, takeEntries);
-  return names === null ? null : inspector.run(names);
+  const place = { fileSystem, directory };
+  const takeNew = takeEntries && withoutRepeats(takeEntries);
+  for (let scans = 1, previous = ''; ; scans += 1) {
+    const isFinal = (fault: string): boolean => {
+      const isRepeated = fault === previous;
+      previous = fault;
+      return isRepeated || scans === SCANS_MAX;
+    };
+    const names = await fileSystem.list(directory).catch(nullIfMissing);
+    if (names === null) return null;
+    const scan = await new Inspector(place, takeNew).run(names).catch((error: unknown) => {
+      if (systemErrorCode(error) !== 'ENOENT' || isFinal(String(error))) throw error;
+      return undefined;
+    });
+    if (scan === null) return null;
+    if (scan === undefined || (scan.found.damages.length > 0 && !isFinal(JSON.stringify(scan.found.damages)))) continue;
+    return { ...scan.found, losses: await inspectUnreached(place, { ...scan.reached, takeEntries }) };
+  }
+}
+
+/** Skips the entries that an earlier scan has handed over. */
+function withoutRepeats(take: TakeEntries): TakeEntries {
+  let lastSeq = 0;
+  const isNew = (line: Buffer): boolean => entryOf(line).seq > lastSeq;
+  return async (lines) => {
+    const [from, last] = [lines.findIndex(isNew), lines.at(-1)];
+    if (from < 0 || last === undefined) return;
+    lastSeq = entryOf(last).seq;
+    await take(lines.slice(from));
+  };
+}
+
+interface Scan {
+  readonly found: Omit<Inspection, 'losses'>;
+  readonly reached: Omit<Unreached, 'takeEntries'>;
 }
 
 class Inspector {
@@ -116,7 +152,7 @@ class Inspector {
     private readonly takeEntries: TakeEntries | null,
   ) {}
 
-  async run(names: readonly string[]): Promise<Inspection | null> {
+  async run(names: readonly string[]): Promise<Scan | null> {
     const { fileSystem, directory } = this.place;
     const base = (await this.unlessDamaged(readBase(this.place), BASE)) ?? NO_BASE;
     const baseIndex = base.outline.lastIndex;
@@ -148,11 +184,10 @@ class Inspector {
     const identity = isForeign(identityOfRecords(outline), log) ? log : longerOf(identityOfRecords(outline), log);
     const storeId = manifest?.storeId ?? walked.storeId;
     const baseSeq = outline.seqAt(baseIndex);
-    const unreached = { own: { outline, commit }, isDamaged: this.damages.length > 0, takeEntries: this.takeEntries };
-    const losses = await inspectUnreached(this.place, unreached);
+    const reached = { own: { outline, commit }, isDamaged: this.damages.length > 0 };
     if (baseIndex > 0) await this.checkIndex(IDS, baseIndex, storeId);
     if (outline.formatAt(baseIndex) === 3) await this.checkIndex(STREAMS, baseIndex, storeId);
-    return {
+    const found: Scan['found'] = {
       directory,
       identity,
       logId: identity === null ? null : logIdOf(identity),
@@ -181,8 +216,8 @@ class Inspector {
       isRenewalAsked: await isRenewalAsked(this.place),
       runningPid: await this.runningPid(),
       setAside: setAsideAmong(names),
-      losses,
     };
+    return { found, reached };
   }
 
   private async repair(): Promise<Salvage | null> {

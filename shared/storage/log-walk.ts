@@ -97,14 +97,20 @@ export class LogWalk {
   }
 
   async run(names: readonly string[]): Promise<Walked> {
-    let isGood = true;
-    for (const name of names) {
-      await this.withFile(name, async (file) => {
+    const { fileSystem, directory } = this.place;
+    const files = new Map<string, OpenFile>();
+    try {
+      // An open file stays readable when a purge removes it, however slowly the entries are taken.
+      for (const name of names) files.set(name, await fileSystem.open(join(directory, name), 'read'));
+      let isGood = true;
+      for (const [name, file] of files) {
         const { split } = this.options;
         const size = Math.min(await file.size(), split?.name === name ? split.size : Number.POSITIVE_INFINITY);
         this.bytes += size;
         if (isGood) isGood = await this.walk(file, { name, size, isLast: name === names.at(-1) });
-      });
+      }
+    } finally {
+      for (const file of files.values()) await file.close();
     }
     const { outline, list, bytes, tornBytes, storeId, nodes } = this;
     return {
@@ -227,15 +233,6 @@ export class LogWalk {
     this.lastLine = null;
     this.lines = [];
     if (lines.length > 0) await this.options.takeEntries?.(lines);
-  }
-
-  private async withFile(name: string, use: (file: OpenFile) => Promise<void>): Promise<void> {
-    const file = await this.place.fileSystem.open(join(this.place.directory, name), 'read');
-    try {
-      await use(file);
-    } finally {
-      await file.close();
-    }
   }
 }
 

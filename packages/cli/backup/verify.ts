@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { RlogError } from '#client/errors';
 import { BackupError, readBackup, scanBackup } from '#storage/backup/file';
 import { nodeFileSystem } from '#storage/disk/file-system';
-import { inspectUsed } from '#storage/inspect-used';
+import { inspectStore } from '#storage/inspect';
 import type { Local } from '../command';
 import { EXIT } from '../outcome';
 import { explained } from './explained';
@@ -72,7 +72,7 @@ async function verify(path: string, onProgress: (percent: number) => void): Prom
 
 /** The folder of a node, which may be running. */
 async function verifyFolder(path: string): Promise<Whole | Damaged> {
-  const found = await inspectUsed(path);
+  const found = await inspectStore(nodeFileSystem, path);
   if (found === null) throw new RlogError(`there is no store in ${path}`, false);
   const { logId: log, node, baseSeq, lastSeq: seq, damages } = found;
   const [damage] = damages;

@@ -4,7 +4,7 @@ import { defineProgram, flag } from '#process/cli/program';
 import { fileReason } from '#process/file-error';
 import { hasBeginPermission } from '#storage/begin-permission';
 import { nodeFileSystem } from '#storage/disk/file-system';
-import { inspectUsed } from '#storage/inspect-used';
+import { inspectStore } from '#storage/inspect';
 import { defineLocal } from '../command';
 import { summaryOf } from '../inspect/summary';
 import { EXIT } from '../outcome';
@@ -28,7 +28,7 @@ Examples:
       host.signal.throwIfAborted();
     };
     try {
-      const found = await inspectUsed(directory, withEntries ? print : null);
+      const found = await inspectStore(nodeFileSystem, directory, withEntries ? print : null);
       if (found === null) throw new RlogError(await nothingIn(directory), false);
       const summary = output.isJson ? JSON.stringify(found, null, 2) : summaryOf(found);
       if (withEntries) host.complain(summary);

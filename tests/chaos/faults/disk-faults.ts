@@ -4,7 +4,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation } from '#simulator/checks/violation';
-import { inspectUsed } from '#storage/inspect-used';
+import { nodeFileSystem } from '#storage/disk/file-system';
+import { inspectStore } from '#storage/inspect';
 import type { FolderCopy } from '../chaos-cluster';
 import type { ChaosParts, ChaosView } from '../view';
 import type { Struck } from './fault';
@@ -60,7 +61,7 @@ export class DiskFaults {
       await cluster.start(node);
     }
     const copy = this.copies.get(node);
-    const held = copy === undefined ? null : await inspectUsed(copy.folder);
+    const held = copy === undefined ? null : await inspectStore(nodeFileSystem, copy.folder);
     if (copy === undefined || held === null) return { node, isSeen: false };
     if (!(await this.view.seen(() => this.hasAcked(node, held.lastSeq), ACKED_MS))) return { node, isSeen: false };
     // It may have lost its vote with the kill.

@@ -2,9 +2,13 @@
  * An inspection against what an open finds, on stores that are whole, torn, damaged and half
  * replaced; and that it changes nothing.
  */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { NO_PROMISE } from '#protocol/promised';
 import { createBeginPermission } from '#storage/begin-permission';
-import type { FileSystem } from '#storage/disk/file-system';
+import { type FileSystem, nodeFileSystem } from '#storage/disk/file-system';
+import { openDiskLogStore } from '#storage/disk/open';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { type Inspection, inspectStore } from '#storage/inspect';
 import { StorageError } from '#storage/log-store';
@@ -230,3 +234,51 @@ test('a store that is being replaced says so, and keeps its identity', async () 
     salvage: { why: 'renewal-asked', folder: 'replaced-1000' },
   });
 });
+
+test.each([5, 13, 26])(
+  'a purge up to record %i between any two reads is no fault, and leaves no gap',
+  async (index) => {
+    const { fileSystem: original, lines } = await written();
+    const folder = mkdtempSync(join(tmpdir(), 'rlog-inspect-'));
+    let moments = 0;
+    // Real files, because a removed one must stay readable while it is open.
+    for (let isPurged = true; isPurged; moments += 1) {
+      const directory = join(folder, String(moments));
+      for (const path of original.paths()) {
+        const copy = path.replace(DIRECTORY, directory);
+        mkdirSync(dirname(copy), { recursive: true });
+        writeFileSync(copy, original.contentOf(path));
+      }
+      const { store } = await openDiskLogStore({
+        ...belongingOptions(original),
+        fileSystem: nodeFileSystem,
+        directory,
+      });
+      await store.savePromise({ ...store.promised, commit: 27 });
+      let reads = 0;
+      const after = async <Result>(read: Promise<Result>): Promise<Result> => {
+        const result = await read;
+        if (reads++ === moments) await store.dropUpTo(index, true);
+        return result;
+      };
+      const racing: FileSystem = {
+        ...nodeFileSystem,
+        list: (path) => after(nodeFileSystem.list(path)),
+        readAll: (path) => after(nodeFileSystem.readAll(path)),
+        open: (path, mode) => after(nodeFileSystem.open(path, mode)),
+      };
+      const taken: string[] = [];
+      const found = await inspectStore(racing, directory, (some) =>
+        after(Promise.resolve(void taken.push(...some.map(textOf)))),
+      );
+      await store.close();
+      isPurged = reads > moments;
+      expect([moments, found]).toMatchObject([moments, { damages: [], lastIndex: 27 }]);
+      expect(taken).toEqual(lines.slice(lines.length - taken.length));
+      expect(taken.length).toBeGreaterThanOrEqual(lines.length - (found?.baseSeq ?? 0));
+    }
+    rmSync(folder, { recursive: true });
+    expect(moments).toBeGreaterThan(10);
+  },
+  60_000,
+);
