@@ -36,7 +36,7 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   const ended = new AbortController();
   const input = bytesFrom(path, context.host, ended.signal);
   let omitted = 0;
-  let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping);
+  let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping, values, context);
   if (values['--drop-positions'])
     units = values['--renumber']
       ? withoutBookkeeping(units, () => (omitted += 1))
@@ -62,9 +62,10 @@ function report({ entries, repeated, last }: Produced, omitted: number, { host, 
   return output.row({ entries, repeated, last }, [entryCount(entries), `up to ${last}`], sentence);
 }
 
-function eventsIn(input: Bytes, mapping: Mapping): Batches<InputUnit> {
+function eventsIn(input: Bytes, mapping: Mapping, values: ImportValues, { host }: Context): Batches<InputUnit> {
   const events = new RawEvents(mapping);
-  return mapBatches(eventTextsIn(input), (text): InputUnit => [events.entryOf(text)]);
+  const texts = eventTextsIn(input, { keepArrays: values['--keep-arrays'], warn: (text) => host.complain(text) });
+  return mapBatches(texts, (text): InputUnit => [events.entryOf(text)]);
 }
 
 function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): Batches<InputUnit> {

@@ -1,44 +1,134 @@
 /**
- * Splits another system's file into the texts of its events. The first line that is not blank decides:
- * an array or an indented object is split into JSON values, and anything else into lines.
+ * Splits another system's file into the texts of its events. While each line is one JSON value, the
+ * line is the event, with its white space. From the first other line on, the input is split as an
+ * export is (json-values.ts).
+ *
+ * A top-level array is a list of events or a row, such as `["tag",1,{}]`, which is one event. Arrays
+ * are rows after a line that was an event, and if the input begins with several arrays that hold
+ * anything but objects. Input that could be meant either way gets a warning.
  */
 import type { Batches } from './batches';
 import { asUtf8, type Bytes } from './encoding';
-import { jsonValuesIn } from './json-values';
-import { type Line, linesIn } from './lines';
+import { Splitter } from './json-values';
+import { InputError, LINE_FEED, type Line, PendingText } from './lines';
+import { EVENT_MIB_MAX, type EventText, textFault } from './raw-event';
 
-/** A first line that is still open after this many bytes is not indented JSON. */
-const PEEK_BYTES_MAX = 2 ** 16;
+/** A line or an array that is still open after this many bytes is no single event. */
+const HELD_BYTES_MAX = EVENT_MIB_MAX * 2 ** 20;
+
+interface Framing {
+  /** Every top-level array is one event. */
+  readonly keepArrays: boolean;
+  readonly warn: (text: string) => void;
+}
 
 /** Blank lines are no events. @throws InputError */
-export async function* eventTextsIn(input: Bytes): Batches<Line> {
+export async function* eventTextsIn(input: Bytes, { keepArrays, warn }: Framing): Batches<EventText> {
   const chunks = asUtf8(input);
-  const peeked: Uint8Array[] = [];
-  let start = '';
-  let isByLines: boolean | null = null;
-  while (isByLines === null && start.length < PEEK_BYTES_MAX) {
-    const { done, value } = await chunks.next();
-    if (done === true) break;
-    peeked.push(value);
-    start += Buffer.from(value).toString('latin1');
-    isByLines = hasEventPerLine(start.trimStart());
+  const reader = new Reader(chunks);
+  const start = keepArrays ? 'rows' : await startOf(reader);
+  let isWarned = start === 'rows';
+  const warnOnce = (text: string): void => {
+    if (!isWarned) warn(text);
+    isWarned = true;
+  };
+  function* checked(events: Iterable<EventText>): Generator<EventText> {
+    for (const event of events) {
+      if (start === 'other' && reader.hasTaken && /^\s*\[\s*\{/.test(event.text))
+        warnOnce(`The array on line ${event.line} is stored as one event, like the lines before it.`);
+      yield event;
+    }
   }
-  async function* whole(): Bytes {
-    yield* peeked;
-    yield* chunks;
+  try {
+    while (start !== 'list') {
+      yield checked(reader.takeLines());
+      if (!reader.isByLines || reader.isEnded) break;
+      await reader.readMore();
+    }
+    const splitter = new Splitter(start === 'rows' || reader.hasTaken, reader.line);
+    do {
+      yield checked(splitter.split(reader.take(reader.held.length)));
+      if (splitter.hasList && splitter.topValues > 1)
+        warnOnce(
+          'The input has several values, and each element of an array is one event. --keep-arrays stores each array whole.',
+        );
+    } while (await reader.readMore());
+    yield splitter.end();
+  } finally {
+    await chunks.return(undefined);
   }
-  if (isByLines === false) yield* jsonValuesIn(whole());
-  else for await (const batch of linesIn(whole())) yield withoutBlanks(batch);
 }
 
-/** Null: more input is needed. */
-function hasEventPerLine(start: string): boolean | null {
-  if (start === '') return null;
-  if (!start.startsWith('{')) return !start.startsWith('[');
-  const end = start.indexOf('\n');
-  return end < 0 ? null : start.slice(0, end).trimEnd().endsWith('}');
+/** Reads no further than needed, so that a list of objects is stored while it arrives. */
+async function startOf(reader: Reader): Promise<'list' | 'rows' | 'other'> {
+  const probe = new Splitter();
+  let [size, hasObjects, hasOthers] = [0, false, false];
+  try {
+    while (size <= HELD_BYTES_MAX && (hasOthers ? probe.topValues < 2 : !hasObjects) && (await reader.readMore())) {
+      for (const { text } of probe.split(reader.held.subarray(size))) {
+        if (!probe.hasList) return 'other';
+        if (text.startsWith('{')) hasObjects = true;
+        else hasOthers = true;
+      }
+      size = reader.held.length;
+    }
+  } catch (error) {
+    // It is thrown again, after the events before it.
+    if (!(error instanceof InputError)) throw error;
+  }
+  if (!probe.hasList) return 'other';
+  return hasOthers && probe.topValues > 1 ? 'rows' : 'list';
 }
 
-function* withoutBlanks(lines: Iterable<Line>): Generator<Line> {
-  for (const line of lines) if (/[^ \t\r]/.test(line.text)) yield line;
+/** Holds the bytes that have arrived and are not split yet. */
+class Reader {
+  held: Uint8Array = Buffer.alloc(0);
+  /** The line on which `held` begins. */
+  line = 1;
+  isEnded = false;
+  /** Each line so far was blank or one JSON value. */
+  isByLines = true;
+  /** A line was taken as an event. */
+  hasTaken = false;
+  private readonly pending = new PendingText(Number.POSITIVE_INFINITY);
+
+  constructor(private readonly chunks: AsyncIterator<Uint8Array>) {}
+
+  /** False: the input has ended. */
+  async readMore(): Promise<boolean> {
+    const { done, value } = await this.chunks.next();
+    this.isEnded = done === true;
+    if (!this.isEnded) this.held = Buffer.concat([this.held, value]);
+    return !this.isEnded;
+  }
+
+  take(size: number): Uint8Array {
+    const bytes = this.held.subarray(0, size);
+    this.held = this.held.subarray(size);
+    return bytes;
+  }
+
+  /** The complete lines, up to the first that is not one JSON value. @throws InputError */
+  *takeLines(): Generator<EventText> {
+    while (this.held.length > 0) {
+      const feed = this.held.indexOf(LINE_FEED);
+      const end = feed < 0 ? this.held.length : feed;
+      this.isByLines = end <= HELD_BYTES_MAX;
+      if (!this.isByLines || (feed < 0 && !this.isEnded)) return;
+      const { line, text } = this.decoded(end);
+      const isBlank = !/[^ \t\r]/.test(text);
+      this.isByLines = isBlank || textFault(text) === null;
+      if (!this.isByLines) return;
+      this.take(end + 1);
+      this.line += 1;
+      this.hasTaken ||= !isBlank;
+      if (!isBlank) yield { line, text, isChecked: true };
+    }
+  }
+
+  private decoded(end: number): Line {
+    this.pending.line = this.line;
+    this.pending.add(this.held.subarray(0, end));
+    return this.pending.take();
+  }
 }

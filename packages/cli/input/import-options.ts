@@ -17,6 +17,7 @@ export const IMPORT_PROGRAM = defineProgram({
   options: {
     '--w': CONCERN['--w'],
     '--raw': flag('store each array element or line as a message, byte for byte;\nthe three -field options imply it'),
+    '--keep-arrays': flag('with --raw: store each top-level array as one event, not as a list of events'),
     '--stream-field': selector('FIELD', "take each event's stream from this field", textField(null)),
     '--type-field': selector('FIELD', "take each event's type from this field", textField(null)),
     '--id-field': selector('FIELD', "take each event's unique id from this field", textField(null)),
@@ -34,7 +35,8 @@ export const IMPORT_PROGRAM = defineProgram({
     '--allow-partial': flag('accept atomic appends of which the input has only some entries'),
   },
   operands: { min: 0, max: 1, rule: 'one file at most' },
-  notes: `Reads NDJSON or a JSON array; from standard input without FILE, or with -.
+  notes: `Reads NDJSON, indented or concatenated objects, or JSON arrays; from standard input without FILE,
+or with -.
 
 In an export, each entry needs the strings "id" and "message". Stream, version, type and headers are
 kept, and atomic appends ("part") stay atomic. Seqs and timestamps are new.
@@ -60,7 +62,7 @@ export function mappingIn(values: ImportValues): Mapping | null {
   const fixed = given({ stream: values['--stream'], type: values['--type'] });
   const idPrefix = values['--id-prefix'] ?? '';
   if (!values['--raw'] && Object.keys(paths).length === 0) {
-    const needy = (['--stream', '--type', '--id-prefix'] as const).find((name) => values[name] !== null);
+    const needy = (['--stream', '--type', '--id-prefix', '--keep-arrays'] as const).find((name) => values[name]);
     if (needy !== undefined) throw new WrongUse(`${needy} needs --raw: an export keeps its own fields`);
     return null;
   }

@@ -44,9 +44,12 @@ function skipText(chunk: Uint8Array, from: number): number {
   return at;
 }
 
-class Splitter {
+export class Splitter {
+  /** Values that have begun outside any list, and lists. */
+  topValues = 0;
+  /** An array was split into its elements. */
+  hasList = false;
   private readonly pending = new PendingText(VALUE_MIB_MAX);
-  private line = 1;
   private isInArray = false;
   private isInValue = false;
   private isInString = false;
@@ -55,6 +58,12 @@ class Splitter {
   private depth = 0;
   /** The last byte outside strings that is not blank. */
   private previous = 0;
+
+  /** @param keepArrays an array is one value @param line on which the first chunk begins */
+  constructor(
+    private readonly keepArrays: boolean = false,
+    private line: number = 1,
+  ) {}
 
   *split(chunk: Uint8Array): Generator<Line> {
     for (let at = this.collect(chunk, 0); at >= 0; at = this.collect(chunk, at)) yield this.pending.take();
@@ -87,8 +96,10 @@ class Splitter {
 
   private beginsValue(byte: number): boolean {
     if (BLANK[byte] === 1 || byte === COMMA) return false;
-    if (byte === (this.isInArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInArray = !this.isInArray;
+    if (!this.isInArray) this.topValues += 1;
+    if (!this.keepArrays && byte === (this.isInArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.isInArray = !this.isInArray;
     else this.isInValue = true;
+    this.hasList ||= this.isInArray;
     this.pending.line = this.line;
     return this.isInValue;
   }
@@ -114,6 +125,7 @@ class Splitter {
       this.depth -= 1;
       return this.depth <= 0;
     }
-    return this.depth === 0 && (byte === LINE_FEED || byte === COMMA);
+    // Outside an array, `1,2,3` is a line of CSV and not three values.
+    return this.depth === 0 && (byte === LINE_FEED || (byte === COMMA && this.isInArray));
   }
 }

@@ -31,10 +31,15 @@ export interface Mapping {
   readonly idPrefix: string;
 }
 
+export interface EventText extends Line {
+  /** `textFault` has found nothing. */
+  readonly isChecked?: boolean;
+}
+
 /** In base64: 132 bits. */
 export const HASHED_ID_LENGTH = 22;
 /** The highest MAX_MESSAGE_BYTES. It also bounds the heap that `JSON.parse` takes. */
-const EVENT_MIB_MAX = 2.5;
+export const EVENT_MIB_MAX = 2.5;
 
 export class RawEvents {
   private count = 0;
@@ -48,7 +53,7 @@ export class RawEvents {
   }
 
   /** Call it in input order. @throws InputError */
-  entryOf({ line, text }: Line): InputEntry {
+  entryOf({ line, text, isChecked }: EventText): InputEntry {
     const { paths, fixed, idPrefix } = this.mapping;
     this.count += 1;
     const place = line === this.lastLine ? `(event ${this.count}) ` : '';
@@ -56,7 +61,7 @@ export class RawEvents {
     const refuse = (fault: string, remedy?: Remedy): never => {
       throw new InputError(line, place + fault, remedy);
     };
-    const fault = textFault(text);
+    const fault = isChecked ? null : textFault(text);
     if (fault !== null) refuse(fault);
     let members: Member[] | undefined;
     const read = (field: FieldName, prefix = ''): string | undefined => {
@@ -95,7 +100,8 @@ function defaultFor(field: FieldName): Remedy {
   return { lead, options: [`--${field}`, 'unknown'] };
 }
 
-function textFault(text: string): string | null {
+/** Why the text is no event; null: it is one. */
+export function textFault(text: string): string | null {
   if (text.length > EVENT_MIB_MAX * 2 ** 20) return `is too long: no log accepts a message over ${EVENT_MIB_MAX} MiB`;
   try {
     JSON.parse(text);

@@ -145,6 +145,35 @@ describe('foreign events', () => {
     expect(await messages()).toEqual(expected);
   });
 
+  const ROWS = ['["tag",1,{}]', '["tag",2,{"a":[]}]', '[{},"tag",3]'];
+
+  it.each([
+    ['lines', `${ROWS.join('\r\n')}\r\n`, '', ROWS],
+    ['lines that begin with an object', `${ROWS[2]}\n${ROWS[0]}`, '', [ROWS[2], ROWS[0]]],
+    ['one line', ROWS.join(''), '', ROWS],
+    ['indented text', '[\n 1\n]\n[\n 2\n]\n', '', ['[\n 1\n]', '[\n 2\n]']],
+    ['a list', `[${ROWS.join(',\n')}]`, '', ROWS],
+    ['a file of one row, on request', ROWS[0], '--keep-arrays', [ROWS[0]]],
+    ['lines of objects, on request', '[{},{}]\n[{}]', '--keep-arrays', ['[{},{}]', '[{}]']],
+  ])('that are arrays stay whole in %s', async (_, content, options, expected) => {
+    expect(await imported(content, `--raw ${options}`)).toMatchObject({ code: 0, complaints: '' });
+    expect(await messages()).toEqual(expected);
+  });
+
+  it.each([
+    ['[{"a":1},{}]\n[{}]\n', '--keep-arrays stores each array whole', ['{"a":1}', '{}', '{}']],
+    ['{\n}\n[1,2]', '--keep-arrays stores each array whole', ['{\n}', '1', '2']],
+    ['{}\n[{},{}]\n[{}]', 'The array on line 2 is stored as one event', ['{}', '[{},{}]', '[{}]']],
+  ])('in %j could be meant otherwise, which one warning says', async (content, said, expected) => {
+    const { code, complaints } = await imported(content, '--raw');
+    expect([code, complaints.trim().split('\n')]).toEqual([0, [expect.stringContaining(said)]]);
+    expect(await messages()).toEqual(expected);
+  });
+
+  it.each(['1,2,3\n', '"a","b"\n', '12:00 {"a":1}\n'])('are not made of the pieces of %j', async (content) => {
+    expect(await imported(content, '--raw')).toMatchObject(refusal(/line 1 is not JSON.*; 0 entries/s));
+  });
+
   it.each([
     ['{"x":1}', 'has no field "s" for --stream-field; its fields are "x"'],
     ['{"s":null}', 'has null in the field "s"'],

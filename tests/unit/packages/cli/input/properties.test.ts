@@ -1,6 +1,7 @@
 /** What is read from an input does not depend on its encoding, its layout or its chunks. */
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
+import { eventTextsIn } from '#cli/input/event-texts';
 import { jsonValuesIn } from '#cli/input/json-values';
 import { InputError, linesIn } from '#cli/input/lines';
 
@@ -54,6 +55,37 @@ test('JSON values are read as written, with the lines on which they begin', () =
         );
       },
     ),
+  );
+});
+
+const eventsIn = (input) => eventTextsIn(input, { keepArrays: false, warn: () => undefined });
+
+test('--raw finds the objects of every framing that an export may have', () => {
+  const object = fc.tuple(fc.dictionary(texts, fc.jsonValue({ maxDepth: 2 }), { maxKeys: 2 }), fc.nat(1));
+  const objects = fc.array(object.map(([value, indent]) => JSON.stringify(value, null, indent)));
+  const separators = fc.constantFrom('', ' ', ',', ',\n', '\n', '\r', '\r\n', '\n\n', '\n\ufeff');
+  const framed = fc.oneof(
+    fc.array(fc.tuple(objects, separators).map(([some, separator]) => some.map((text) => text + separator).join(''))),
+    fc.array(fc.tuple(objects, separators).map(([some, separator]) => `[${some.join()}]${separator}`)),
+  );
+  return fc.assert(
+    fc.asyncProperty(framed, encodings, sizes, async (parts, encode, chunkSizes) => {
+      const bytes = encode(parts.join(''));
+      const events = await read(eventsIn, bytes, chunkSizes);
+      const trimmed = events.map(({ line, text }) => ({ line, text: text?.trim() }));
+      expect(trimmed).toEqual(await read(jsonValuesIn, bytes, chunkSizes));
+    }),
+  );
+});
+
+test('--raw keeps rows whole in any chunks', () => {
+  const rows = fc.array(fc.tuple(texts, fc.jsonValue({ maxDepth: 2 })), { minLength: 2 });
+  return fc.assert(
+    fc.asyncProperty(rows, fc.nat(1), lineEnds, sizes, async (values, indent, end, chunkSizes) => {
+      const written = values.map((value) => JSON.stringify(value, null, indent));
+      const events = await read(eventsIn, Buffer.from(written.join(end)), chunkSizes);
+      expect(events.map(({ text }) => text)).toEqual(written);
+    }),
   );
 });
 
