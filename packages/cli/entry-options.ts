@@ -9,7 +9,7 @@ import { WrongUse } from './outcome';
 import { inOneLine } from './output';
 
 /** No command-line argument can contain it. */
-const SEPARATOR = '\0';
+export const SEPARATOR = '\0';
 
 /** The nodes' limit for a filter. */
 const TYPES_MAX = 32;

@@ -8,7 +8,7 @@ import { type Context, defineCommand, given } from '../command';
 import { bytesFrom, isStandardInput } from '../files/source';
 import { checkEncoding } from '../input/argument';
 import { type Batches, mapBatches } from '../input/batches';
-import { withConditionalPositions, withoutBookkeeping } from '../input/dropped-positions';
+import { isOfConsumer, withConditionalPositions } from '../input/dropped-positions';
 import type { Bytes } from '../input/encoding';
 import { eventTextsIn } from '../input/event-texts';
 import { type Changes, type ExportedEntry, exportedEntryIn } from '../input/exported-entry';
@@ -18,15 +18,22 @@ import { quoted } from '../input/json-members';
 import { jsonValuesIn } from '../input/json-values';
 import { InputError } from '../input/lines';
 import { type Mapping, RawEvents } from '../input/raw-event';
-import { unitsIn } from '../input/units';
+import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
+import { unitsIn, without } from '../input/units';
 import { findNodes } from '../nodes';
 import { EXIT } from '../outcome';
 import { entryCount, inOneLine } from '../output';
 import { type InputUnit, type Produced, produce } from '../produce';
 import { logArgsIn, rerunAdvice } from '../rerun';
 
-/** Different members that are named as dropped. Input can have any number. */
-const DROPPED_NAMES_MAX = 100;
+/** Different members that are named as dropped, and streams as changed. Input can have any number. */
+const NAMES_MAX = 100;
+
+/** Entries of the input that were left out on request: those of consumers, and of skipped streams. */
+interface LeftOut {
+  omitted: number;
+  skipped: number;
+}
 
 export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [path = '-'] }, context) => {
   const mapping = mappingIn(values);
@@ -35,11 +42,18 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
   const run: ImportRun = { args: context.args, isPiped: isStandardInput(path), ids: mapping === null ? 'export' : ids };
   const ended = new AbortController();
   const input = bytesFrom(path, context.host, ended.signal);
-  let omitted = 0;
+  const left: LeftOut = { omitted: 0, skipped: 0 };
   let units = mapping === null ? exportedUnitsIn(input, values, context) : eventsIn(input, mapping, values, context);
+  if (values['--skip-stream'] !== null || values['--invalid-streams'] === 'skip')
+    units = without(
+      units,
+      ({ stream }) => stream === SKIPPED,
+      () => (left.skipped += 1),
+    );
+  // With --renumber their versions are unknown. A consumer without entries starts over too.
   if (values['--drop-positions'])
     units = values['--renumber']
-      ? withoutBookkeeping(units, () => (omitted += 1))
+      ? without(units, isOfConsumer, () => (left.omitted += 1))
       : withConditionalPositions(units, context.connect(context.urls, context.bulkRetryMs), ended.signal);
   const produced = await produce(units, context, {
     options: given({ w: values['--w'] }),
@@ -47,30 +61,55 @@ export const IMPORT = defineCommand(IMPORT_PROGRAM, async ({ values, operands: [
     check: formatCheck(context),
     advice: (_, error, unit) => importAdvice(error, unit, run),
   }).finally(() => ended.abort());
-  if (produced.code === EXIT.done) await report(produced, omitted, context);
+  if (produced.code === EXIT.done) await report(produced, left, context);
   return produced.code;
 });
 
-function report({ entries, repeated, last }: Produced, omitted: number, { host, output }: Context): Promise<void> {
+function report(
+  { entries, repeated, last }: Produced,
+  { omitted, skipped }: LeftOut,
+  { host, output }: Context,
+): Promise<void> {
+  if (skipped > 0) host.complain(`Omitted ${entryCount(skipped)} of skipped streams.`);
   if (omitted > 0) host.complain(`Omitted ${entryCount(omitted)} of consumers, which start over.`);
-  else if (entries === 0) host.complain('The input has no entries.');
+  else if (entries + skipped === 0) host.complain('The input has no entries.');
   // The other forms of the result have this number.
   if (repeated > 0 && !host.isTerminal && !output.isJson)
     host.complain(`Skipped ${entryCount(repeated)} that the log already had, by id; added ${entries - repeated}.`);
   const counts = `${entries - repeated} new and ${repeated} already in the log, up to entry ${last}.`;
   const sentence = entries === 0 ? 'Nothing was imported.' : counts;
-  return output.row({ entries, repeated, last }, [entryCount(entries), `up to ${last}`], sentence);
+  return output.row(
+    { entries, repeated, last, ...(skipped > 0 && { skipped }) },
+    [entryCount(entries), `up to ${last}`],
+    sentence,
+  );
+}
+
+/** Names each stream that is changed, once. */
+function streamsBy(values: ImportValues, host: Context['host']): StreamOf {
+  const named = new Set<string>();
+  return (name, line) => {
+    const stream = importedStream(name, values);
+    const isKept = stream === name && stream !== SKIPPED;
+    if (stream === null || isKept || named.has(name) || named.size > NAMES_MAX) return stream;
+    const change = `The stream ${inOneLine(quoted([name]))} is ${stream === SKIPPED ? 'skipped' : `renamed to ${stream}`}`;
+    host.complain(
+      `${named.add(name).size > NAMES_MAX ? 'Further streams are changed' : change}, first on line ${line}.`,
+    );
+    return stream;
+  };
 }
 
 function eventsIn(input: Bytes, mapping: Mapping, values: ImportValues, { host }: Context): Batches<InputUnit> {
-  const events = new RawEvents(mapping);
+  const events = new RawEvents(mapping, streamsBy(values, host));
   const texts = eventTextsIn(input, { keepArrays: values['--keep-arrays'], warn: (text) => host.complain(text) });
   return mapBatches(texts, (text): InputUnit => [events.entryOf(text)]);
 }
 
 function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): Batches<InputUnit> {
   const { '--drop-positions': dropPositions, '--drop-unknown': dropUnknown, '--renumber': renumber } = values;
-  return unitsIn(entriesIn(input, { dropPositions, dropUnknown, renumber }, context), values['--allow-partial']);
+  const changes = { dropPositions, dropUnknown, renumber, streamOf: streamsBy(values, context.host) };
+  return unitsIn(entriesIn(input, changes, context), values['--allow-partial']);
 }
 
 function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
@@ -88,8 +127,8 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
     isFirst = false;
     for (const member of dropped) {
       const name = inOneLine(quoted([member]));
-      if (named.has(name) || named.size > DROPPED_NAMES_MAX) continue;
-      const what = named.add(name).size > DROPPED_NAMES_MAX ? 'Further members are' : `The member ${name} is`;
+      if (named.has(name) || named.size > NAMES_MAX) continue;
+      const what = named.add(name).size > NAMES_MAX ? 'Further members are' : `The member ${name} is`;
       host.complain(`${what} not stored, first on line ${value.line}.`);
     }
     return exported;

@@ -52,19 +52,7 @@ export async function* withConditionalPositions(
   }
 }
 
-/** For input whose versions are unknown. A consumer without entries starts over too. */
-export async function* withoutBookkeeping(input: Batches<InputUnit>, onOmitted: () => void): Batches<InputUnit> {
-  function* unitsOf(batch: Iterable<InputUnit>): Generator<InputUnit> {
-    for (const unit of batch) {
-      for (const entry of unit) if (isOfConsumer(entry)) onOmitted();
-      const [first, ...rest] = unit.filter((entry): boolean => !isOfConsumer(entry));
-      if (first !== undefined) yield [first, ...rest];
-    }
-  }
-  for await (const batch of input) yield unitsOf(batch);
-}
-
-function isOfConsumer(entry: InputEntry): entry is InputEntry & { readonly stream: string } {
+export function isOfConsumer(entry: InputEntry): entry is InputEntry & { readonly stream: string } {
   return entry.stream !== undefined && isBookkeeping(entry);
 }
 

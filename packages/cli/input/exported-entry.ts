@@ -1,11 +1,13 @@
 /** Validates one value of an export, and turns it into the entry that `rlog import` appends. */
 import { JsonLimitError, jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { type Entry, type EveryField, fieldFaults, type NewEntry, type Part } from '#protocol/entry';
+import { streamNameFault } from '#protocol/stream';
 import type { InputEntry } from '../produce';
 import { kindOf, quoted } from './json-members';
 import { InputError, type Line, type Remedy } from './lines';
 import { duplicateIn, type Fields, isOrdinal, looseStampIn, unknownIn } from './lost-members';
 import { likelyOptions } from './raw-event';
+import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 /** An entry to append, and its place in the log that it was exported from. */
 export interface ExportedEntry {
@@ -21,6 +23,8 @@ export interface Changes {
   readonly dropPositions: boolean;
   readonly dropUnknown: boolean;
   readonly renumber: boolean;
+  /** Left out: streams keep their names. */
+  readonly streamOf?: StreamOf;
 }
 
 const SINGLE: Part = [1, 1];
@@ -38,7 +42,7 @@ const AS_EVENTS = 'To store each event whole, with the fields that --stream-fiel
  * @throws InputError
  */
 export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean): ExportedEntry {
-  const { dropPositions, dropUnknown, renumber } = changes;
+  const { dropPositions, dropUnknown, renumber, streamOf } = changes;
   const { line, text } = value;
   const asEvents = (lead = AS_EVENTS, json = text) =>
     isFirst ? rawRemedy(lead, likelyOptions(json), text) : undefined;
@@ -48,6 +52,10 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
   const unknown = unknownIn(fields);
   const { position } = fields;
   if (position !== undefined) fields.position = undefined;
+  const named = fields.stream;
+  const mapped = typeof named === 'string' ? streamOf?.(named, line) : undefined;
+  // An invalid name is reported last, because its options do not help input that is no export.
+  if (mapped !== undefined) fields.stream = 'valid';
   const faults = faultsOf(fields);
   if (faults.length > 0) throw new InputError(line, `is not an exported entry: ${faults.join(', ')}`, asEvents());
   const duplicate = duplicateIn(text, fields);
@@ -56,9 +64,16 @@ export function exportedEntryIn(value: Line, changes: Changes, isFirst: boolean)
     const remedy = asEvents(`Add --drop-unknown to omit them. ${AS_EVENTS}`) ?? DROP_UNKNOWN;
     throw new InputError(line, `has members that an entry cannot keep: ${quoted(unknown)}`, remedy);
   }
+  if (mapped === null)
+    throw new InputError(
+      line,
+      `has the stream ${quoted([String(named)])}, but a stream ${streamNameFault(String(named))}`,
+      STREAM_REMEDY,
+    );
+  if (mapped !== undefined) fields.stream = mapped;
   const exported = fields as unknown as Entry & NewEntry;
   const { id, seq, stream, version, type, headers, message, part = SINGLE } = exported;
-  if (stream !== undefined && position !== undefined && !dropPositions) {
+  if (stream !== undefined && stream !== SKIPPED && position !== undefined && !dropPositions) {
     const fault = `holds a position of the consumer "${stream}", which needs --drop-positions because seqs change`;
     throw new InputError(line, fault, DROP_POSITIONS);
   }

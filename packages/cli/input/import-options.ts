@@ -7,6 +7,7 @@ import { FIELD_OPTIONS } from '../entry-options';
 import { WrongUse } from '../outcome';
 import { EXPORT_FLAGS } from './import-advice';
 import { HASHED_ID_LENGTH, type Mapping } from './raw-event';
+import { STREAM_OPTIONS } from './stream-names';
 
 export const IMPORT_PROGRAM = defineProgram({
   does: "Appends an export, or another system's JSON events, in order.",
@@ -27,6 +28,7 @@ export const IMPORT_PROGRAM = defineProgram({
     },
     '--type': { ...FIELD_OPTIONS['--type'], help: 'with --raw: the type of the events that have no type field' },
     '--id-prefix': selector('TEXT', 'with --raw: begin each id with this text, to keep sources apart', textField(null)),
+    ...STREAM_OPTIONS,
     '--drop-unknown': flag('omit the members that an entry cannot keep, and name them'),
     '--drop-positions': flag(
       'set the positions of consumers to 0, so that they start over; with --renumber,\nomit their entries',
@@ -68,6 +70,8 @@ export function mappingIn(values: ImportValues): Mapping | null {
   }
   const unfit = EXPORT_FLAGS.find((name) => values[name]);
   if (unfit !== undefined) throw new WrongUse(`${unfit} is for exports, not for --raw and the options that imply it`);
+  const idle = (Object.keys(STREAM_OPTIONS) as (keyof typeof STREAM_OPTIONS)[]).find((name) => values[name] !== null);
+  if (idle !== undefined && paths.stream === undefined) throw new WrongUse(`with --raw, ${idle} needs --stream-field`);
   const fault = idFault(idPrefix + 'x'.repeat(paths.id === undefined ? HASHED_ID_LENGTH : 1));
   if (fault !== null) throw new WrongUse(`an id with this --id-prefix ${fault}`);
   return { paths, fixed, idPrefix };

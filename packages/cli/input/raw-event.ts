@@ -13,9 +13,11 @@ import { streamNameFault } from '#protocol/stream';
 import type { InputEntry } from '../produce';
 import { kindOf, type Member, membersOf, quoted, scalarIn, valuesAt } from './json-members';
 import { InputError, type Line, type Remedy } from './lines';
+import { SKIPPED, STREAM_REMEDY, type StreamOf } from './stream-names';
 
 const FIELDS = {
-  stream: { noun: 'a stream', faultOf: streamNameFault, usual: /^(stream(_?(id|name))?|aggregate_?id)$/i },
+  // Options can replace an invalid name, so it is checked later.
+  stream: { noun: 'a stream', faultOf: (): null => null, usual: /^(stream(_?(id|name))?|aggregate_?id)$/i },
   type: { noun: 'a type', faultOf: idFault, usual: /^(event_?)?type$/i },
   // A plain "id" may be that of the order or the user, which several events share.
   id: { noun: 'an id', faultOf: idFault, usual: /^event_?id$/i },
@@ -46,7 +48,10 @@ export class RawEvents {
   private lastLine = 0;
   private hash: string;
 
-  constructor(private readonly mapping: Mapping) {
+  constructor(
+    private readonly mapping: Mapping,
+    private readonly streamOf: StreamOf,
+  ) {
     // The paths are not hashed: a rerun with other paths must conflict, not store the events again.
     const { paths, fixed } = mapping;
     this.hash = JSON.stringify((['stream', 'type'] as const).map((field) => (field in paths ? null : fixed[field])));
@@ -74,7 +79,17 @@ export class RawEvents {
       // In the first event, a mistyped option is more likely.
       return fixed[field] ?? refuse(found.fault, this.count > 1 ? defaultFor(field) : undefined);
     };
-    const [stream, type] = [read('stream') ?? fixed.stream, read('type') ?? fixed.type];
+    const named = read('stream');
+    const mapped = (name: string): string =>
+      this.streamOf(name, line) ??
+      refuse(
+        `has ${quoted([name])} in the field "${paths.stream}", but a stream ${streamNameFault(name)}`,
+        STREAM_REMEDY,
+      );
+    const stream = named === undefined ? fixed.stream : mapped(named);
+    // It counts in the hash, so that the other events keep their ids in a rerun that does not skip it.
+    if (stream === SKIPPED) return { line, id: this.nextHash(text), stream, message: text };
+    const type = read('type') ?? fixed.type;
     return { line, id: read('id', idPrefix) ?? idPrefix + this.nextHash(text), stream, type, message: text };
   }
 

@@ -2,7 +2,7 @@
  * Groups exported entries into the units that their `part` describes. A unit is held in memory until
  * its last entry is read, so a truncated input stores nothing of it.
  */
-import type { InputUnit } from '../produce';
+import type { InputEntry, InputUnit } from '../produce';
 import type { Batches } from './batches';
 import type { ExportedEntry } from './exported-entry';
 import { InputError, type Remedy } from './lines';
@@ -34,6 +34,22 @@ export async function* unitsIn(input: Batches<ExportedEntry>, allowPartial: bool
   if (previous === null || endsUnit(previous)) return;
   if (!allowPartial) throw incomplete(previous, 'but the input ends there');
   yield unit.take();
+}
+
+/** The remaining entries of a unit stay one unit. */
+export async function* without(
+  input: Batches<InputUnit>,
+  isOmitted: (entry: InputEntry) => boolean,
+  onOmitted: () => void,
+): Batches<InputUnit> {
+  function* unitsOf(batch: Iterable<InputUnit>): Generator<InputUnit> {
+    for (const unit of batch) {
+      for (const entry of unit) if (isOmitted(entry)) onOmitted();
+      const [first, ...rest] = unit.filter((entry): boolean => !isOmitted(entry));
+      if (first !== undefined) yield [first, ...rest];
+    }
+  }
+  for await (const batch of input) yield unitsOf(batch);
 }
 
 function checkFollows(next: ExportedEntry, previous: ExportedEntry): void {

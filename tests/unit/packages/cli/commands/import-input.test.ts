@@ -236,6 +236,60 @@ describe('foreign events', () => {
   );
 });
 
+describe.each([
+  ['an export', ''],
+  ['foreign events', '--stream-field stream'],
+])('stream names that the log refuses, in %s,', (_, mode) => {
+  const NAMES = ['a', '$$account-1', 'a+b', 'a/b', 'a+b', 'ї'.repeat(200), '', 'z'];
+  const INPUT = ndjson(...NAMES.map((stream, at) => ({ id: `e${at}`, stream, message: 'm' })));
+  const streams = async () => (await stored()).map(({ stream }) => stream);
+
+  it('stop the import, which names the options; the advice gives each a name of its own', async () => {
+    const refused = await imported(INPUT, mode);
+    expect(refused).toMatchObject(refusal(/line 2 .*"\$\$account-1".*1 entry was.*--rename-stream.*--skip-stream/));
+    const { code, complaints } = await follow(refused);
+    expect([code, complaints.match(/"a\+b" is renamed to .*/g)]).toEqual([
+      0,
+      ['"a+b" is renamed to a_b.300273daf0bb, first on line 3.'],
+    ]);
+    const names = await streams();
+    expect([names.length, new Set(names).size, names[1]]).toEqual([8, 7, expect.stringMatching(/^x__account-1\./)]);
+  });
+
+  it('are skipped and counted, and a later run adds only them', async () => {
+    const { out, complaints } = await imported(INPUT, `${mode} --invalid-streams skip --json`);
+    expect([JSON.parse(out).skipped, await streams()]).toEqual([6, ['a', 'z']]);
+    expect(complaints).toContain('Omitted 6 entries');
+    const rerun = await imported(INPUT, `${mode} --invalid-streams escape --json`);
+    expect(JSON.parse(rerun.out)).toEqual({ entries: 8, repeated: 2, last: 8 });
+  });
+
+  it('are renamed or skipped by name, like valid ones', async () => {
+    const options = '--rename-stream a+b=ab --rename-stream =none --rename-stream z=y --skip-stream $* --skip-stream a';
+    expect(await imported(INPUT, `${mode} ${options} --skip-stream ї*`)).toMatchObject(refusal(/line 4 .*"a\/b"/));
+    await imported(INPUT, `${mode} ${options} --invalid-streams skip`);
+    expect(await streams()).toEqual(['ab', 'ab', 'none', 'y']);
+  });
+});
+
+it('a skipped stream leaves the rest of a unit atomic, and its events need no other field', async () => {
+  const unit = ['a', '$b', 'a'].map((stream, at) => ({ id: `u${at}`, stream, part: [at + 1, 3], message: 'm' }));
+  await imported(ndjson(...unit), '--skip-stream $b');
+  expect((await stored()).map(({ part }) => part.join())).toEqual(['1,2', '2,2']);
+  const ran = await imported('{"s":"$b"}', '--stream-field s --type-field t --id-field i --skip-stream $b');
+  expect([ran.code, ran.complaints]).toEqual([0, expect.stringMatching(/Omitted 1 entry of skipped streams.\n$/)]);
+});
+
+it.each([
+  ['--rename-stream a', 'must be OLD=NEW'],
+  ['--rename-stream a=b+c', 'NEW name that must have'],
+  ['--rename-stream a=b --rename-stream a=c', 'renames "a" twice'],
+  ['--raw --skip-stream a', 'needs --stream-field'],
+  ['--keep-arrays', 'needs --raw'],
+])('%s is wrong use', async (options, said) =>
+  expect(await imported('{}', options)).toMatchObject({ code: 2, complaints: expect.stringContaining(said) }),
+);
+
 describe('an export', () => {
   const unit = (...texts) => texts.map((message, at) => ({ id: `u${at}`, part: [at + 1, texts.length], message }));
   const position = (version) => ({ id: `p${version}`, stream: 'mailer', version, position: 9, message: '{}' });

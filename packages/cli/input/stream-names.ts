@@ -1,0 +1,80 @@
+/** Decides the stream that `rlog import` gives an event: its own, another one, or none because it is skipped. */
+import { createHash } from 'node:crypto';
+import { option } from '#process/cli/program';
+import { wordField, wrong } from '#process/setting-fields';
+import { settingField } from '#process/settings';
+import { streamNameFault } from '#protocol/stream';
+import { SEPARATOR } from '../entry-options';
+import { inOneLine } from '../output';
+import type { Remedy } from './lines';
+
+/** The stream of an entry that is to be left out. No real stream has this name. */
+export const SKIPPED = '';
+
+export const STREAM_REMEDY: Remedy = {
+  lead: 'Add --rename-stream OLD=NEW or --skip-stream NAME for this stream, or --invalid-streams skip for all such streams. To give them valid names',
+  options: ['--invalid-streams', 'escape'],
+};
+
+const renamesField = settingField<ReadonlyMap<string, string> | null>((text) => {
+  const renames = new Map<string, string>();
+  for (const pair of text.split(SEPARATOR)) {
+    const at = pair.lastIndexOf('=');
+    const [from, to] = [pair.slice(0, at), pair.slice(at + 1)];
+    const fault = at < 0 ? 'must be OLD=NEW' : streamNameFault(to)?.replace(/^/, 'needs a NEW name that ');
+    if (fault !== undefined) return wrong(inOneLine(pair), fault);
+    if ((renames.get(from) ?? to) !== to) return { fault: `renames "${inOneLine(from)}" twice` };
+    renames.set(from, to);
+  }
+  return { value: renames };
+}, null);
+
+const REPEATED = { isList: true, separator: SEPARATOR };
+
+export const STREAM_OPTIONS = {
+  '--rename-stream': option('OLD=NEW', 'give a stream another name; may be repeated', renamesField, REPEATED),
+  '--skip-stream': option(
+    'NAME',
+    'omit a stream, or with NAME* all that begin with NAME; may be repeated',
+    settingField<readonly string[] | null>((text) => ({ value: text.split(SEPARATOR) }), null),
+    REPEATED,
+  ),
+  '--invalid-streams': {
+    ...option(
+      'escape|skip',
+      'rename or omit the other streams whose names the log refuses',
+      wordField(['escape', 'skip'] as const, null),
+    ),
+    isSelector: true,
+  },
+};
+
+interface StreamValues {
+  readonly '--rename-stream': ReadonlyMap<string, string> | null;
+  readonly '--skip-stream': readonly string[] | null;
+  readonly '--invalid-streams': 'escape' | 'skip' | null;
+}
+
+/** As `importedStream`. */
+export type StreamOf = (name: string, line: number) => string | null;
+
+/** A valid name or `SKIPPED`; null: the name is invalid, and no option applies. */
+export function importedStream(name: string, values: StreamValues): string | null {
+  const renamed = values['--rename-stream']?.get(name);
+  if (renamed !== undefined) return renamed;
+  const matches = (skipped: string): boolean =>
+    skipped.endsWith('*') ? name.startsWith(skipped.slice(0, -1)) : name === skipped;
+  if (values['--skip-stream']?.some(matches)) return SKIPPED;
+  if (streamNameFault(name) === null) return name;
+  if (values['--invalid-streams'] === null) return null;
+  return values['--invalid-streams'] === 'skip' ? SKIPPED : escaped(name);
+}
+
+/**
+ * The hash keeps `a+b` and `a/b` apart. An invalid start gets an `x` and is not dropped, or `$$account-1`
+ * would match the prefix `account-`. A rerun depends on getting the same names.
+ */
+function escaped(name: string): string {
+  const readable = name.replace(/[^\w.:@-]/gu, '_').replace(/^(?![A-Za-z0-9])/, 'x');
+  return `${readable.slice(0, 100)}.${createHash('sha256').update(name).digest('hex').slice(0, 12)}`;
+}
