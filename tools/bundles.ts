@@ -70,7 +70,7 @@ const SWAGGER_UI = ['swagger-ui-bundle.js', 'swagger-ui.css', 'swagger-ui-bundle
  * @throws Error with the complaints of esbuild
  */
 export function bundleApiDocs(root: string): void {
-  const sources = ['packages/console/api-docs'];
+  const sources = ['packages/console/api-docs', 'packages/console/model/pasted-token.ts'];
   const files = { sources, entry: 'packages/console/api-docs/main.ts', outfile: 'dist/api-docs/api-docs.js' };
   bundle(root, files, { ...ES_MODULE, format: 'iife' });
   for (const name of SWAGGER_UI) {

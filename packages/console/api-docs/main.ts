@@ -6,6 +6,7 @@
  * console in this tab.
  */
 import './api-docs.css';
+import { pastedToken } from '#console/model/pasted-token';
 import { foldParameters } from './fold-parameters';
 import { type Node, send } from './send';
 
@@ -63,8 +64,7 @@ async function load(): Promise<Document> {
 /** A plugin of Swagger UI that keeps the token, and loads the document with it. */
 function keepToken(show: (shown: Document) => void): object {
   const authorize = (original: (given: unknown) => unknown) => (given: { token?: { value?: string } }) => {
-    // Swagger UI adds the scheme, which is often pasted with the token.
-    const token = (given.token?.value ?? '').replace(/^\s*(Authorization:\s*)?Bearer\s/i, '').trim();
+    const token = pastedToken(given.token?.value ?? '');
     const isNew = token !== sessionStorage.getItem(TOKEN);
     sessionStorage.setItem(TOKEN, token);
     if (isNew && Object.keys(paths).length === 0) void load().then(show);

@@ -166,7 +166,7 @@ testInBrowser(
       await appendToStream(tabs[1]);
 
       const closed = await open(context, cluster.node('secondary-2').url, violations);
-      await closed.getByRole('dialog').getByLabel('Token').fill('operator');
+      await closed.getByRole('dialog').getByLabel('Token').fill('Bearer operator');
       await closed.getByRole('button', { name: 'Use it' }).click();
       await closed.getByText('Accepts appends').waitFor();
       await browseMessages(closed, 'operator');

@@ -1,5 +1,6 @@
 /** Asks for the token that the node wants, with the node's own words. */
 import { useEffect, useId, useRef } from 'preact/hooks';
+import { pastedToken } from '#console/model/pasted-token';
 import { useConsole } from '../state/console-state';
 
 export function TokenDialog() {
@@ -15,7 +16,7 @@ export function TokenDialog() {
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     if (!(event.currentTarget instanceof HTMLFormElement)) return;
-    const token = String(new FormData(event.currentTarget).get('token') ?? '').trim();
+    const token = pastedToken(String(new FormData(event.currentTarget).get('token') ?? ''));
     event.currentTarget.reset();
     state.useToken(token);
   };
