@@ -6,6 +6,7 @@
 import { resolve } from 'node:path';
 import { accessTokens, readTokenFile, TOKEN_RELATIONS, TOKEN_VARIABLES, tokenFields } from '#process/access-tokens';
 import { defineProgram, flag, option, readArguments } from '#process/cli/program';
+import { quantityOf } from '#process/config/quantities';
 import { CredentialFile } from '#process/credential-file';
 import { DURATION_MS_MAX, LOG_LEVELS } from '#process/node-settings';
 import { textField, wholeNumberField, wordField, wrong } from '#process/setting-fields';
@@ -119,10 +120,11 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
 function readDelays(text: string): ReadText<ReadonlyMap<string, number>> {
   const delays = new Map<string, number>();
   for (const part of text.split(',')) {
-    const [, name, ms] = /^\s*([\w-]+)=(\d+)\s*$/.exec(part) ?? [];
-    if (name === undefined || Number(ms) > DURATION_MS_MAX)
-      return wrong(part, `must be NAME=MILLISECONDS, at most ${DURATION_MS_MAX}`);
-    delays.set(name, Number(ms));
+    const [, name, duration = ''] = /^\s*([\w-]+)=(\d.*?)\s*$/.exec(part) ?? [];
+    const ms = quantityOf(duration, 'ms');
+    if (name === undefined || Number.isNaN(ms) || ms > DURATION_MS_MAX)
+      return wrong(part, `must be NAME=MILLISECONDS, at most ${DURATION_MS_MAX}, or have a unit, as in 5s`);
+    delays.set(name, ms);
   }
   return { value: delays };
 }

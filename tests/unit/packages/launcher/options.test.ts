@@ -125,6 +125,12 @@ it.each([
   expect(faultsOf(['--delay', value])).toEqual({ '--delay': expect.stringContaining(fault) });
 });
 
+it('--delay takes a unit', () => {
+  expect(readLauncherSettings(['--delay', 'secondary-2=1.5s'], {})?.delaysMs).toEqual(
+    new Map([['secondary-2', 1_500]]),
+  );
+});
+
 it('--port may be as high as the secondaries allow', () => {
   expect(read(['--port', '65533'])?.port).toBe(65_533);
   expect(faultsOf(['--port', '65534'])).toEqual({ '--port': 'leaves too few ports for the secondaries' });
