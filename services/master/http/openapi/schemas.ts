@@ -125,8 +125,8 @@ export const MASTER_HEALTH = z
   .meta({ id: 'Health' }) satisfies z.ZodType<MasterHealth>;
 
 export const WHAT_IF = z.strictObject({
-  canElect: z.boolean().describe('Enough voters are left, up or not, to elect a master.'),
-  canCommit: z.boolean().describe('Enough of them are up to commit an entry.'),
+  canElect: z.boolean().describe('Enough voters are left, up or not, to elect a master, and a node that may lead.'),
+  canCommit: z.boolean().describe('Enough of them are up to commit an entry, and so is that node.'),
   writable: z.boolean().describe('Appends would be accepted.'),
   atRisk: z
     .strictObject({ from: WHOLE, to: WHOLE, count: WHOLE })
