@@ -48,7 +48,8 @@ const PROGRAM = defineProgram({
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
   notes: `readme (the default), tutorial and docker run in a fresh clone of the last commit; the others run in this
 checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
-tutorial and docker run the commands that the page prints, so edit those in the page.
+tutorial and docker run the commands that the page prints, so edit those in the page; the steps of the exercise
+are those of npm run demo.
 
 All need the ports 8000 to 8002; docker and pictures need a Docker engine and port 15672, console and pictures a
 Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,

@@ -1,11 +1,14 @@
-/** The transcript of README.md: an append and a read after `npm ci && npm start` in a fresh clone. */
+/** The transcripts of README.md: an append and a read after `npm start`, and a step of the demo, in a fresh clone. */
 import { cloned } from './clone';
 import { post, removeVolume, startCluster, untilAllVote } from './cluster';
-import { transcribe } from './terminal';
+import { run, transcribe } from './terminal';
 
-/** @param home an empty folder. Resolves with the transcript by the name of its mark. */
+/** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export async function readme(home: string): Promise<Record<string, string>> {
   const place = await cloned(home);
+  const played = await run(place, 'npm run -s demo -- blocking');
+  const demo = /^ {2}> .*?(?=\n\n)/ms.exec(played)?.[0].replace(/^ {2}/gm, '');
+  if (demo === undefined || !played.includes('steps passed')) throw new Error('the demo failed');
   const cluster = await startCluster(place);
   try {
     await untilAllVote();
@@ -13,7 +16,7 @@ export async function readme(home: string): Promise<Record<string, string>> {
       await terminal.type(post('{"message": "hello", "w": 3}'));
       await terminal.type('curl -s localhost:8002/messages');
     });
-    return { 'first-append': text };
+    return { demo, 'first-append': text };
   } finally {
     await cluster.stop();
     await removeVolume(place, cluster);

@@ -137,7 +137,7 @@ export async function transcribe(place: Place, use: (terminal: Terminal) => Prom
 export class Terminal {
   private readonly lines: string[] = [];
 
-  constructor(private readonly place: Place) {}
+  constructor(protected readonly place: Place) {}
 
   /** @param end of the command line, which is run and not shown */
   async type(command: string, end = ''): Promise<void> {
@@ -145,8 +145,9 @@ export class Terminal {
     this.show(command, await run(this.place, command + end));
   }
 
-  show(command: string, output: string): void {
-    this.lines.push(`$ ${command}`, output, '');
+  /** @param command null: the output is of a command in the background */
+  show(command: string | null, output: string): void {
+    this.lines.push(...(command === null ? [] : [`$ ${command}`]), output, '');
   }
 
   say(comment: string): void {

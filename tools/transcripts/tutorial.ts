@@ -1,13 +1,13 @@
-/** The transcripts of docs/tutorial.md: its commands, replayed in a fresh clone of this checkout. */
+/** The transcripts of docs/tutorial.md: its commands and the demo's steps, in a fresh clone of this checkout. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../build';
 import { cloned } from './clone';
 import { EQUAL, removeVolume, startCluster } from './cluster';
+import { exercise } from './exercise';
 import { replay, saveListings } from './replay';
 
-const APPLICATION = ['append', 'stream', 'update', 'projection'];
-const REPLICATION = ['blocking', 'write-concerns', 'catch-up', 'heartbeats', 'quorum'];
+const WITH_FIXED_ROLES = ['append', 'echo', 'ids', 'all-faults', 'stream', 'update', 'projection'];
 
 export function tutorialPage(): string {
   return readFileSync(join(ROOT, 'docs', 'tutorial.md'), 'utf8');
@@ -21,10 +21,11 @@ export async function tutorial(home: string): Promise<Record<string, string>> {
   let cluster = await startCluster(place);
   try {
     const start = place.shown(nodeTable(cluster.text));
-    const fixed = await replay(place, page, [...APPLICATION, ...REPLICATION]);
+    const fixed = await replay(place, page, WITH_FIXED_ROLES);
     await cluster.stop();
+    const steps = await exercise(place);
     cluster = await startCluster(place, EQUAL);
-    return { start, ...fixed, ...(await replay(place, page, ['equal', 'echo'])) };
+    return { start, ...fixed, ...steps, ...(await replay(place, page, ['equal'])) };
   } finally {
     await cluster.stop();
     await removeVolume(place, cluster);
