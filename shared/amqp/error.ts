@@ -103,6 +103,11 @@ export function mismatchedSettingOf({ cause }: AmqpError): string | null {
   return /inequivalent arg '([^']*)'/.exec(String(cause))?.[1] ?? null;
 }
 
+/** Whether the broker's host name did not resolve, so that nothing was dialled. */
+export function isUnresolved({ cause }: AmqpError): boolean {
+  return (cause as NodeJS.ErrnoException | undefined)?.syscall === 'getaddrinfo';
+}
+
 /** A broker's URL without credentials, for logs: `amqps://host:port/vhost`. */
 export function describeUrl(url: string): string {
   if (!URL.canParse(url)) return '(not an address)';

@@ -24,7 +24,7 @@ import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { BrokerAddresses } from './addresses';
 import { Authorities } from './authorities';
 import { AmqpConnection, closedHere } from './connection';
-import { AmqpError, amqpErrorOf, describeUrl } from './error';
+import { AmqpError, amqpErrorOf, describeUrl, isUnresolved } from './error';
 import { LinkTrouble } from './link-trouble';
 import { isConnectionLimit } from './refusal';
 import { AmqpSession, pause } from './session';
@@ -238,10 +238,14 @@ export class AmqpLink<Ready> implements Anchor {
    * at which a node finds the one broker that is back.
    */
   private retryDelayMs(): number {
-    const { brokers, anchor = null, retry = RETRY } = this.options;
-    const addresses = anchor === null ? brokers.count : 1;
-    const isRoundOver = this.failures % addresses === 0;
-    return retryDelayMs(retry, isRoundOver ? this.failures / addresses : 1, Math.random());
+    const { rounds } = this;
+    return retryDelayMs(this.options.retry ?? RETRY, Number.isInteger(rounds) ? rounds : 1, Math.random());
+  }
+
+  /** Failed rounds through the list; a fraction while addresses are left in this round. */
+  private get rounds(): number {
+    const { brokers, anchor = null } = this.options;
+    return this.failures / (anchor === null ? brokers.count : 1);
   }
 
   /** Resolves with the reason why the session ended; never rejects. */
@@ -374,8 +378,10 @@ export class AmqpLink<Ready> implements Anchor {
 
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
     const trouble = `${phase} ${error.code}`;
-    const level = trouble === this.trouble ? 'debug' : 'warn';
-    this.trouble = trouble;
+    // The list may name brokers that are not deployed, as in compose.yaml.
+    const isSkipped = isUnresolved(error) && !Number.isInteger(this.rounds);
+    const level = isSkipped || trouble === this.trouble ? 'debug' : 'warn';
+    if (!isSkipped) this.trouble = trouble;
     if (error.code !== 'closed') {
       this.reasons.recordFailure(url, { text: error.message, wasConnected: phase !== 'connecting' });
       this.tellTrouble(this.reasons.text);

@@ -2,6 +2,7 @@
  * The session loop against servers that are no brokers: whatever they do, the loop goes on, closes
  * in time, and nothing escapes.
  */
+import dns from 'node:dns';
 import { createServer, type Server, type Socket } from 'node:net';
 import { BrokerAddresses } from '#amqp/addresses';
 import { AmqpError } from '#amqp/error';
@@ -152,6 +153,31 @@ it('the addresses are tried in turn', async () => {
     link.start();
   });
   expect(seen).toEqual([url, 'amqp://127.0.0.1:1', 'http://127.0.0.1', url]);
+});
+
+it.each<[string, string[], string[]]>([
+  ['is passed over while another address is left', ['absent', '127.0.0.1'], ['debug', 'warn', 'debug', 'debug']],
+  ['is warned of when it ends the round', ['absent', 'absent-too'], ['debug', 'warn', 'debug', 'debug']],
+  ['is warned of when it is the only one', ['absent'], ['warn', 'debug', 'debug', 'debug']],
+])('a name that does not resolve %s', async (_, hosts, expected) => {
+  const { port } = new URL(await listen((socket) => socket.destroy()));
+  const unknown = Object.assign(new Error('getaddrinfo ENOTFOUND'), { code: 'ENOTFOUND', syscall: 'getaddrinfo' });
+  const lookup = jest.spyOn(dns, 'lookup').mockImplementation((...args: unknown[]) => {
+    setImmediate(args.at(-1) as (error: Error) => void, unknown);
+  });
+  const levels: string[] = [];
+  await new Promise<void>((enough) => {
+    const brokers = new BrokerAddresses(hosts.map((host) => `amqp://${host}:${port}`));
+    const link = new AmqpLink<void>(
+      { ...FAST, connectTimeoutMs: 5000, brokers },
+      roleOf(({ level }) => {
+        if (levels.push(level) === expected.length) void link.close().then(enough);
+      }),
+    );
+    link.start();
+  });
+  lookup.mockRestore();
+  expect(levels).toEqual(expected);
 });
 
 it('the backoff grows with the rounds, not with the addresses that nobody has', async () => {
