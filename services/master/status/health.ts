@@ -153,7 +153,10 @@ function unsurvivableLosses({ committedVoters: voters, members, nodes: names }: 
   return { disks, of: voters, detail };
 }
 
-function warningsOf({ identity, outline, isUseless }: MasterView, settings: MasterSettings): readonly string[] {
+function warningsOf(
+  { identity, outline, isUseless, members }: MasterView,
+  settings: MasterSettings,
+): readonly string[] {
   const warnings = settings.quorumAppend ? [] : [WITHOUT_QUORUM];
   if (isUseless) warnings.push(USELESS);
   const hasLog = outline.newestConfiguration().members !== null;
@@ -162,9 +165,11 @@ function warningsOf({ identity, outline, isUseless }: MasterView, settings: Mast
     warnings.push(
       `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
-  if (hasLog && settings.logId === 'auto' && settings.openMembership)
+  // A master without its disk waits only for a majority of the nodes that its settings name.
+  const unnamed = members.filter((node) => !settings.secondaries.includes(node));
+  if (hasLog && settings.logId === 'auto' && settings.openMembership && unnamed.length > 0)
     warnings.push(
-      `OPEN_MEMBERSHIP=true with LOG_ID=auto: the nodes that hold this log are not all known; set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
+      `OPEN_MEMBERSHIP=true with LOG_ID=auto, and SECONDARIES does not name ${unnamed.join(', ')}: complete it or set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
   return warnings;
 }

@@ -84,11 +84,16 @@ it(
   'a node that the settings do not name joins an open log, gets all of it and becomes a voter',
   onCluster({ env: { OPEN_MEMBERSHIP: 'true' } }, async (cluster) => {
     const clients = await atWork(cluster);
+    expect(await cluster.master.health()).not.toHaveProperty('warning');
     const joined = await cluster.startSecondary(STRANGER);
     await clients.append('majority');
     await eventually('it is a voter', async () => {
       const member = (await membersOf(cluster.master)).find(({ id }) => id === STRANGER);
       expect(member).toMatchObject({ status: 'Healthy', voter: true });
+    });
+    expect(await cluster.master.health()).toMatchObject({
+      status: 'degraded',
+      warning: expect.stringContaining(`SECONDARIES does not name ${STRANGER}:`),
     });
     await clients.append(4);
     await clients.stop();
