@@ -12,7 +12,11 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 
 const [path = '/readyz'] = process.argv.slice(2);
-const { HTTP_PORT, HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key } = process.env;
+const { HTTP_PORT, HTTP_TLS_CERT_FILE, HTTP_TLS_KEY_FILE, HTTP_TLS_PEER_CERT_FILE, HTTP_TLS_PEER_KEY_FILE } =
+  process.env;
+const [cert, key] = HTTP_TLS_PEER_CERT_FILE
+  ? [HTTP_TLS_PEER_CERT_FILE, HTTP_TLS_PEER_KEY_FILE]
+  : [HTTP_TLS_CERT_FILE, HTTP_TLS_KEY_FILE];
 const ports = HTTP_PORT ? [HTTP_PORT] : ['8000', '8001'];
 
 /** The node is asked on loopback, where its certificate proves nothing. It knows its own as a client's. */

@@ -6,7 +6,8 @@
 
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import { encodingOf } from './credential-file';
+import { mayBeAccepted } from './certificate-trust';
+import { CredentialFile, encodingOf } from './credential-file';
 import { readNamedFile } from './file-error';
 import { pathField } from './setting-fields';
 import type { SettingFields, SettingRelation, SettingValues } from './settings';
@@ -17,6 +18,8 @@ export interface ServerCertificateFiles {
   readonly key: string;
   /** Authorities of the certificates that clients must show; null: they need none. */
   readonly clientCa: string | null;
+  /** With mutual TLS: what this node shows to other nodes, and the authorities of theirs. */
+  readonly peer?: CredentialFile<ServerCertificate>;
 }
 
 /** What these files hold, as `node:tls` takes it. */
@@ -31,10 +34,12 @@ const CERTIFICATE = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----[^-]+-----END
 /** Reads one certificate or more (PEM). */
 export function readCertificates(file: string): Buffer {
   const pem = readPem(file);
-  const certificates = pem.toString('latin1').match(CERTIFICATE) ?? [];
-  if (certificates.length === 0) throw new Error(`${file} has no certificate in PEM form`);
-  for (const certificate of certificates) checked(file, () => new X509Certificate(certificate));
+  if (checked(file, () => certificatesIn(pem)).length === 0) throw new Error(`${file} has no certificate in PEM form`);
   return pem;
+}
+
+function certificatesIn(pem: Buffer | undefined): readonly X509Certificate[] {
+  return (pem?.toString('latin1').match(CERTIFICATE) ?? []).map((text) => new X509Certificate(text));
 }
 
 /** Reads what a server needs, whose key must be that of its certificate. */
@@ -50,9 +55,9 @@ function readPem(file: string): Buffer {
   return pem;
 }
 
-function checked(what: string, check: () => unknown): void {
+function checked<Result>(what: string, check: () => Result): Result {
   try {
-    check();
+    return check();
   } catch (cause) {
     throw new Error(`${what} cannot be used: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   }
@@ -64,11 +69,19 @@ export function certificateFields() {
     HTTP_TLS_CERT_FILE: pathField(),
     HTTP_TLS_KEY_FILE: pathField(),
     HTTP_TLS_CLIENT_CA_FILE: pathField(),
+    HTTP_TLS_PEER_CERT_FILE: pathField(),
+    HTTP_TLS_PEER_KEY_FILE: pathField(),
+    HTTP_TLS_PEER_CA_FILE: pathField(),
     AMQP_CA_FILE: pathField(),
   } satisfies SettingFields;
 }
 
 type Values = SettingValues<ReturnType<typeof certificateFields>>;
+
+/** The variables of the HTTP server and of its calls to other nodes. */
+export const HTTP_TLS_VARIABLES = (Object.keys(certificateFields()) as (keyof Values)[]).filter((name) =>
+  name.startsWith('HTTP_'),
+);
 
 /** The files must hold what they are for. */
 export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof certificateFields>>[] = [
@@ -83,6 +96,17 @@ export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof c
     },
   },
   {
+    variable: 'HTTP_TLS_PEER_CERT_FILE',
+    needs: HTTP_TLS_VARIABLES,
+    fault: (of) => {
+      const { HTTP_TLS_PEER_CERT_FILE: cert, HTTP_TLS_PEER_KEY_FILE: key, HTTP_TLS_PEER_CA_FILE: ca } = of;
+      if (cert === null && key === null && ca === null) return null;
+      if (of.HTTP_TLS_CLIENT_CA_FILE === null) return 'and HTTP_TLS_PEER_CA_FILE need HTTP_TLS_CLIENT_CA_FILE';
+      if ((cert === null) !== (key === null)) return 'must be set together with HTTP_TLS_PEER_KEY_FILE';
+      return faultOf(() => serverCertificateFiles(of));
+    },
+  },
+  {
     variable: 'AMQP_CA_FILE',
     needs: [],
     fault: ({ AMQP_CA_FILE: file }) => (file === null ? null : faultOf(() => readCertificates(file))),
@@ -92,7 +116,29 @@ export const CERTIFICATE_RELATIONS: readonly SettingRelation<ReturnType<typeof c
 /** The files of the HTTP server; null: it speaks plain HTTP. */
 export function serverCertificateFiles(values: Values): ServerCertificateFiles | null {
   const { HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key, HTTP_TLS_CLIENT_CA_FILE: clientCa } = values;
-  return cert === null || key === null ? null : Object.freeze({ cert, key, clientCa });
+  if (cert === null || key === null) return null;
+  if (clientCa === null) return Object.freeze({ cert, key, clientCa });
+  const files = {
+    cert: values.HTTP_TLS_PEER_CERT_FILE ?? cert,
+    key: values.HTTP_TLS_PEER_KEY_FILE ?? key,
+    clientCa: values.HTTP_TLS_PEER_CA_FILE ?? clientCa,
+  };
+  // During a renewal, certificate and key briefly do not match.
+  const peer = new CredentialFile(files.cert, () => readServerCertificate(files));
+  return Object.freeze({ cert, key, clientCa, peer });
+}
+
+/** Why this node could not call a node with the same settings; null: it could, or a file is unusable. */
+export function peerFault(values: Values): string | null {
+  if (CERTIFICATE_RELATIONS.some(({ fault }) => fault(values) !== null)) return null;
+  const files = serverCertificateFiles(values);
+  if (files?.peer === undefined) return null;
+  const [server, client] = [readServerCertificate(files), files.peer.current()];
+  if (!mayBeAccepted(certificatesIn(client.cert), { authorities: certificatesIn(server.ca), purpose: 'clientAuth' }))
+    return `needs a client certificate, but ${files.peer.file} does not allow clientAuth or has no chain to a root CA in ${files.clientCa}: set HTTP_TLS_PEER_CERT_FILE and HTTP_TLS_PEER_KEY_FILE to one that the master accepts`;
+  if (!mayBeAccepted(certificatesIn(server.cert), { authorities: certificatesIn(client.ca), purpose: 'serverAuth' }))
+    return `needs to trust the other nodes, but ${files.cert} does not allow serverAuth or has no chain to a trusted root CA: set HTTP_TLS_PEER_CA_FILE to the CAs of the nodes`;
+  return null;
 }
 
 function faultOf(read: () => unknown): string | null {

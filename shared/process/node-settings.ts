@@ -8,6 +8,8 @@ import { type AccessToken, accessTokens, TOKEN_RELATIONS, tokenFields } from './
 import {
   CERTIFICATE_RELATIONS,
   certificateFields,
+  HTTP_TLS_VARIABLES,
+  peerFault,
   type ServerCertificateFiles,
   serverCertificateFiles,
 } from './certificate-files';
@@ -212,6 +214,14 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
 export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFields>>[] = [
   ...TOKEN_RELATIONS,
   ...CERTIFICATE_RELATIONS,
+  {
+    variable: 'FORWARD_TO_MASTER',
+    needs: ['PEER_URLS', ...HTTP_TLS_VARIABLES],
+    fault: (of) => {
+      const hasPlainPeer = Object.values(of.PEER_URLS).some((url) => url.startsWith('http:'));
+      return of.FORWARD_TO_MASTER && !hasPlainPeer ? peerFault(of) : null;
+    },
+  },
 ];
 
 type NodeValues = SettingValues<ReturnType<typeof nodeFields>>;

@@ -27,14 +27,17 @@ export class Certificates {
     return files;
   }
 
-  /** A certificate of the authority, for this machine. */
-  issue(name: string, authority: CertificateFiles): CertificateFiles {
+  /** A certificate of the authority, for this machine; null: self-signed. `extensions` are lines of openssl.cnf. */
+  issue(name: string, authority: CertificateFiles | null, extensions = ''): CertificateFiles {
     const files = this.filesOf(name);
     const request = join(this.folder, `${name}.csr`);
     const names = join(this.folder, 'names');
-    writeFileSync(names, 'subjectAltName=DNS:localhost,IP:127.0.0.1\n');
+    writeFileSync(names, `subjectAltName=DNS:localhost,IP:127.0.0.1\n${extensions}\n`);
     openssl('req', ...KEY, '-keyout', files.key, '-out', request, '-subj', `/CN=${name}`);
-    const signer = ['-CA', authority.cert, '-CAkey', authority.key, '-CAcreateserial'];
+    const signer =
+      authority === null
+        ? ['-signkey', files.key]
+        : ['-CA', authority.cert, '-CAkey', authority.key, '-CAcreateserial'];
     openssl('x509', '-req', '-in', request, '-out', files.cert, '-days', '2', '-extfile', names, ...signer);
     return files;
   }

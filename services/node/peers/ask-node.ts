@@ -2,9 +2,8 @@
  * Sends a request to another node of the log. There is no limit of time for the answer, since an append
  * may wait for an hour.
  *
- * Where nodes take only clients with a certificate (HTTP_TLS_CLIENT_CA_FILE), this one shows its own. The
- * authorities that signed it have signed those of the others too, so they are the ones to trust. Without,
- * the authorities are those that Node.js knows.
+ * Where nodes take only clients with a certificate (HTTP_TLS_CLIENT_CA_FILE), this one shows its peer
+ * certificate and trusts its peer authorities. Without, the authorities are those that Node.js knows.
  */
 
 import {
@@ -16,8 +15,7 @@ import {
 } from 'node:http';
 import { request as askByHttps, Agent as HttpsAgent } from 'node:https';
 import type { Readable } from 'node:stream';
-import { readServerCertificate, type ServerCertificate, type ServerCertificateFiles } from '#process/certificate-files';
-import { CredentialFile } from '#process/credential-file';
+import type { ServerCertificateFiles } from '#process/certificate-files';
 
 /** A host that takes no connection is given up then. */
 const CONNECT_MS_MAX = 2_000;
@@ -62,18 +60,13 @@ export class Unanswered extends Error {
  */
 export function askNodesWith(certificate: ServerCertificateFiles | null, { reusesConnections = false } = {}): AskNode {
   const agents = reusesConnections ? { http: new HttpAgent(POOL), https: new HttpsAgent(POOL) } : null;
-  let files: CredentialFile<ServerCertificate> | undefined;
-  // During a renewal, certificate and key briefly do not match.
-  const own = (): Partial<ServerCertificate> => {
-    if (certificate === null || certificate.clientCa === null) return {};
-    files ??= new CredentialFile(certificate.cert, () => readServerCertificate(certificate));
-    return files.current();
-  };
   return (url, { method = 'GET', headers, body, signal }) => {
     const isSecure = url.startsWith('https:');
     const options = { method, headers: { ...headers }, agent: agents?.[isSecure ? 'https' : 'http'] ?? false, signal };
     return new Promise((resolve, reject) => {
-      const outgoing = isSecure ? askByHttps(url, { ...options, ...own() }) : askByHttp(url, options);
+      const outgoing = isSecure
+        ? askByHttps(url, { ...options, ...certificate?.peer?.current() })
+        : askByHttp(url, options);
       let isConnected = false;
       const timer = setTimeout(() => outgoing.destroy(new Error('it does not accept connections')), CONNECT_MS_MAX);
       const send = (): void => {

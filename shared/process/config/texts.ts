@@ -53,6 +53,15 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   HTTP_TLS_CLIENT_CA_FILE: {
     does: 'Requires a client certificate from one of these CAs (mutual TLS), even for probes.',
   },
+  HTTP_TLS_PEER_CERT_FILE: {
+    does: 'With mutual TLS, the client certificate chain for calls to other nodes. Reloaded when it changes.',
+    unset: '`HTTP_TLS_CERT_FILE`',
+  },
+  HTTP_TLS_PEER_KEY_FILE: { does: 'Private key of that certificate.', unset: '`HTTP_TLS_KEY_FILE`' },
+  HTTP_TLS_PEER_CA_FILE: {
+    does: 'With mutual TLS, the CAs of the server certificates of other nodes.',
+    unset: '`HTTP_TLS_CLIENT_CA_FILE`',
+  },
   AMQP_CA_FILE: {
     does: 'CA certificates for `amqps://`.',
     unset: 'the CAs of Node.js',
