@@ -13,7 +13,7 @@ export function labelsIn(query: string): readonly string[] {
   const selected = [...query.matchAll(/\{([^}]*)\}/g)].flatMap(([, inner = '']) =>
     [...inner.matchAll(/(\w+)\s*(?:=~|!~|!=|=)/g)].map(([, label = '']) => label),
   );
-  const grouped = [...query.matchAll(/\b(?:by|on|without)\s*\(([^)]*)\)/g)].flatMap(([, inner = '']) =>
+  const grouped = [...query.matchAll(/\b(?:by|on|without)\s*\(([^)]+)\)/g)].flatMap(([, inner = '']) =>
     inner.split(/\s*,\s*/),
   );
   return [...new Set([...selected, ...grouped])];

@@ -45,10 +45,8 @@ test.each(QUERIES)('%s: %s', async (_, query) => {
   const exported = [...parseMetrics(await page.text()).keys()];
   const metrics = metricsIn(query);
   expect(metrics).not.toEqual([]);
-  for (const metric of metrics) {
-    expect(exported).toContain(metric);
-    expect(labelsOf(metric)).toEqual(expect.arrayContaining([...labelsIn(query)]));
-  }
+  expect(exported).toEqual(expect.arrayContaining([...metrics]));
+  expect(metrics.flatMap(labelsOf)).toEqual(expect.arrayContaining([...labelsIn(query)]));
 });
 
 test('the variables are read from a metric that every node has', () => {
@@ -58,7 +56,7 @@ test('the variables are read from a metric that every node has', () => {
 
 test.each(DASHBOARD.panels.filter(({ type }) => type === 'stat'))('$title is red for a dead log', (panel) => {
   const red = expect.objectContaining({ color: 'red' });
-  const [, fallback] = / or vector\((0|NaN)\)$/.exec(panel.targets?.[0]?.expr ?? '') ?? [];
+  const [, fallback] = / or (?:on\(\) )?vector\((0|NaN)\)$/.exec(panel.targets?.[0]?.expr ?? '') ?? [];
   expect(fallback).toBeDefined();
   const options = expect.objectContaining(fallback === '0' ? { 0: red } : { match: 'null+nan', result: red });
   expect(panel).toMatchObject({

@@ -1,6 +1,7 @@
 /** The alerts: what they name exists, and they fire when they should. */
 import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { METRICS } from '#node/metrics/catalogue';
 import { metricsIn } from '#tests/support/queries';
@@ -65,3 +66,48 @@ withPromtool.each([
   const { status, stdout, stderr } = promtool(...given);
   expect({ status, said: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, said: '' });
 });
+
+const COLOURS = {
+  Healthy: 'green',
+  Unknown: 'orange',
+  Suspected: 'orange',
+  Unhealthy: 'red',
+  Foreign: 'red',
+  Differs: 'red',
+};
+
+withPromtool.each(['stat', 'state-timeline'])(
+  'the dashboard’s %s shows each member in the colour of its status',
+  (type) => {
+    const { panels } = JSON.parse(read('ops/grafana/replicated-log.json'));
+    const panel = panels.find((each) => each.type === type && each.title.startsWith('Members'));
+    const shown = Object.entries<{ text: string; color: string }>(panel.fieldConfig.defaults.mappings[0].options);
+    const statuses = Object.keys(COLOURS);
+    expect(Object.fromEntries(shown.map(([, { text, color }]) => [text, color]))).toMatchObject(COLOURS);
+
+    // Each member is named after its status.
+    const members = statuses.flatMap((member) =>
+      statuses.map((status) => ({
+        series: `rlog_member_status{log="rlog",member="${member}",status="${status}"}`,
+        values: status === member ? '1' : '0',
+      })),
+    );
+    const master = { series: 'rlog_is_master{log="rlog"}', values: '1' };
+    const expr = panel.targets[0].expr.replaceAll('$log', 'rlog');
+    const gives = (series: readonly object[], samples: readonly object[]) => ({
+      input_series: series,
+      promql_expr_test: [{ expr, eval_time: '0m', exp_samples: samples }],
+    });
+    const samples = shown
+      .filter(([, { text }]) => text in COLOURS)
+      .map(([value, { text }]) => ({ labels: `{member="${text}"}`, value: Number(value) }));
+    // A master without members is no fault, so its tile must not say "no data".
+    const alone = type === 'stat' ? [{ labels: '{}', value: 0 }] : [];
+    const folder = mkdtempSync(join(tmpdir(), 'rlog-dashboard-'));
+    const file = join(folder, 'test.json');
+    writeFileSync(file, JSON.stringify({ tests: [gives([master, ...members], samples), gives([master], alone)] }));
+    const { status, stdout, stderr } = promtool('test', 'rules', file);
+    rmSync(folder, { recursive: true });
+    expect({ status, said: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, said: '' });
+  },
+);
