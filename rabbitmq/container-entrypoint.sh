@@ -1,10 +1,11 @@
-#!/bin/sh
+#!/usr/bin/env bash
 # Prepares what RabbitMQ reads at its start from what the container's environment says, then goes on as the public image does.
 #
 #   RLOG_PASSWORD, RLOG_MONITOR_PASSWORD, RLOG_ADMIN_PASSWORD   of the users in definitions.json; unset: those written there
 #   RLOG_ERLANG_COOKIE                                          the secret that the brokers of a cluster share
 #   RLOG_PEERS                                                  hosts of all brokers, this one among them; the first founds the cluster
 #   RLOG_MEMORY_MIB                                             the container's memory limit
+#   RLOG_LOG_LEVEL                                              of the broker's log, unfiltered; unset: unexpected warnings and errors
 #
 # RabbitMQ stores salted hashes, never passwords; Erlang makes them, because it is there in every RabbitMQ image.
 set -eu
@@ -76,7 +77,26 @@ peers() {
 {
   if [ -n "${RLOG_MEMORY_MIB:-}" ]; then echo "total_memory_available_override_value = ${RLOG_MEMORY_MIB}MiB"; fi
   if [ -n "${RLOG_PEERS:-}" ]; then peers; fi
+  if [ -n "${RLOG_LOG_LEVEL:-}" ]; then echo "log.console.level = $RLOG_LOG_LEVEL"; fi
 } >/etc/rabbitmq/conf.d/70-environment.conf
+
+# Drops the warnings and errors that a healthy log causes. RabbitMQ filters only by category, which would hide real ones too.
+drop_expected() {
+  # The nodes wait for each other's queues, exchanges and locks by asking for them, and report the outcome themselves.
+  local expected="(not_found|resource_locked): [^']*'rlog(-equal)?\.(control|entries|replies)" dropped=none line reason message
+  expected+='|Feature .management_metrics_collection. is deprecated'
+  # On a broker with data this one means that it had crashed.
+  if is_new; then expected+='|rebuilding indices from scratch'; fi
+  # Time, level and process: the same on each line of one message.
+  local header='[0-9:.+-]+ \[[a-z]+\] <[0-9.]+>'
+  while IFS= read -r line || [ -n "$line" ]; do
+    if [[ $line == *'Channel error on connection'*: ]] && IFS= read -r reason; then line+=$'\n'$reason; fi
+    if [[ $line =~ $header ]]; then message=${BASH_REMATCH[0]}; else message=$line; fi
+    if [[ $line =~ $expected ]]; then dropped=$message; fi
+    if [ "$message" != "$dropped" ]; then printf '%s\n' "$line"; fi
+  done
+}
+if [ "${1:-}" = rabbitmq-server ] && [ -z "${RLOG_LOG_LEVEL:-}" ]; then exec > >(drop_expected); fi
 
 # The server runs as this user, which the public entry point changes to.
 if [ "$(id -u)" = 0 ]; then chown -R rabbitmq:rabbitmq "$data" /etc/rabbitmq/conf.d/70-environment.conf; fi
