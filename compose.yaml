@@ -17,6 +17,10 @@
 # `.env` (docs/operations/containers.md). Passwords become part of URLs: letters, digits, `-` and `_`.
 name: replicated-log
 
+# With an explicit ndots, Docker answers at once that a service of another profile does not exist. Otherwise it asks the host's
+# DNS server, which can take 10 s. A bare host name in AMQP_URL needs that server, so AMQP_URL turns this into an unknown option.
+x-dns: &dns ['n${AMQP_URL:+o-}dots:0']
+
 x-broker: &broker
   image: ${RLOG_BROKER_IMAGE:-replicated-log-rabbitmq:local}
   pull_policy: never
@@ -27,6 +31,7 @@ x-broker: &broker
     RLOG_ERLANG_COOKIE: ${RLOG_ERLANG_COOKIE:-replicated-log}
     RLOG_PEERS: rabbitmq rabbitmq-2 rabbitmq-3
     RLOG_MEMORY_MIB: ${BROKER_MEMORY_MIB:-1024}
+    RLOG_LOG_LEVEL: ${BROKER_LOG_LEVEL:-}
   restart: unless-stopped
   # RabbitMQ needs a moment to write down what it has in memory.
   stop_grace_period: 30s
@@ -35,6 +40,7 @@ x-broker: &broker
   pids_limit: 1024
   security_opt: [no-new-privileges:true]
   networks: [log]
+  dns_opt: *dns
   healthcheck: &broker-health
     test: [CMD, container-healthcheck.sh]
     interval: 3s
@@ -65,6 +71,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: [no-new-privileges:true]
   networks: [log]
+  dns_opt: *dns
   healthcheck: &node-health
     test: [CMD, node, docker-healthcheck.js]
     interval: 3s
@@ -102,8 +109,9 @@ x-node-environment: &node-environment
   AMQP_HEARTBEAT_S: ${AMQP_HEARTBEAT_S:-5}
   SECONDARIES: ${SECONDARIES:-secondary-1,secondary-2}
   # Whoever has the broker's password may join: `--profile more` is enough to add a secondary. With LOG_ID=auto /health is
-  # `degraded` because of it, and names the id to set.
+  # `degraded` once a node has joined that SECONDARIES does not name.
   OPEN_MEMBERSHIP: ${OPEN_MEMBERSHIP:-true}
+  LOG_STORE: ${LOG_STORE:-disk}
   LOG_FORMAT: ${LOG_FORMAT:-3}
   QUORUM_APPEND: ${QUORUM_APPEND:-true}
   DEFAULT_W: ${DEFAULT_W:-all}
@@ -114,6 +122,7 @@ x-node-environment: &node-environment
   COMMITTED_STREAM: ${COMMITTED_STREAM:-false}
   # PUT /faults, for demonstrations and tests.
   FAULT_INJECTION: ${FAULT_INJECTION:-false}
+  FAIL_RATE: ${FAIL_RATE:-0}
 
 x-equal-environment: &equal-environment
   <<: *node-environment

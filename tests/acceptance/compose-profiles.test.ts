@@ -3,6 +3,9 @@
  * of which each is killed in turn.
  */
 
+import { chmodSync, readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Certificates, testWithCertificates } from '../support/certificates';
 import { ComposeProject, onProject, type Queue } from '../support/compose/project';
 import { eventually } from '../support/eventually';
 import { AppendLoad } from '../support/http/append-load';
@@ -184,6 +187,74 @@ async function untilThreeReplicas(project: ComposeProject): Promise<void> {
   );
 }
 
+describe('settings from the environment', () => {
+  let project: ComposeProject;
+
+  beforeAll(async () => {
+    project = await ComposeProject.prepare([], { LOG_STORE: 'memory', FAIL_RATE: '0.5', BROKER_LOG_LEVEL: 'info' });
+    await project.up();
+  });
+  afterAll(() => project.end());
+
+  it('LOG_STORE and FAIL_RATE reach the nodes', async () => {
+    const texts = ['one', 'two', 'three', 'four'];
+    for (const message of texts) expect((await project.node('master').post({ message })).status).toBe(201);
+    for (const node of NODES) {
+      expect(await project.node(node).messages()).toEqual(texts);
+      expect(await project.run(node, 'ls', '/data')).toBe('');
+    }
+    expect((await project.node('secondary-1').get('/faults')).json()).toMatchObject({ failRate: 0.5 });
+  });
+
+  it('BROKER_LOG_LEVEL=info shows all that the broker logs', async () => {
+    const lines = (await project.logs('rabbitmq')).join('\n');
+    expect(lines).toContain('accepting AMQP connection');
+    expect(lines).toContain("no exchange 'rlog.entries'");
+  });
+
+  it.each([
+    ['', 'ndots:0'],
+    ['amqp://broker', 'no-dots:0'],
+  ])('AMQP_URL=%s gives the resolver option %s', async (url, option) => {
+    const { services } = JSON.parse(await project.compose(['config', '--format', 'json'], { AMQP_URL: url }));
+    expect(services['secondary-1'].dns_opt).toEqual([option]);
+  });
+});
+
+testWithCertificates('with separate CAs for servers and clients, nodes are healthy and forward', async () => {
+  const made = new Certificates();
+  const [servers, clients] = [made.authority('servers'), made.authority('clients')];
+  const own = made.issue('own', servers, 'extendedKeyUsage=serverAuth\nsubjectAltName=DNS:master,DNS:localhost');
+  const peer = made.issue('peer', clients, 'extendedKeyUsage=clientAuth');
+  const environment = {
+    FORWARD_TO_MASTER: 'true',
+    PEER_URLS: 'master=https://master:8000',
+    HTTP_TLS_CERT_FILE: own.cert,
+    HTTP_TLS_KEY_FILE: own.key,
+    HTTP_TLS_CLIENT_CA_FILE: clients.cert,
+    HTTP_TLS_PEER_CERT_FILE: peer.cert,
+    HTTP_TLS_PEER_KEY_FILE: peer.key,
+    HTTP_TLS_PEER_CA_FILE: servers.cert,
+  };
+  const override = join(made.folder, 'compose.json');
+  const service = { environment, volumes: [`${made.folder}:${made.folder}:ro`] };
+  writeFileSync(override, JSON.stringify({ services: Object.fromEntries(NODES.map((node) => [node, service])) }));
+  for (const file of ['.', ...readdirSync(made.folder)]) chmodSync(join(made.folder, file), 0o755);
+  const project = await ComposeProject.prepare([], { COMPOSE_FILE: `compose.yaml:${override}` });
+  const append = `
+    const [cert, key, ca] = process.argv.slice(1).map((file) => fs.readFileSync(file));
+    const options = { method: 'POST', headers: { 'content-type': 'application/json' }, cert, key, ca };
+    https.request('https://localhost:8001/messages', options, (answer) => console.log(answer.resume().statusCode))
+      .end('{"message":"forwarded"}');`;
+  try {
+    await project.up();
+    expect(await project.run('secondary-1', 'node', '-e', append, peer.cert, peer.key, servers.cert)).toBe('201');
+  } finally {
+    await project.end();
+    made.remove();
+  }
+});
+
 describe('the profiles equal, more and standby', () => {
   let project: ComposeProject;
 
@@ -228,6 +299,9 @@ describe('the profiles equal, more and standby', () => {
         expect(answer.status).toBe(201);
         expect(answer.json().acks).toHaveLength(5);
         await project.agreed(...NODES, 'secondary-3', 'secondary-4');
+        // SECONDARIES does not name them, so a master without its disk would not wait for them.
+        const { status, warning, log } = await master.health<MasterHealth & { warning?: string }>();
+        expect([status, warning]).toEqual(['degraded', expect.stringContaining(`set LOG_ID=${log}`)]);
       },
     ),
   );

@@ -87,13 +87,25 @@ describe('docker compose up', () => {
       expect(answer.status).toBe(201);
       expect(answer.json()).toMatchObject({ seq: 1, acks: ['master', 'secondary-1', 'secondary-2'], w: 3 });
       for (const node of [master, first, second]) expect(await node.messages()).toEqual(['Hello']);
-      const { secondaries, status, log, warning } = await master.health<Health>();
-      // Open membership, and no id in LOG_ID yet: it says which one to set.
-      expect([status, warning]).toEqual(['degraded', expect.stringContaining(`set LOG_ID=${log}`)]);
+      const { secondaries, status, warning } = await master.health<Health>();
+      expect([status, warning]).toEqual(['ok', undefined]);
       const ports = [first, second].map(({ url }) => `http://localhost:${new URL(url).port}`);
       expect(secondaries.map(({ httpUrl }) => httpUrl)).toEqual(ports);
     }),
   );
+
+  it('logs no warning, and little of the broker', async () => {
+    expect(await project.warnings()).toEqual([]);
+    expect((await project.logs('rabbitmq')).length).toBeLessThan(40);
+  });
+
+  it('still logs the errors of the broker', async () => {
+    const connect = `require('amqplib').connect(process.env.AMQP_URL.split(',')[0])`;
+    const check = `.then((c) => c.createChannel()).then((c) => c.on('error', () => process.exit()).checkExchange('rlog.absent'))`;
+    await project.run('master', 'node', '-e', connect + check);
+    const look = async () => expect((await project.warnings()).join()).toContain("no exchange 'rlog.absent'");
+    await eventually('the broker logs the channel error', look);
+  });
 
   it('has rlog in the image, also at the paths of earlier releases', async () => {
     expect(await project.run('master', 'rlog', 'members')).toContain('secondary-2');

@@ -177,6 +177,16 @@ export class ComposeProject {
     await eventually(`the management API shows ${what} in the queue of ${member}`, look, START);
   }
 
+  /** The lines that these services have logged; without a name, those of all. */
+  async logs(...services: readonly Service[]): Promise<string[]> {
+    return (await this.compose(['logs', '--no-color', ...services])).split('\n');
+  }
+
+  /** The lines at the level of a warning or above, in the formats of pino, RabbitMQ and Node. */
+  async warnings(): Promise<string[]> {
+    return (await this.logs()).filter((line) => /"level":[4-6]0|\[(warning|error|critical)\]|Warning:/.test(line));
+  }
+
   /** What the containers said last, for a person who looks for the cause of a failure. */
   async describe(): Promise<string> {
     const state = await this.compose(['ps', '--all', '--format', 'table {{.Name}}\t{{.Status}}']);
