@@ -102,6 +102,7 @@ x-node-environment: &node-environment
   # After the first start set LOG_ID to the id that /health shows as `log`: then no volume that is lost lets another log begin.
   LOG_ID: ${LOG_ID:-auto}
   LOG_LEVEL: ${LOG_LEVEL:-info}
+  LOG_REPLICATION: ${LOG_REPLICATION:-true}
   WATCHED_CONSUMERS: ${WATCHED_CONSUMERS:-}
   # `true`: any node may lead. So each one has the settings of both roles; of a role that it does not have they are ignored.
   PROMOTABLE: ${PROMOTABLE:-false}
