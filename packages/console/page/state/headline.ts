@@ -32,10 +32,11 @@ const PREDICATES: Readonly<Record<NodeState, string | null>> = {
 /** Nodes in these states acknowledge nothing. */
 const ABSENT: readonly NodeState[] = ['Suspected', 'Unhealthy', 'unreachable', 'stopped'];
 
-export function headline({ closed, nodes, master }: ClusterView): Headline {
+export function headline({ closed, nodes, master, quorum }: ClusterView): Headline {
   if (closed !== null) {
     const { reason, missing, detail } = closed;
-    const isShort = reason === 'no-quorum' && missing.length > 0;
+    const lacksVoters = quorum?.ok === false && quorum.alive >= quorum.required;
+    const isShort = reason === 'no-quorum' && missing.length > 0 && !lacksVoters;
     const trouble = nodes.find(({ id }) => id === master)?.trouble ?? null;
     // A master without the broker hears no node, and they may all be up.
     if (isShort && trouble !== null) return { tone: 'bad', text: 'No appends accepted', reason: trouble };

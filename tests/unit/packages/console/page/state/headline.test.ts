@@ -25,6 +25,15 @@ test.each([
     'Too few nodes are up without secondary-1 and secondary-2. Reads still work.',
   ],
   [
+    'enough nodes are up, but with new stores',
+    {
+      quorum: { required: 2, alive: 2, ok: false },
+      closed: { reason: 'no-quorum', detail: 'Needs a force.', missing: ['secondary-2'] },
+    },
+    'No appends accepted',
+    'Needs a force.',
+  ],
+  [
     'the master has lost the broker, and hears nobody',
     {
       nodes: [masterView({ state: 'read-only', trouble: 'No session with the broker.' }), nodeView('secondary-1')],
