@@ -156,7 +156,10 @@ function strongestToken(environment: Environment): KnownToken | null {
   }
 }
 
-function certificateOf({ HTTP_TLS_CERT_FILE: cert, HTTP_TLS_KEY_FILE: key }: Environment) {
+/** The one that a node shows to the others. */
+function certificateOf(environment: Environment) {
+  const cert = environment.HTTP_TLS_PEER_CERT_FILE || environment.HTTP_TLS_CERT_FILE;
+  const key = environment.HTTP_TLS_PEER_KEY_FILE || environment.HTTP_TLS_KEY_FILE;
   return cert && key ? { cert, key } : null;
 }
 

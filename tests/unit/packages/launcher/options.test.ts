@@ -125,6 +125,13 @@ it.each([
   expect(faultsOf(['--delay', value])).toEqual({ '--delay': expect.stringContaining(fault) });
 });
 
+it('the launcher shows the nodes the certificate that they show each other', () => {
+  const server = { HTTP_TLS_CERT_FILE: 'server.pem', HTTP_TLS_KEY_FILE: 'server.key' };
+  const peer = { HTTP_TLS_PEER_CERT_FILE: 'client.pem', HTTP_TLS_PEER_KEY_FILE: 'client.key' };
+  expect(read([], server)?.certificate).toEqual({ cert: 'server.pem', key: 'server.key' });
+  expect(read([], { ...server, ...peer })?.certificate).toEqual({ cert: 'client.pem', key: 'client.key' });
+});
+
 it('--delay takes a unit', () => {
   expect(readLauncherSettings(['--delay', 'secondary-2=1.5s'], {})?.delaysMs).toEqual(
     new Map([['secondary-2', 1_500]]),
