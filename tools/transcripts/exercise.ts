@@ -46,10 +46,16 @@ class Shell extends Terminal implements Actor {
     const curl = `curl -s${method === 'PUT' ? ' -X PUT' : ''} -H 'Content-Type: application/json' -d '${JSON.stringify(body)}'`;
     const command = `${curl} localhost:${new URL(node.url).port}${path} -w ' %{http_code} %{time_total}s\\n'`;
     signal.throwIfAborted();
-    if (isBackground) this.show(`${command} &`, '');
-    const output = await run(this.place, command);
-    if (isBackground) this.say('the append in the background returns');
-    this.show(isBackground ? null : command, output);
+    const running = run(this.place, command);
+    if (isBackground) {
+      this.show(`${command} &`, '');
+      const stored = `until curl -s localhost:8000/messages | grep -q ${'message' in body && body.message}; do sleep 0.1; done`;
+      // Shown before it has run, because the step continues meanwhile.
+      this.show(stored, '');
+      await run(this.place, stored);
+    }
+    const output = await running;
+    this.show(isBackground ? 'wait $!' : command, output);
     const [, json = '', status, seconds] = /^(.*) (\d+) ([\d.]+)s$/.exec(output) ?? [];
     return { status: Number(status), elapsedMs: Number(seconds) * 1_000, body: JSON.parse(json) };
   }

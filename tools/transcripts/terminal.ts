@@ -145,9 +145,8 @@ export class Terminal {
     this.show(command, await run(this.place, command + end));
   }
 
-  /** @param command null: the output is of a command in the background */
-  show(command: string | null, output: string): void {
-    this.lines.push(...(command === null ? [] : [`$ ${command}`]), output, '');
+  show(command: string, output: string): void {
+    this.lines.push(`$ ${command}`, output, '');
   }
 
   say(comment: string): void {
