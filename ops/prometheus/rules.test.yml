@@ -118,7 +118,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, log: orders }
             exp_annotations:
-              summary: Too few nodes of the log orders are alive, so appends are refused.
+              summary: Too few voters of the log orders are up, so appends are refused.
               runbook: docs/operations/monitoring.md#no-quorum
 
   - name: an entry stays uncommitted

@@ -36,7 +36,7 @@ groups:
         for: 15s
         labels: { severity: page }
         annotations:
-          summary: Too few nodes of the log {{ $labels.log }} are alive, so appends are refused.
+          summary: Too few voters of the log {{ $labels.log }} are up, so appends are refused.
           runbook: docs/operations/monitoring.md#no-quorum
 
       - alert: RlogExposed
