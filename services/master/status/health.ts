@@ -165,8 +165,8 @@ function warningsOf(
     warnings.push(
       `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
-  // A master without its disk waits only for a majority of the nodes that its settings name.
-  const unnamed = members.filter((node) => !settings.secondaries.includes(node));
+  // A master without its disk waits only for a majority of the nodes that its settings name. They omit the founder.
+  const unnamed = members.filter((node) => !settings.secondaries.includes(node) && node !== outline.founder?.node);
   if (hasLog && settings.logId === 'auto' && settings.openMembership && unnamed.length > 0)
     warnings.push(
       `OPEN_MEMBERSHIP=true with LOG_ID=auto, and SECONDARIES does not name ${unnamed.join(', ')}: complete it or set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,

@@ -167,3 +167,20 @@ it(
   }),
   TEST_MS,
 );
+
+it(
+  'with open membership, a successor does not warn that SECONDARIES omits the founder',
+  onCluster(
+    { env: { OPEN_MEMBERSHIP: 'true', PROMOTABLE: 'true', SECONDARIES: 'secondary-1,secondary-2' } },
+    async (cluster) => {
+      const master = await cluster.start();
+      await cluster.untilAllVote();
+      const headers = { 'Content-Type': 'application/json' };
+      await master.ask({ method: 'POST', path: '/members/transfer', headers, body: '{"to":"secondary-1"}' });
+      await eventually('the successor is well', async () => {
+        expect(await cluster.node('secondary-1').health()).toMatchObject({ role: 'master', status: 'ok' });
+      });
+    },
+  ),
+  TEST_MS,
+);
