@@ -246,6 +246,9 @@ export class MasterMachine {
     // If the reign's configuration is durable, the new session has declared the exchange.
     this.state.declaration.recordSession(event.freshBroker, this.state.reigning?.isFounded === true);
     this.elections.recordLock(step.now);
+    // Only a claim that is made under this lock lets the reign readmit members (members/readmission.ts).
+    const { claiming, settings } = this.state;
+    if (claiming !== null && settings.inMemory && settings.promotable !== true) this.state.becomeStandby();
     this.resume(event.reign, step);
   }
 
@@ -413,7 +416,7 @@ export class MasterMachine {
       this.leading.tickReign(reigning, step);
       const isCommitted = reigning.open && reigning.commitIndex >= this.state.log.durableIndex;
       // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
-      const keepsLock = isCommitted || this.view.hasVoters || this.view.lostVoters.isReadmitting;
+      const keepsLock = isCommitted || this.view.hasVoters || this.view.canReadmit;
       this.elections.yieldLock(keepsLock ? null : reigning.commitIndex, random, step);
     }
   }

@@ -33,13 +33,16 @@ export function refused(problem: Refusal, detail: string, { quorum, missing }: S
  * @param nodes number of all nodes, n
  * @param trouble why this master itself has no session with the broker; undefined: it has one
  */
-export function noQuorum(situation: Situation, nodes: number, trouble?: string): Refused {
+export function noQuorum(situation: Situation, nodes: number, trouble?: string, lost?: LostVoters): Refused {
   const { quorum, missing } = situation;
   const detail =
     `An append needs a majority, ${quorum.required} of ${nodes} nodes, and ${quorum.alive} ` +
     `${quorum.alive === 1 ? 'is' : 'are'} alive. Missing: ${missing.map(describe).join(', ')}. ` +
     `Appends are accepted again as soon as enough of them are reachable.${trouble === undefined ? '' : ` This master has no stable connection to the broker: ${trouble}.`}`;
-  return refused('no-quorum', detail, situation);
+  const { obstacle = null } = lost ?? {};
+  const restarted =
+    obstacle === null ? '' : ` If they have restarted, ${FORCE}. They cannot be readmitted, because ${obstacle}.`;
+  return refused('no-quorum', detail + restarted, situation);
 }
 
 /** The voters whose nodes have come back with another store. */

@@ -168,12 +168,17 @@ export class MasterView extends ElectionView implements GateFacts {
     return { ...quorum, ok: quorum.ok && this.hasVoters && this.state.claiming?.lacksVoters !== true };
   }
 
+  /** Would in-memory voters that restart get their votes back without an operator? */
+  get canReadmit(): boolean {
+    const { reigning, readmission, settings } = this.state;
+    return settings.inMemory && reigning?.open === true && readmission.obstacle === null;
+  }
+
   get lostVoters(): LostVoters {
     const { reigning, claiming, membership, readmission, settings } = this.state;
     const nodes = claiming?.lostVoters ?? membership.lostVoters;
-    const obstacle = settings.inMemory ? readmission.obstacle : null;
-    const isReadmitting = settings.inMemory && reigning?.open === true && nodes.length > 0 && obstacle === null;
-    return { nodes, isReadmitting, obstacle };
+    const obstacle = settings.inMemory && reigning !== null ? readmission.obstacle : null;
+    return { nodes, isReadmitting: nodes.length > 0 && this.canReadmit, obstacle };
   }
 
   /** The master that reigns instead, as last heard; null: none. */
@@ -365,9 +370,9 @@ export class MasterView extends ElectionView implements GateFacts {
    * @param standbys the standby masters that are up
    */
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
-    const { head, commit, phaseName } = this;
+    const { head, commit, phaseName, canReadmit } = this;
     const refusal = phaseName === 'reigning' ? null : this.refusal(now);
-    return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys });
+    return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys, canReadmit });
   }
 
   /** Names of all nodes that matter to the log: this one, the members, and other voters. */

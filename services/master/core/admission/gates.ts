@@ -61,7 +61,8 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>
     refused(problem, detail, master.situation(now));
   const { phaseName, quorum } = master;
-  const withoutQuorum = () => noQuorum(master.situation(now), nodeCount(master.members.length), master.link.trouble);
+  const withoutQuorum = () =>
+    noQuorum(master.situation(now), nodeCount(master.members.length), master.link.trouble, master.lostVoters);
   if (master.isStopping) return refuse('shutting-down', 'This master is shutting down.');
   if (phaseName === 'standby') {
     const holder = master.reigningElsewhere?.node ?? 'Another process';

@@ -109,7 +109,7 @@ export class Candidacy {
 
   /** Are so many of the voters' stores lost that this claim cannot be won? */
   get lacksVoters(): boolean {
-    const { voters, lost } = this.election;
+    const { knownVoters: voters, lost } = this.election;
     const isPending = this.catchUp === null && !this.isForced && this.options.needsVotes;
     return isPending && lost.length > 0 && voters.length - lost.length < majority(voters.length);
   }
@@ -207,15 +207,21 @@ export class Candidacy {
 
   /** The missing condition, as words that follow "waiting for". */
   waitingFor(birth: BirthSituation): string {
+    const condition = this.conditionOf(birth);
+    if (!this.lacksVoters) return condition;
+    const lost = this.lostVoters.map(nodeLabel).join(', ');
+    return `${condition}, or else for an operator to force the log (rlog force), because these voters have a new store: ${lost}`;
+  }
+
+  private conditionOf(birth: BirthSituation): string {
     if (this.catchUp !== null) {
       const { node, last } = this.catchUp.source;
       return `the log of ${nodeLabel(node)}, which is ahead (index ${last.index} of epoch ${last.epoch}; here ${this.log.outline.lastIndex})`;
     }
     if (!this.isBlank && !this.isWhole) return this.wordOfALog(birth);
     const { votes, from } = this.election.missing;
-    const force = this.lacksVoters ? ', or else for an operator to force a new configuration (rlog force)' : '';
     if (from.length > 0)
-      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}${force}`;
+      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}`;
     if (!this.isBlank) return 'answers from its members';
     return this.wordOfALog(birth);
   }

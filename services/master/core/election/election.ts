@@ -38,6 +38,8 @@ export class Election {
   private readonly answers = new Map<string, Answer>();
   /** The store that each node has answered with. */
   private readonly stores = new Map<string, string>();
+  /** The voters that the last node with a configuration has reported. */
+  private reported: readonly Voter[] = [];
   private ahead: Refuser | null = null;
 
   /**
@@ -58,6 +60,7 @@ export class Election {
     const voter = { node: vote.node, store: vote.store };
     const last = endOf(vote);
     this.stores.set(vote.node, vote.store);
+    if (vote.voters.length > 0) this.reported = vote.voters;
     if (isSameEpoch(vote, this.claim))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
@@ -86,10 +89,15 @@ export class Election {
     return this.answers;
   }
 
+  /** The voters of the candidate's log, or else of the log that other nodes hold. */
+  get knownVoters(): readonly Voter[] {
+    return this.voters.length > 0 ? this.voters : this.reported;
+  }
+
   /** The voters whose node has another store now, the candidate's own included. */
   get lost(): readonly Voter[] {
     const storeOf = (node: string) => (node === this.self.node ? this.self.store : this.stores.get(node));
-    return this.voters.filter(({ node, store }) => (storeOf(node) ?? store) !== store);
+    return this.knownVoters.filter(({ node, store }) => (storeOf(node) ?? store) !== store);
   }
 
   /**

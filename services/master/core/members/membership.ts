@@ -192,9 +192,9 @@ export class Membership {
 
   /**
    * What would be left if these nodes were lost now, disks included.
-   * @param log the seqs of this master, and the standbys that it hears
+   * @param log what the master knows beside its members
    */
-  whatIf(lost: readonly string[], log: Pick<Copies, 'head' | 'commit' | 'standbys'>): WhatIf {
+  whatIf(lost: readonly string[], log: Pick<Copies, 'head' | 'commit' | 'standbys' | 'canReadmit'>): WhatIf {
     const { self, members, settings, nodes } = this;
     return whatIf(lost, {
       ...log,

@@ -3,7 +3,8 @@
  *
  * The master writes a configuration in which each new store takes the place of its node's former one.
  * A store in memory ends with its process and never votes again, so every majority of the old
- * configuration still shares a voter with every majority of the new one.
+ * configuration still shares a voter with every majority of the new one. That assumes one process for
+ * each node id: a replaced process that was only frozen can vote again (docs/guarantees.md#exceptions).
  *
  * The hazard is that the former stores elected another master before they ended, and no node remembers
  * it. Each master could then readmit one member and commit. Only the lock rules that out: a node with a

@@ -33,6 +33,8 @@ export interface Copies {
   readonly master: string;
   /** The standby masters that are up. Left out: none. */
   readonly standbys?: readonly string[];
+  /** The master gives restarted in-memory members their votes back. Left out: it does not. */
+  readonly canReadmit?: boolean;
   /** Number of voters of the configuration, also of those whose stores are lost. */
   readonly voters: number;
   /** Number of nodes: n. */
@@ -59,7 +61,7 @@ export interface WhatIf {
 }
 
 const NO_SUCCESSOR =
-  'No other node may lead: none has PROMOTABLE=true, and no standby is heard. Appends stop until a master is started.';
+  'No other node may lead: that takes a standby that is up, or PROMOTABLE=true on the master and another node. Appends stop until a master is started.';
 
 /** @param lost names of nodes; others than those in `copies` change nothing */
 export function whatIf(lost: readonly string[], log: Copies): WhatIf {
@@ -110,7 +112,10 @@ function reasons(
     `${voters.length} of ${log.voters} voters would be left, and an election or a commit needs ${majority(log.voters)}.`,
   ];
   const hasVoters = voters.length >= majority(log.voters);
-  if (!hasVoters) said.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
+  if (!hasVoters && successors === null && log.canReadmit)
+    said.push('Appends stop until enough of the lost nodes have restarted and are readmitted.');
+  else if (!hasVoters)
+    said.push('Without the lost disks the log stops until an operator forces it (POST /members/force).');
   else if (!canElect) said.push(NO_SUCCESSOR);
   else if (successors !== null)
     said.push(`A node that may lead has to take over: ${successors.map(nodeLabel).join(', ')}.`);

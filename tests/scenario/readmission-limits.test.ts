@@ -1,0 +1,80 @@
+/** In-memory logs with fixed roles: histories in which appends must resume, and what is said when they cannot. */
+import { SimCluster } from '../support/fakes/sim-cluster';
+
+const TWO = ['a', 'b'];
+const FOUR = ['a', 'b', 'c', 'd'];
+
+const refusalOf = (cluster: SimCluster) => cluster.masterMachine.view.refusal(cluster.now)?.detail ?? null;
+
+function started(secondaries: readonly string[], up = secondaries): SimCluster {
+  const cluster = new SimCluster({ inMemory: true, secondaries });
+  cluster.start('master', ...up);
+  cluster.run(8_000);
+  return cluster;
+}
+
+function stop(cluster: SimCluster, ...nodes: string[]): void {
+  cluster.kill(...nodes);
+  for (const node of nodes) cluster.wipe(node);
+}
+
+function start(cluster: SimCluster, ...nodes: string[]): void {
+  cluster.start(...nodes);
+  cluster.run(15_000);
+}
+
+test('a master that reconnected before its election readmits', () => {
+  const cluster = started(TWO, []);
+  cluster.broker.severNode('master');
+  cluster.run(3_000);
+  start(cluster, ...TWO);
+  expect(refusalOf(cluster)).toBeNull();
+  stop(cluster, ...TWO);
+  start(cluster, ...TWO);
+  expect(refusalOf(cluster)).toBeNull();
+});
+
+test('a master keeps its lock while voters are down and members without a vote are up', () => {
+  const cluster = started(TWO);
+  cluster.tellMaster('master', { type: 'remove', node: 'a', request: cluster.world.nextRequest() });
+  cluster.run(1_000);
+  stop(cluster, 'b');
+  cluster.tellMaster('master', { type: 'admit', node: 'a', request: cluster.world.nextRequest() });
+  cluster.run(15_000);
+  start(cluster, 'b');
+  expect(refusalOf(cluster)).toBeNull();
+});
+
+test('a voter that this master has never heard may be on disk, so the refusal asks for a force', () => {
+  const cluster = started(FOUR);
+  stop(cluster, 'master', 'd');
+  start(cluster, 'master');
+  stop(cluster, 'a', 'b');
+  start(cluster, 'a', 'b', 'd');
+  expect(refusalOf(cluster)).toMatch(/not every voter is known to have LOG_STORE=memory.*rlog force/);
+});
+
+test('a master that cannot readmit does not promise that a restart ends the refusal', () => {
+  const cluster = started(TWO);
+  cluster.broker.severNode('master');
+  cluster.run(3_000);
+  stop(cluster, ...TWO);
+  cluster.run(10_000);
+  expect(refusalOf(cluster)).toMatch(/force/);
+});
+
+test('what-if asks for no force where restarted secondaries are readmitted', () => {
+  const cluster = started(TWO);
+  expect(cluster.masterMachine.view.whatIf(cluster.now, TWO)).toMatchObject({
+    writable: false,
+    why: expect.stringMatching(/^(?!.*forces).*readmitted/),
+  });
+});
+
+test('a master that has restarted with a secondary reports no quorum, and asks for a force', () => {
+  const cluster = started(TWO);
+  stop(cluster, 'master', 'a');
+  start(cluster, 'master', 'a');
+  const { ok } = cluster.masterMachine.view.commitQuorum;
+  expect({ ok, detail: refusalOf(cluster) }).toEqual({ ok: false, detail: expect.stringMatching(/force/) });
+});
