@@ -339,7 +339,7 @@ export const PROBLEM_KINDS = {
   recovering: {
     name: 'recovering',
     status: 503,
-    title: 'The master is starting',
+    title: 'The master is starting or recovering',
     meaning: 'The master is being elected, or is catching up.',
     stored: AS_SAID,
     remedy: 'Retry after "Retry-After". If it persists, "waitingFor" in /health names the cause.',

@@ -76,5 +76,13 @@ test('a master that has restarted with a secondary reports no quorum, and asks f
   stop(cluster, 'master', 'a');
   start(cluster, 'master', 'a');
   const { ok } = cluster.masterMachine.view.commitQuorum;
-  expect({ ok, detail: refusalOf(cluster) }).toEqual({ ok: false, detail: expect.stringMatching(/force/) });
+  expect(ok).toBe(false);
+  // Also while it releases its lock for a standby to try.
+  for (let look = 0; look < 40; look += 1) {
+    expect(refusalOf(cluster)).toMatch(
+      /^Waiting for votes from the former stores of node "master", a, or .*rlog force\)\.$/,
+    );
+    expect(cluster.masterMachine.view.link.connected).toBe(true);
+    cluster.run(500);
+  }
 });

@@ -56,12 +56,12 @@ const ALL = { all: 'All nodes', every: 'Every node' };
 const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node that answers' };
 
 const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
-  ['log', logSymptoms, ([node], { all }) => `${all} follow the log ${node?.health.log ?? '(none has begun)'}.`],
+  ['log', logSymptoms, logOf],
   ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
   ['broker', brokerSymptoms, (_, { every }) => `${every} is connected; no queue overflows, and no policy limits one.`],
   ['clock', clockSymptoms, () => 'The clocks agree with that of this machine.'],
   ['version', versionSymptoms, ([node], { all }) => `${all} run version ${node?.health.version}.`],
-  ['disk', diskSymptoms, (nodes) => `The fullest disk has ${leastFree(nodes)} free.`],
+  ['disk', diskSymptoms, leastFree],
 ];
 
 /** All that is wrong; one finding for each check that finds nothing. */
@@ -81,6 +81,15 @@ export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const hint = upgradeHint(nodes);
   if (hint !== null) found.push({ check: 'version', result: 'ok', says: hint });
   return [...reached, ...found];
+}
+
+function logOf(nodes: readonly Patient[], { all }: Subject): string {
+  const holders = nodes.filter(({ health }) => health.log !== null);
+  const log = holders[0]?.health.log ?? '(none has begun)';
+  const isShared = holders.length === 0 || holders.length === nodes.length;
+  return isShared
+    ? `${all} follow the log ${log}.`
+    : `The log ${log} is on ${holders.map(({ name }) => name).join(', ')}; the other nodes are empty.`;
 }
 
 function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
@@ -169,5 +178,5 @@ function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
 
 function leastFree(nodes: readonly Patient[]): string {
   const free = nodes.flatMap(({ disk }) => disk?.freeBytes ?? []);
-  return free.length === 0 ? 'an unknown number of bytes' : sizeOf(Math.min(...free));
+  return free.length === 0 ? 'No node reports a disk.' : `The fullest disk has ${sizeOf(Math.min(...free))} free.`;
 }

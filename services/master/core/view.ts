@@ -154,7 +154,9 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get link(): { readonly connected: boolean; readonly blocked: boolean; readonly trouble?: string } {
-    const { connected, blocked, trouble } = this.state.broker;
+    const { blocked, trouble, hasReleased } = this.state.broker;
+    // Releasing the lock is no loss of the broker.
+    const connected = this.state.broker.connected || (hasReleased && trouble === null);
     return trouble === null ? { connected, blocked } : { connected, blocked, trouble };
   }
 

@@ -61,7 +61,7 @@ export class MasterReporter {
       nodes: view.nodes,
       cut: view.lastCut,
       trouble: troubleOf(health),
-      holdsLock: view.link.connected && !view.tenure.isLockedOut,
+      holdsLock: view.link.connected && !view.tenure.isLockedOut && !view.tenure.hasReleasedLock,
       voters,
       quorum: health.quorum,
       closed: this.whyClosed(now, health),

@@ -207,13 +207,9 @@ export class Candidacy {
 
   /** The missing condition, as words that follow "waiting for". */
   waitingFor(birth: BirthSituation): string {
-    const condition = this.conditionOf(birth);
-    if (!this.lacksVoters) return condition;
-    const lost = this.lostVoters.map(nodeLabel).join(', ');
-    return `${condition}, or else for an operator to force the log (rlog force), because these voters have a new store: ${lost}`;
-  }
-
-  private conditionOf(birth: BirthSituation): string {
+    const force = this.lacksVoters ? ', or else for an operator to force the log (rlog force)' : '';
+    if (this.lacksVoters && (this.isBlank || !this.isWhole))
+      return `votes from the former stores of ${this.lostVoters.map(nodeLabel).join(', ')}${force}`;
     if (this.catchUp !== null) {
       const { node, last } = this.catchUp.source;
       return `the log of ${nodeLabel(node)}, which is ahead (index ${last.index} of epoch ${last.epoch}; here ${this.log.outline.lastIndex})`;
@@ -221,7 +217,7 @@ export class Candidacy {
     if (!this.isBlank && !this.isWhole) return this.wordOfALog(birth);
     const { votes, from } = this.election.missing;
     if (from.length > 0)
-      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}`;
+      return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}${force}`;
     if (!this.isBlank) return 'answers from its members';
     return this.wordOfALog(birth);
   }
