@@ -1,7 +1,7 @@
 /**
  * The log lines of a node: all of them in a file, and from a level on, readable, on the launcher's
  * terminal. Lines that are no JSON (of the runtime, or before there is a logger) are always shown.
- * The default level, `warn`, also shows the lines of LOG_REPLICATION.
+ * The default level, `warn`, also shows recoveries and the lines of LOG_REPLICATION.
  * Each start of the launcher begins the file anew. A full file is renamed to `<name>.log.1`, in
  * place of the one before, so a node has at most two.
  */
@@ -18,6 +18,8 @@ import { compact, fieldsOf, type LogLine } from './log-line';
 const FILE_BYTES_MAX = 16 * 2 ** 20;
 /** Events about mistyped settings: whoever is at the terminal made the mistake. */
 const MISTYPED: readonly LogEvent[] = ['settings.ignored', 'settings.suspicious'];
+/** Events that end what a warning has reported. */
+const RECOVERIES: readonly LogEvent[] = ['member.healthy', 'member.readmitted', 'appends.accepted'];
 /** Enough for an error with its stack. */
 const TAIL_LINES = 15;
 
@@ -52,9 +54,9 @@ export class NodeLog {
     const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);
     const isSevere = level === null || level >= (pino.levels.values[this.level] ?? Number.POSITIVE_INFINITY);
+    const isNews = isReplication || (RECOVERIES.some((each) => each === event) && fields?.from !== 'Unknown');
     const isMistyped = MISTYPED.some((each) => each === event) && this.level !== 'silent';
-    if (isSevere || isMistyped || (isReplication && this.level === 'warn'))
-      this.show(prefixed(`${this.node} | `, readable));
+    if (isSevere || isMistyped || (isNews && this.level === 'warn')) this.show(prefixed(`${this.node} | `, readable));
   }
 
   /** The last lines, whatever their level. */
@@ -88,7 +90,7 @@ export class NodeLog {
 }
 
 function timed(line: LogLine): string {
-  return `[${new Date(line.time).toTimeString().slice(0, 8)}] ${compact(line)}`;
+  return `[${new Date(line.time).toTimeString().slice(0, 8)}${line.time.slice(-5, -1)}] ${compact(line)}`;
 }
 
 function prefixed(prefix: string, text: string): string {

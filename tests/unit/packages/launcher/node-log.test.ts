@@ -35,8 +35,15 @@ describe('the terminal shows', () => {
     ['error', 0],
   ] as const)('a step of replication at the level %s %d times, in brief', (level, times) => {
     open(level).take(remark.replace('"lag":7', '"event":"replication.acknowledged","first":3,"seq":5,"peer":"a"'));
-    const line = expect.stringMatching(/^master \| \[\d\d:\d\d:\d\d\] replication.acknowledged seq=3..5 peer=a$/);
+    const line = expect.stringMatching(/^master \| \[\d\d:\d\d:\d\d\.678\] replication.acknowledged seq=3..5 peer=a$/);
     expect(shown).toEqual(Array(times).fill(line));
+  });
+
+  it('the recovery of a member, but not its first sign of life', () => {
+    const log = open('warn');
+    for (const from of ['Unknown', 'Unhealthy'])
+      log.take(remark.replace('"lag":7', `"event":"member.healthy","from":"${from}"`));
+    expect(shown).toEqual([expect.stringContaining('Unhealthy')]);
   });
 
   it('a misspelt setting, though other warnings are hidden during the start', () => {
