@@ -5,8 +5,8 @@ import { canPause, type Node } from '#launcher/node';
 import type { Action, Actor, Answer, Health, Lists, Request } from './actor';
 
 const COLUMNS = 100;
-/** Of the column with the names of the nodes. */
-const NAME_WIDTH = 13;
+/** As wide as the column with the names of the nodes. */
+const INDENT = ' '.repeat(17);
 
 const DONE: Readonly<Record<Action, string>> = {
   stop: 'is stopped',
@@ -22,10 +22,8 @@ export class Screen implements Actor {
 
   /** Prints a paragraph, wrapped between words. */
   say(text: string, style: Style | null = null, indent = ''): void {
-    const width = Math.max(40, Math.min(COLUMNS, this.out.columns || COLUMNS) - indent.length);
-    const wrapped = text.replace(new RegExp(`^(?=.{${width + 1}})(.{1,${width}}) `, 'm'), '$1\n');
-    if (wrapped !== text) return this.say(wrapped, style, indent);
-    for (const line of text.split('\n')) this.out.write(line === '' ? '\n' : `${indent}${this.styled(style, line)}\n`);
+    for (const line of this.wrapped(text, indent.length))
+      this.out.write(line === '' ? '\n' : `${indent}${this.styled(style, line)}\n`);
   }
 
   request(node: string, text: string): void {
@@ -56,7 +54,7 @@ export class Screen implements Actor {
     if (acks !== undefined)
       this.answer(answer.status, answer.elapsedMs, `${message} has seq ${seq}, acks: ${acks.join(', ')}`);
     else if (title !== undefined) this.answer(answer.status, answer.elapsedMs, title);
-    if (detail !== undefined) this.say(detail, null, ' '.repeat(NAME_WIDTH + 4));
+    if (detail !== undefined) this.say(detail, null, INDENT);
     return answer;
   }
 
@@ -93,7 +91,14 @@ export class Screen implements Actor {
   }
 
   private row(label: string, text: string, style: Style | null): void {
-    this.out.write(`  ${this.styled(style, label.padEnd(NAME_WIDTH + 2))}${text}\n`);
+    const rest = this.wrapped(text, INDENT.length).join(`\n${INDENT}`);
+    this.out.write(`${this.styled(style, `  ${label}`.padEnd(INDENT.length))}${rest}\n`);
+  }
+
+  private wrapped(text: string, indent: number): string[] {
+    const width = Math.max(40, Math.min(COLUMNS, this.out.columns || COLUMNS) - indent);
+    const broken = text.replace(new RegExp(`^(?=.{${width + 1}})(.{1,${width}}) `, 'm'), '$1\n');
+    return broken === text ? text.split('\n') : this.wrapped(broken, indent);
   }
 
   private styled(style: Style | null, text: string): string {

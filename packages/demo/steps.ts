@@ -67,10 +67,11 @@ async function retry(stage: Stage): Promise<void> {
   await stage.expectLists(everywhere(1));
   await stage.expectLogs(
     [S1, 'replication.received', { seq: 1 }],
-    [S1, 'replication.failure-injected', { seq: 1 }],
     [S1, 'replication.stored', { seq: 1 }],
+    [S1, 'replication.failure-injected', { seq: 1 }],
     [S1, 'replication.redelivered', { seq: 1 }],
     [S1, 'replication.duplicate', { seq: 1 }],
+    [MASTER, 'replication.acknowledged', { seq: 1, peer: S1 }],
   );
 }
 
@@ -84,7 +85,7 @@ async function order(stage: Stage): Promise<void> {
   await stage.expectAcks(stage.post({ message: 'Msg4', w: 2 }), [MASTER, S1]);
   await stage.awaitLogs([S2, 'replication.gap', { seq: 3 }]);
   await stage.expectLists({ ...everywhere(4), [S2]: upTo(2) });
-  stage.note('It fetches Msg3 after GAP_TIMEOUT_MS, which is 5 s here and 200 ms by default.');
+  stage.note('5 s later (GAP_TIMEOUT_MS, by default 200 ms) it has fetched Msg3.');
   await stage.awaitLists(everywhere(4));
   await stage.expectLists(everywhere(4));
   await stage.expectLogs(

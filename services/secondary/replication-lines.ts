@@ -13,6 +13,8 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   private before: { readonly applied: number; readonly lastSeq: number; readonly duplicates: number };
   /** First seq of the gap that was logged last; 0: none. */
   private gapAt = 0;
+  /** Batches whose injected failure takes effect, and is logged, once they are stored. */
+  private failing: Seqs[] = [];
 
   constructor(
     private readonly view: View,
@@ -26,7 +28,8 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     const seqs = message.type === 'entries' ? seqsOf(message.records) : null;
     if (seqs === null) return undefined;
     this.log.write(how === 'redelivered' ? how : 'received', seqs, how === 'fetched' ? { fetched: true } : {});
-    return (fault, facts) => this.log.write(`${fault}-injected`, seqs, facts);
+    return (fault, facts) =>
+      fault === 'failure' ? void this.failing.push(seqs) : this.log.write(`${fault}-injected`, seqs, facts);
   }
 
   observe(event: SecondaryEvent, effects: readonly SecondaryEffect[]): void {
@@ -36,11 +39,19 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     if (batch !== null && now.duplicates > before.duplicates && batch.first <= before.lastSeq)
       this.log.write('duplicate', { first: batch.first, seq: Math.min(batch.seq, before.lastSeq) });
     if (now.applied > before.applied) this.log.write('stored', { first: before.applied + 1, seq: now.applied });
+    this.noteFailures(now);
     const isFetching = effects.some((effect) => effect.do === 'send' && effect.message.type === 'fetch');
     const gap = batch !== null || isFetching ? this.gap(isFetching) : null;
     if (gap === null || gap.first === this.gapAt) return;
     this.gapAt = gap.first;
     this.log.write('gap', gap);
+  }
+
+  private noteFailures({ applied, lastSeq }: SecondaryLines['before']): void {
+    if (this.failing.length === 0) return;
+    const isBeingStored = ({ seq }: Seqs): boolean => applied < seq && seq <= lastSeq;
+    for (const seqs of this.failing) if (!isBeingStored(seqs)) this.log.write('failure-injected', seqs);
+    this.failing = this.failing.filter(isBeingStored);
   }
 
   private get position(): SecondaryLines['before'] {
