@@ -9,8 +9,13 @@ import type { Node } from '#launcher/node';
 import { type Place, run, Terminal } from './terminal';
 
 const PORT = 8000;
-const LISTS = `for port in 8000 8001 8002; do echo $port: $(curl -s localhost:$port/messages | grep -o 'Msg[0-9]'); done`;
-const HEALTH = `curl -s localhost:8000/health | grep -o '"status":"[^"]*"' | xargs`;
+/** The tutorial has its reader define them. */
+const FUNCTIONS = [
+  `post() { curl -s -H 'Content-Type: application/json' -d "$1" localhost:8000/messages -w ' %{http_code} %{time_total}s\\n'; }`,
+  `faults() { curl -s -X PUT -H 'Content-Type: application/json' -d "$2" localhost:$1/faults -w ' %{http_code} %{time_total}s\\n'; }`,
+  `lists() { for port in 8000 8001 8002; do echo $port: $( (curl -s localhost:$port/messages || echo down) | grep -oE 'Msg[0-9]|down'); done; }`,
+  `health() { curl -s localhost:8000/health | grep -o '"status":"[^"]*"' | cut -d'"' -f4 | xargs; }`,
+];
 
 /** @param place a clone that is built. Resolves with the transcripts by the ids of the steps. */
 export async function exercise(place: Place): Promise<Record<string, string>> {
@@ -19,11 +24,12 @@ export async function exercise(place: Place): Promise<Record<string, string>> {
     join(place.cwd, 'dist/packages/demo/play.js'),
   ) as typeof import('#demo/play');
   const broker = await provideBroker({ name: 'rlog-tutorial', env: process.env, log: () => undefined });
-  const made: Record<string, string> = {};
+  const made: Record<string, string> = { functions: FUNCTIONS.map((line) => `$ ${line}`).join('\n') };
+  const real = (command: string): string => [...FUNCTIONS, command].join('; ');
   try {
     for (const step of STEPS) {
       const env = { ...process.env };
-      const shell = new Shell({ ...place, env, isTerminal: true });
+      const shell = new Shell({ ...place, env, real, isTerminal: true });
       await play(step, {
         amqpUrl: broker.amqpUrl,
         port: PORT,
@@ -42,14 +48,13 @@ export async function exercise(place: Place): Promise<Record<string, string>> {
 }
 
 class Shell extends Terminal implements Actor {
-  async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
-    const curl = `curl -s${method === 'PUT' ? ' -X PUT' : ''} -H 'Content-Type: application/json' -d '${JSON.stringify(body)}'`;
-    const command = `${curl} localhost:${new URL(node.url).port}${path} -w ' %{http_code} %{time_total}s\\n'`;
+  async send({ node, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
+    const command = `${path === '/faults' ? `faults ${new URL(node.url).port}` : 'post'} '${JSON.stringify(body)}'`;
     signal.throwIfAborted();
     const running = run(this.place, command);
     if (isBackground) {
       this.show(`${command} &`, '');
-      const stored = `until curl -s localhost:8000/messages | grep -q ${'message' in body && body.message}; do sleep 0.1; done`;
+      const stored = `until lists | grep -q ${'message' in body && body.message}; do sleep 0.1; done`;
       // Shown before it has run, because the step continues meanwhile.
       this.show(stored, '');
       await run(this.place, stored);
@@ -68,15 +73,15 @@ class Shell extends Terminal implements Actor {
   }
 
   lists(): Promise<void> {
-    return this.type(LISTS);
+    return this.type('lists');
   }
 
   health(): Promise<void> {
-    return this.type(HEALTH);
+    return this.type('health');
   }
 
   logs(lines: readonly LogLine[]): void {
-    this.say('among the lines in data/logs/:');
+    this.say('the nodes have logged, among other lines:');
     for (const line of lines) this.say(`  ${line.node.padEnd(11)} | ${compact(line)}`);
   }
 
