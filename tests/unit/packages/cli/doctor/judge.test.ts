@@ -31,6 +31,12 @@ it('says of each check that all is well', () => {
   expect(findings.at(-1)?.says).toContain('9.0 GiB');
 });
 
+it('names the holders of a log beside empty nodes, and invents no disk for nodes in memory', () => {
+  const findings = judge([node('master', { log: null }, { disk: null }), node('a', {}, { disk: null })]);
+  expect(findings[1]?.says).toBe('The log a1 is on a; the other nodes are empty.');
+  expect(findings.at(-1)?.says).toBe('No node reports a disk.');
+});
+
 it.each<[string, Examined[], string]>([
   ['a silent node', [node('master'), { ...node('a'), health: null, trouble: 'gone' }], 'nodes fault: a: gone.'],
   [
