@@ -14,8 +14,8 @@ import type { LogRecord } from '#protocol/record';
 const LINES_MAX = 20;
 const WINDOW_MS = 1_000;
 
-type StepOf<Event> = Event extends `replication.${infer Step}` ? Step : never;
-export type ReplicationStep = Exclude<StepOf<LogEvent>, 'summary'>;
+const PREFIX = 'replication.';
+type ReplicationEvent = Extract<LogEvent, `${typeof PREFIX}${string}`>;
 
 /** Entries from `first` to `seq`, both included. */
 export interface Seqs {
@@ -30,17 +30,18 @@ export class ReplicationLog {
   private eventsInWindow = 0;
   private isSummarising = false;
   /** Of the events in this second that were not written: their numbers, and the entries that they name. */
-  private counts: Partial<Record<ReplicationStep, number>> = {};
+  private counts: Record<string, number> = {};
   private counted: Seqs | null = null;
 
   constructor(private readonly logger: Logger) {}
 
   /** @param seqs null: the event concerns no entry of the log */
-  write(step: ReplicationStep, seqs: Seqs | null, facts: object = {}): void {
+  write(event: ReplicationEvent, seqs: Seqs | null, facts: object = {}): void {
     this.timer ??= setTimeout(() => this.flush(), WINDOW_MS).unref();
     this.eventsInWindow += 1;
     this.isSummarising ||= this.eventsInWindow > LINES_MAX;
-    if (!this.isSummarising) return logEvent(this.logger, 'info', `replication.${step}`, { ...shown(seqs), ...facts });
+    if (!this.isSummarising) return logEvent(this.logger, 'info', event, { ...shown(seqs), ...facts });
+    const step = event.slice(PREFIX.length);
     this.counts[step] = (this.counts[step] ?? 0) + 1;
     if (seqs === null) return;
     const { first, seq } = this.counted ?? seqs;

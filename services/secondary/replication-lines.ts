@@ -8,6 +8,13 @@ import type { FaultyDelivery } from './faults/injector';
 
 type View = Pick<SecondaryView, 'applied' | 'outline' | 'counters' | 'bufferedRanges' | 'head' | 'isSynced'>;
 
+const INJECTED = {
+  delay: 'replication.delay-injected',
+  loss: 'replication.loss-injected',
+  duplicate: 'replication.duplicate-injected',
+  reorder: 'replication.reorder-injected',
+} as const;
+
 export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEffect> {
   /** As of the last step: the seqs that were durable and appended, and the count of duplicates. */
   private before: { readonly applied: number; readonly lastSeq: number; readonly duplicates: number };
@@ -27,9 +34,13 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
   arrive(message: WireMessage, how: 'queued' | 'fetched' | 'redelivered'): FaultyDelivery['injected'] {
     const seqs = message.type === 'entries' ? seqsOf(message.records) : null;
     if (seqs === null) return undefined;
-    this.log.write(how === 'redelivered' ? how : 'received', seqs, how === 'fetched' ? { fetched: true } : {});
+    this.log.write(
+      how === 'redelivered' ? 'replication.redelivered' : 'replication.received',
+      seqs,
+      how === 'fetched' ? { fetched: true } : {},
+    );
     return (fault, facts) =>
-      fault === 'failure' ? void this.failing.push(seqs) : this.log.write(`${fault}-injected`, seqs, facts);
+      fault === 'failure' ? void this.failing.push(seqs) : this.log.write(INJECTED[fault], seqs, facts);
   }
 
   observe(event: SecondaryEvent, effects: readonly SecondaryEffect[]): void {
@@ -37,20 +48,21 @@ export class SecondaryLines implements StepObserver<SecondaryEvent, SecondaryEff
     this.before = now;
     const batch = 'message' in event && event.message.type === 'entries' ? seqsOf(event.message.records) : null;
     if (batch !== null && now.duplicates > before.duplicates && batch.first <= before.lastSeq)
-      this.log.write('duplicate', { first: batch.first, seq: Math.min(batch.seq, before.lastSeq) });
-    if (now.applied > before.applied) this.log.write('stored', { first: before.applied + 1, seq: now.applied });
+      this.log.write('replication.duplicate', { first: batch.first, seq: Math.min(batch.seq, before.lastSeq) });
+    if (now.applied > before.applied)
+      this.log.write('replication.stored', { first: before.applied + 1, seq: now.applied });
     this.noteFailures(now);
     const isFetching = effects.some((effect) => effect.do === 'send' && effect.message.type === 'fetch');
     const gap = batch !== null || isFetching ? this.gap(isFetching) : null;
     if (gap === null || gap.first === this.gapAt) return;
     this.gapAt = gap.first;
-    this.log.write('gap', gap);
+    this.log.write('replication.gap', gap);
   }
 
   private noteFailures({ applied, lastSeq }: SecondaryLines['before']): void {
     if (this.failing.length === 0) return;
     const isBeingStored = ({ seq }: Seqs): boolean => applied < seq && seq <= lastSeq;
-    for (const seqs of this.failing) if (!isBeingStored(seqs)) this.log.write('failure-injected', seqs);
+    for (const seqs of this.failing) if (!isBeingStored(seqs)) this.log.write('replication.failure-injected', seqs);
     this.failing = this.failing.filter(isBeingStored);
   }
 

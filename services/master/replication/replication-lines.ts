@@ -19,19 +19,19 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
     const { head, reign } = this.view;
     // A candidate's head moves by fetches.
-    if (head > this.head && reign !== null) this.log.write('appended', { first: this.head + 1, seq: head });
+    if (head > this.head && reign !== null) this.log.write('replication.appended', { first: this.head + 1, seq: head });
     this.head = head;
     if (event.type === 'wire' && 'store' in event.message) this.noteAcked(event.message.node);
     for (const effect of effects) {
       const published = effect.do === 'publish' ? seqsOf(effect.publish.records) : null;
-      if (published !== null) this.log.write('published', published);
+      if (published !== null) this.log.write('replication.published', published);
       if (effect.do === 'answer') this.noteAnswer(effect.answer);
     }
   }
 
   private noteAcked(peer: string): void {
     const [before, seq] = [this.acked.get(peer) ?? 0, this.view.ackedBy(peer)];
-    if (seq > before) this.log.write('acknowledged', { first: before + 1, seq }, { peer });
+    if (seq > before) this.log.write('replication.acknowledged', { first: before + 1, seq }, { peer });
     if (seq === 0) this.acked.delete(peer);
     else this.acked.set(peer, seq);
   }
@@ -41,8 +41,8 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
     if (answer.outcome === 'split') return;
     const failure =
       answer.outcome === 'acknowledged' ? {} : { outcome: 'problem' in answer ? answer.problem : answer.outcome };
-    if (!('acks' in answer)) return this.log.write('answered', null, failure);
+    if (!('acks' in answer)) return this.log.write('replication.answered', null, failure);
     const { w, acks, repeated } = answer;
-    this.log.write('answered', answer, { w, acks, ...failure, ...(repeated && { repeated }) });
+    this.log.write('replication.answered', answer, { w, acks, ...failure, ...(repeated && { repeated }) });
   }
 }

@@ -14,14 +14,14 @@ afterEach(() => jest.useRealTimers());
 
 /** The lines of one second in which these entries are stored one by one. */
 function second(first: number, count: number) {
-  for (let seq = first; seq < first + count; seq += 1) log.write('stored', { first: seq, seq });
+  for (let seq = first; seq < first + count; seq += 1) log.write('replication.stored', { first: seq, seq });
   jest.advanceTimersByTime(1_000);
   return lines.splice(0);
 }
 
 test('a line names one entry by its seq, and several by the first too', () => {
-  log.write('acknowledged', { first: 3, seq: 3 }, { peer: 'a' });
-  log.write('gap', { first: 4, seq: 6 });
+  log.write('replication.acknowledged', { first: 3, seq: 3 }, { peer: 'a' });
+  log.write('replication.gap', { first: 4, seq: 6 });
   expect(lines).toEqual([
     { level: 30, event: 'replication.acknowledged', seq: 3, peer: 'a', msg: expect.any(String) },
     { level: 30, event: 'replication.gap', first: 4, seq: 6, msg: expect.any(String) },
@@ -40,7 +40,7 @@ test('beyond 20 lines a second, one summary a second replaces them until the loa
 });
 
 test('a node that stops writes its last summary', () => {
-  for (let count = 0; count < 22; count += 1) log.write('answered', null);
+  for (let count = 0; count < 22; count += 1) log.write('replication.answered', null);
   log.flush();
   expect(lines.at(-1)).toEqual({
     level: 30,
