@@ -13,6 +13,8 @@ import { publicSurface } from './surface';
 /** These recordings have only a store and wire messages (releases.test.ts). */
 const PARTIAL = ['0.1.0', '0.2.0'];
 
+/** Listed once for all releases, because it takes seconds. */
+let surface: Promise<string[]> | undefined;
 let dataDir: string;
 beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'rlog-release-'));
@@ -51,7 +53,8 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   const entries: Entry[] = linesOf('entries.ndjson').map((line) => JSON.parse(line));
 
   test('no public name was removed', async () => {
-    const current = new Set(await publicSurface());
+    surface ??= publicSurface();
+    const current = new Set(await surface);
     expect(linesOf('surface.txt').filter((line) => !current.has(line))).toEqual([]);
   });
 
