@@ -16,7 +16,7 @@ export const RELAY = defineCommand(
     does: 'Publishes committed entries to a RabbitMQ topic exchange.',
     synopsis: ['rlog relay NAME --exchange X [options]'],
     options: {
-      '--exchange': selector('X', 'the topic exchange; declared durable if it is missing', textField(null)),
+      '--exchange': option('X', 'the topic exchange; declared durable if it is missing', textField(null)),
       ...FILTER_OPTIONS,
       '--from': selector('SEQ', 'skip unpublished entries below this seq, also after a rewind', numberField(1)),
       '--amqp': option('URL', 'broker URLs, comma-separated (AMQP_URL)', brokerUrlsField(''), { variable: 'AMQP_URL' }),

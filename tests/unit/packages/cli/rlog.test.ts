@@ -167,7 +167,7 @@ describe('an option that is given twice', () => {
     Object.entries({
       list: '--stream --prefix --from --from-version',
       tail: '--stream --prefix --from --from-version',
-      'relay r': '--stream --prefix --from --exchange',
+      'relay r': '--stream --prefix --from',
       export: '--stream --from',
       'append m': '--stream --type --id --expect --expect-version',
       import: '--stream --type --stream-field --type-field --id-field --id-prefix',
