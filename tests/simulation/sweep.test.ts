@@ -8,3 +8,11 @@ test(`50 seeds from ${FIRST_SEED + 50} keep every guarantee, and the same seed i
 test(`300 seeds from ${FIRST_SEED + 100} keep every guarantee`, () => {
   expect(failureOf('--seed', FIRST_SEED + 100, '--runs', 300)).toBeNull();
 });
+
+test.each(['restarts', 'restarts after failover'])(
+  '40 seeds of the schedule "%s" keep every guarantee',
+  (schedule) => {
+    expect(failureOf('--seed', FIRST_SEED, '--runs', 40, '--schedule', schedule)).toBeNull();
+  },
+  300_000,
+);

@@ -11,7 +11,7 @@ import { CALM, type Faults } from '../model/faults';
 const TAME_SCHEDULES = ['random', 'swizzle', 'short reigns', 'chosen order', 'wipe after ack', 'figure 8'] as const;
 /** What wild runs may draw beside. */
 const BORDER_SCHEDULES = ['list changes', 'births', 'split votes', 'lost majority'] as const;
-/** What runs in memory with fixed roles may draw beside. */
+/** Runs in memory with fixed roles. No seed draws them, so that the seeds that once failed keep their runs. */
 const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
 export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...MEMORY_SCHEDULES] as const;
 export type Schedule = (typeof SCHEDULES)[number];
@@ -118,8 +118,6 @@ const HOSTS_SHARE = 0.6;
 /** Runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
-/** Runs in memory in which most secondaries restart at once. */
-const RESTARTS_SHARE = 0.5;
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const profile = drawCluster(random, wish);
@@ -143,9 +141,9 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const tame = drawTame(random, wish);
+  if (MEMORY_SCHEDULES.some((each) => each === wish.schedule))
+    return inMemoryWithStandby(tame, random.split('restarts'));
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
-  const restarts = drawRestarts(tame, wish, random.split('restarts'));
-  if (restarts !== null && (wish.schedule !== undefined || !(wish.promotable ?? isPromotable))) return restarts;
   const profile = (wish.promotable ?? isPromotable) ? withEqualNodes(tame, random.split('hosts')) : tame;
   const wild = random.split('wild');
   const isWild = wild.chance(WILD_SHARE);
@@ -153,16 +151,12 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   return fitsWild && (wish.wild ?? (isWild && wish.schedule === undefined)) ? drawWild(profile, wild) : profile;
 }
 
-/** Null: this run has none of the schedules for stores in memory. */
-function drawRestarts(profile: Profile, { schedule: wished }: ProfileWish, random: SeededRandom): Profile | null {
-  const isDrawn =
-    wished === undefined && profile.inMemory && profile.name !== 'amnesia' && random.chance(RESTARTS_SHARE);
-  const schedule = isDrawn ? random.pick(MEMORY_SCHEDULES) : MEMORY_SCHEDULES.find((each) => each === wished);
-  if (schedule === undefined) return null;
+/** For the schedules that restart most secondaries at once. */
+function inMemoryWithStandby(profile: Profile, random: SeededRandom): Profile {
   const secondaries = Array.from({ length: random.between(2, 4) }, (_, at) => `s${at + 1}`);
   const faults = { ...profile.faults, brokenRate: 0 };
   const cluster = { masters: ['m1', 'm2'], secondaries, inMemory: true, openMembership: false };
-  return { ...profile, ...cluster, schedule, faults, actions: [], troubleMs: 20_000 };
+  return { ...profile, ...cluster, faults, actions: [], troubleMs: 20_000 };
 }
 
 /** The same number of nodes, and each of them may lead. */
