@@ -3,7 +3,7 @@
  * be: each message has an id and is sent again with it until it is acknowledged. Whoever breaks
  * things asks at the end for what was acknowledged.
  */
-import { setTimeout as pause } from 'node:timers/promises';
+import { setTimeout } from 'node:timers/promises';
 import { eventually } from '../eventually';
 import type { HttpNode } from './http-node';
 
@@ -19,6 +19,9 @@ const PACE_MS = 25;
 const ANSWER_MS = 10_000;
 /** Starting a broker on two busy cores, and everything behind it. */
 const MORE_MS = 90_000;
+
+/** Unreferenced: the load of a test that failed before `stop()` must not keep jest running. */
+const pause = (ms: number) => setTimeout(ms, undefined, { ref: false });
 
 export class AppendLoad {
   /** Message of every acknowledged append, by id. */
