@@ -34,7 +34,8 @@ it(
     expect(await jsonOf(master, '/health')).toMatchObject({ exposure: { masterOnly: 1, belowMajority: 1 } });
     expect((await master.get('/messages?linearizable=true&timeoutMs=200')).status).toBe(504);
     const atRisk = { from: 2, to: 2, count: 1 };
-    expect(await jsonOf(master, '/members/what-if?lose=master')).toMatchObject({ canElect: true, atRisk });
+    // Two voters would remain, but this cluster has no standby for them to elect.
+    expect(await jsonOf(master, '/members/what-if?lose=master')).toMatchObject({ canElect: false, atRisk });
     const both = `/members/what-if?lose=${cluster.secondaryIds.join(',')}`;
     expect(await jsonOf(master, both)).toMatchObject({ canElect: false, writable: false, atRisk: null });
   }),
