@@ -11,7 +11,7 @@ export interface Step {
   /** Arguments of node. */
   readonly args: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
-  /** Stops a step that hangs: above its duration on two slow, busy cores. */
+  /** Stops a step that hangs: several times its duration on two busy cores. */
   readonly minutesMax: number;
 }
 
@@ -130,7 +130,7 @@ function jest(projects: readonly Project[], tier: Tier, given: readonly string[]
     kind: 'jest',
     args: ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, `--maxWorkers=${workers}`, ...rest],
     env: { RLOG_TEST_TIER: tier },
-    minutesMax: tier === 'quick' ? 15 : 60,
+    minutesMax: tier === 'quick' ? 15 : 45,
   };
 }
 

@@ -33,8 +33,6 @@ const RUN = process.env.REPLICATED_LOG_TEST_RUN ?? 'by-hand';
 
 /** Starting anything on a machine of two busy cores. */
 const START: Patience = { withinMs: 90_000 };
-/** A broker needs about 10 s of CPU time to boot, and gets a tenth of a core beside the other system tests. */
-const BOOT: Patience = { withinMs: 240_000 };
 
 export interface Queue {
   readonly name: string;
@@ -121,7 +119,7 @@ export class ComposeProject {
   async untilHealthy(...services: readonly Service[]): Promise<void> {
     for (const service of services) {
       const look = async () => expect(await this.inspect(service, '{{.State.Health.Status}}')).toBe('healthy');
-      await eventually(`${service} is healthy`, look, BOOT);
+      await eventually(`${service} is healthy`, look, START);
     }
   }
 
