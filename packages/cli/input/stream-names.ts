@@ -1,6 +1,6 @@
 /** Decides the stream that `rlog import` gives an event: its own, another one, or none because it is skipped. */
 import { createHash } from 'node:crypto';
-import { option } from '#process/cli/program';
+import { option, selector } from '#process/cli/program';
 import { wordField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { streamNameFault } from '#protocol/stream';
@@ -39,14 +39,11 @@ export const STREAM_OPTIONS = {
     settingField<readonly string[] | null>((text) => ({ value: text.split(SEPARATOR) }), null),
     REPEATED,
   ),
-  '--invalid-streams': {
-    ...option(
-      'escape|skip',
-      'rename or omit the other streams whose names the log refuses',
-      wordField(['escape', 'skip'] as const, null),
-    ),
-    isSelector: true,
-  },
+  '--invalid-streams': selector(
+    'escape|skip',
+    'rename or omit the other streams whose names the log refuses',
+    wordField(['escape', 'skip'] as const, null),
+  ),
 };
 
 interface StreamValues {
