@@ -39,6 +39,8 @@ type Tier = 'quick' | 'system' | 'all';
 const PURE_WORKERS = availableParallelism() + 1;
 /** A cluster keeps about one core busy; with more clusters than cores, heartbeats are late. */
 const REAL_WORKERS = 2;
+/** The fault tests wait out outages, which leaves the time for one more cluster. */
+const FAULT_WORKERS = REAL_WORKERS + 1;
 /** Chaos draws its faults from this seed, except in the long tier. */
 const CHAOS_SEED = 1;
 
@@ -88,14 +90,16 @@ export function planOf(request: PlanRequest): readonly Stage[] {
     case 'compose':
       return hasDocker ? inOrder(tests(['compose'], 'all')) : [];
     case 'system': {
-      // One more worker uses the CPU time that the fault tests leave while they wait out outages.
+      // Linux shares the CPU between sessions, and each step leads one. A step beside the integration
+      // tests would take half of two cores from all their clusters, so they have a stage of their own.
+      const integration = jest(['integration'], 'system', jestArgs, FAULT_WORKERS);
       const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
-      const beside = [jest(['pure'], 'system', jestArgs, 1), ...compose, ...extras(chaos(1, CHAOS_SEED), ESLINT)];
+      const pure = [jest(['pure'], 'system', jestArgs, 1), ...extras(chaos(1, CHAOS_SEED), ESLINT)];
       const otherBrokers = [
         onSecondBroker(SECOND_BROKER_TESTS),
         ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
       ];
-      return [[[BUILD]], [[tests(['integration'], 'system'), ...extras(...otherBrokers)], beside], [[hosts('system')]]];
+      return [[[BUILD]], [[integration]], [[...compose, ...extras(...otherBrokers)], pure], [[hosts('system')]]];
     }
     case 'long':
       return inOrder(

@@ -22,6 +22,11 @@ test.each([
   expect(withHosts.flat().map(({ env }) => env?.RLOG_TEST_TIER)).toEqual(tiers);
 });
 
+test('the system tier runs nothing beside its integration tests', () => {
+  const stages = plan({ selection: 'system' }).map((stage) => stage.flat().map(({ title }) => title));
+  expect(stages).toContainEqual(['integration tests']);
+});
+
 test('the system tier runs odd input on a private RabbitMQ 4, and fails if that file is gone', () => {
   const steps = plan({ selection: 'system' }).flat(2);
   const step = steps.find(({ args }) => args.includes(RABBITMQ_4_TEST));
