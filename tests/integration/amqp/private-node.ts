@@ -47,7 +47,7 @@ export class PrivateNode implements TestBroker {
     return this.server.management;
   }
 
-  async ctl(...args: readonly string[]): Promise<void> {
+  async ctl(...args: readonly string[]): Promise<string> {
     const pid = readFileSync(join(this.dataDir, 'rabbitmq.pid'), 'utf8').trim();
     const env = Object.fromEntries(
       readFileSync(`/proc/${pid}/environ`, 'utf8')
@@ -57,7 +57,7 @@ export class PrivateNode implements TestBroker {
     const tool = join(dirname(this.script), 'rabbitmqctl');
     // The server runs without a locale, in which Erlang would decode the arguments as Latin-1.
     env.LC_ALL = 'C.UTF-8';
-    await runCommand([tool, '-n', env.RABBITMQ_NODENAME ?? '', ...args], { timeoutMs: CTL_MS, env });
+    return runCommand([tool, '-n', env.RABBITMQ_NODENAME ?? '', ...args], { timeoutMs: CTL_MS, env });
   }
 
   async stop(): Promise<void> {

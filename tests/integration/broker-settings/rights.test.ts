@@ -166,11 +166,16 @@ it(
     const name = await user([ALL, ALL, ALL]);
     await broker.ctl('set_user_limits', name, '{"max-connections": 5}');
     await play(as(broker, name, 'secret'), async (cluster) => {
-      await startAll(cluster);
-      await expectAtWork(cluster);
+      // The broker counts a connection some time after it has opened, so it admits too many that come at once.
+      await cluster.start(['secondary-1']);
+      await eventually('the broker counts four connections', async () => {
+        const listed = await broker.ctl('list_connections', 'user');
+        expect(listed.split('\n').filter((line) => line.trim() === name)).toHaveLength(4);
+      });
+      const { process: last } = await cluster.startSecondary('secondary-2');
       const sentence = 'the broker allows one connection: sharing it for publishing and consuming';
-      const lines = cluster.processes.flatMap((each) => each.linesOf(sentence));
-      expect(lines.length).toBeGreaterThan(0);
+      await last.line('that it shares its connection', ({ msg }) => msg === sentence);
+      await expectAtWork(cluster);
     });
   },
   TEST_MS,

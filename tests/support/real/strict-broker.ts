@@ -17,7 +17,8 @@ export interface StrictBroker {
   readonly url: string;
   /** Of the management API, with the administrator's credentials. */
   readonly management: string;
-  ctl(...args: readonly string[]): Promise<unknown>;
+  /** Resolves with the output. */
+  ctl(...args: readonly string[]): Promise<string>;
   stop(): Promise<void>;
 }
 
@@ -56,6 +57,7 @@ async function launchContainer(): Promise<StrictBroker> {
     async ctl(...args) {
       const { exitCode, output } = await container.exec(['rabbitmqctl', '--quiet', ...args]);
       if (exitCode !== 0) throw new Error(`rabbitmqctl ${args.join(' ')}: ${output}`);
+      return output;
     },
     async stop() {
       await container.stop({ remove: true, removeVolumes: true });
