@@ -10,9 +10,12 @@ import type { QueueOptions } from '#amqp/channel';
 import { AmqpError, describeUrl } from '#amqp/error';
 import { PROBE_TYPE, probeQueue } from '#amqp/probe';
 import { AmqpSession, pause } from '#amqp/session';
+import type { Envelope } from '#amqp/wire';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
+import type { WireMessage } from '#protocol/wire/messages';
 import { ControlLink } from './control-link';
 import { findHomeBroker } from './home-broker';
+import { HOME_HEADER, homeNameOf } from './shared-homes';
 
 /** Bounded like the inbox: acks and heartbeats are repeated, so the oldest may be dropped. */
 const REPLY_QUEUE: QueueOptions = {
@@ -57,6 +60,17 @@ export class PromotableLink extends ControlLink {
     });
     this.echoes.delete(correlationId);
     return isHeard;
+  }
+
+  /** As `homeNameOf`; null also while this node uses another broker. */
+  get homeName(): string | null {
+    const { current, count } = this.options.brokers;
+    return this.home === current ? homeNameOf(current, count) : null;
+  }
+
+  protected override headersOf(message: WireMessage): Envelope['headers'] {
+    const home = message.type === 'heartbeat' ? this.homeName : null;
+    return home === null ? super.headersOf(message) : { [HOME_HEADER]: home };
   }
 
   protected override get replyTo(): string {

@@ -1,0 +1,45 @@
+/**
+ * Notices that a majority of the nodes has the same home broker. Its loss would then stop appends until they
+ * have reconnected. Each node that is at home names its broker in a header of its heartbeats.
+ */
+import { hostname } from 'node:os';
+import type { ConsumeMessage } from 'amqplib/callback_api';
+import { majority } from '#protocol/write-concern';
+
+export const HOME_HEADER = 'rlog-home';
+
+/** Fewer brokers do not survive the loss of one, wherever the nodes are. */
+const BROKERS_MIN = 3;
+
+/** A broker as other hosts can compare it; null: there are too few to spread the nodes. */
+export function homeNameOf(url: string, brokers: number): string | null {
+  if (brokers < BROKERS_MIN) return null;
+  const { hostname: host, port } = new URL(url);
+  const name = /^(localhost$|127\.|\[::1\]$)/.test(host) ? hostname() : host;
+  return port === '' ? name : `${name}:${port}`;
+}
+
+/** The homes of a master's members. */
+export class SharedHomes {
+  private readonly homes = new Map<string, string>();
+
+  constructor(private readonly members: () => readonly string[]) {}
+
+  record({ properties: { type, appId, headers } }: Pick<ConsumeMessage, 'properties'>): void {
+    if (type !== 'heartbeat' || typeof appId !== 'string') return;
+    const home: unknown = headers?.[HOME_HEADER];
+    if (typeof home === 'string' && this.members().includes(appId)) this.homes.set(appId, home.slice(0, 300));
+    else this.homes.delete(appId);
+  }
+
+  /** @param own the master's home; null: it is elsewhere */
+  warningsWith(own: string | null): readonly string[] {
+    const homes = [own, ...this.members().map((node) => this.homes.get(node) ?? null)];
+    const countOf = (home: string): number => homes.filter((each) => each === home).length;
+    const shared = homes.find((home) => home !== null && countOf(home) >= majority(homes.length)) ?? null;
+    if (shared === null || homes.length < BROKERS_MIN) return [];
+    return [
+      `${countOf(shared)} of ${homes.length} nodes have the home broker ${shared}, so its loss would stop appends for up to 30 s: list a different broker first in each node's AMQP_URL`,
+    ];
+  }
+}
