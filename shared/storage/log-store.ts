@@ -128,6 +128,11 @@ export interface LogStore extends StreamLookups {
   readonly dropPoints: readonly DropPoint[];
   /** Durations of the syncs that made groups durable, in seconds; null: this store needs none. */
   readonly syncs: Distribution | null;
+  /** Number of the completed syncs of all its files. */
+  readonly syncCount: number;
+
+  /** Writes and syncs so many bytes beside the log, and keeps nothing. Rejects with a `StorageError`. */
+  probe(bytes: number): Promise<void>;
 
   /**
    * Appends records that follow the last appended one. Resolves when they are durable; calls made

@@ -95,6 +95,15 @@ export class MemoryLogStore implements LogStore {
     this.take(kept.records);
   }
 
+  get syncCount(): number {
+    return 0;
+  }
+
+  /** Memory takes no time. */
+  probe(): Promise<void> {
+    return Promise.resolve();
+  }
+
   /** The same store, opened again by this process: for a node that changes its role. */
   reopened(): MemoryLogStore {
     // As after a restart, the node fetches the log again under a new store id.

@@ -4,10 +4,10 @@
  *     running ──role change, or the store needs repair──▶ closing ──▶ opening ──▶ running
  *     closing ──timeout──▶ exit 74           opening ──the store cannot be opened──▶ exit 74
  *
- * A role change and a repair are the same operation, a stop and a start within the process: waiting
- * clients are answered, the role's broker session is closed, and the store is closed and reopened.
- * Opening the store installs a snapshot, renews its id or salvages it. The next role starts from the
- * store alone, so everything that is proven of a restart holds here too.
+ * A role change and a repair are a stop and a start within the process: waiting clients are answered,
+ * and the role's broker session is closed. A repair also closes and reopens the store, which installs a
+ * snapshot, renews its id or salvages it. The next role starts from what is durable in the store alone,
+ * so everything that is proven of a restart holds here too.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
@@ -27,7 +27,7 @@ import { StoreOpener } from './store-opener';
 
 /**
  * `holdMs`: how long requests wait for the next role before they get 503. `closeMs`: a disk that
- * finishes no write in 5 s needs a new process; before a repair, a master also drains for up to 5 s.
+ * completes no sync in 5 s needs a new process; before a repair, a master also drains for up to 5 s.
  */
 const LIMITS = {
   change: { holdMs: 5_000, closeMs: 5_000 },
@@ -131,7 +131,8 @@ export class NodeHost<T extends Tenure> {
 
   private async replace(plan: TenurePlan<T>, reason: Reason): Promise<boolean> {
     this.release(reason === 'change' ? 'deposed' : undefined);
-    if (this.current !== null) await stopWithin(LIMITS[reason].closeMs, this.current.tenure.node);
+    this.stores.isPassedOn = reason === 'change';
+    if (this.current !== null) await stopWithin(LIMITS[reason].closeMs, this.current.tenure.node, this.stores);
     this.current = null;
     if (this.isStopping && reason === 'repair') return false;
     const { node } = await this.open(plan);
@@ -157,6 +158,7 @@ export class NodeHost<T extends Tenure> {
   }
 
   private async repair(plan: TenurePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
+    if (!ending.aborted || this.reopening?.reason === 'change') this.stores.needsOpen = true;
     // Always yields, because the caller may be inside a step of the core.
     await this.reopening?.done;
     if (ending.aborted || this.isStopping || this.current === null) return;
@@ -192,11 +194,16 @@ export class NodeHost<T extends Tenure> {
   }
 }
 
-async function stopWithin(ms: number, node: MeasuredNode): Promise<void> {
+/** Waits for as long as the disk completes a sync in each period of `ms`. */
+async function stopWithin(ms: number, node: MeasuredNode, store: { readonly syncCount: number }): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
     const what = `the role did not shut down within ${ms} ms`;
-    timer = setTimeout(() => reject(new StorageError(what, { code: 'failed', fatal: true })), ms);
+    let { syncCount } = store;
+    timer = setInterval(() => {
+      if (store.syncCount === syncCount) reject(new StorageError(what, { code: 'failed', fatal: true }));
+      syncCount = store.syncCount;
+    }, ms);
   });
-  await Promise.race([node.stop(), late]).finally(() => clearTimeout(timer));
+  await Promise.race([node.stop(), late]).finally(() => clearInterval(timer));
 }

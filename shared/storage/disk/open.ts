@@ -30,6 +30,7 @@ import { finishSplit } from './segments/split';
 import { SyncMarker } from './segments/sync-marker';
 import { SetAsideKeeper } from './set-aside/keeper';
 import { DiskLogStore } from './store';
+import { countingSyncs, type SyncCount } from './sync-count';
 
 /** The settings of a disk store. Sizes are in bytes. */
 export interface DiskOptions {
@@ -88,9 +89,13 @@ export class LossyIndexError extends StorageError {
  */
 export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskStore> {
   const { directory } = given;
-  const fileSystem = reclaiming(given.fileSystem, () => openSegments.closeIdle());
+  const syncs = { count: 0 };
+  const fileSystem = countingSyncs(
+    reclaiming(given.fileSystem, () => openSegments.closeIdle()),
+    syncs,
+  );
   const openSegments: OpenSegments = new OpenSegments({ fileSystem, directory });
-  const options = { ...given, fileSystem };
+  const options = { ...given, fileSystem, syncs };
   await finishSplit(options);
   const manifest = (await readManifest(options)) ?? (await createStore(options, options));
   const { storeId } = manifest;
@@ -116,7 +121,7 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
 }
 
 async function recoverStore(
-  options: DiskOptions,
+  options: DiskOptions & { readonly syncs: SyncCount },
   parts: {
     readonly manifest: Manifest;
     readonly files: StoreFiles;
@@ -169,6 +174,7 @@ async function recoverStore(
   );
   const store = new DiskLogStore({
     place: { fileSystem, directory },
+    syncs: options.syncs,
     files,
     indexes,
     gatherer,

@@ -18,7 +18,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Distribution } from '#process/distribution';
 import type { EntryContent } from '#protocol/entry';
-import type { LogOutline } from '#protocol/log/outline';
+import type { LogOutline, OutlineFacts } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
@@ -45,6 +45,7 @@ import { messageHashOf } from './ids/text-hash';
 import { IndexBacklog } from './index-backlog';
 import type { StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
+import { probeDisk } from './probe';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
 import type { SegmentedLog } from './segments/segmented-log';
@@ -52,11 +53,13 @@ import type { SetAsideKeeper } from './set-aside/keeper';
 import { checkRoomToUnpack } from './snapshots/snapshot';
 import { Snapshots } from './snapshots/snapshots';
 import { StoreReads } from './store-reads';
+import type { SyncCount } from './sync-count';
 import { TailCache } from './tail-cache';
 import { type GroupTarget, GroupWriter } from './writer';
 
 interface DiskLogStoreParts {
   readonly place: StorePlace;
+  readonly syncs: SyncCount;
   readonly files: StoreFiles;
   /** The node has the permission to begin a log, and the store holds no log. */
   readonly mayBegin: boolean;
@@ -175,6 +178,22 @@ export class DiskLogStore implements LogStore {
 
   get syncs(): Distribution {
     return this.parts.log.syncs;
+  }
+
+  get syncCount(): number {
+    return this.parts.syncs.count;
+  }
+
+  /** Of all that was appended. */
+  get facts(): OutlineFacts {
+    return this.outline.factsUpTo(this.outline.lastIndex);
+  }
+
+  async probe(bytes: number): Promise<void> {
+    this.checkWritable();
+    await probeDisk(this.parts.place, bytes).catch((cause: unknown) => {
+      throw storageFault('the disk could not be timed', cause);
+    });
   }
 
   async append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {

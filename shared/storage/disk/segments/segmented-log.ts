@@ -19,6 +19,7 @@
  */
 import { join } from 'node:path';
 import { Distribution, DURATIONS_S } from '#process/distribution';
+import { slicesOf } from '#protocol/log/slices';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
 import { fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
@@ -119,14 +120,17 @@ export class SegmentedLog {
    */
   async appendGroup(group: EncodedGroup): Promise<void> {
     const { segment, file } = await this.writable();
-    try {
-      await this.write(file, segment, group.bytes);
-    } catch (cause) {
-      throw await this.undoWrite(file, segment, cause);
+    const { count, sliceBytes } = slicesOf(group.bytes.length);
+    for (let at = 0; at < count * sliceBytes; at += sliceBytes) {
+      try {
+        await this.write(file, segment.end + at, count === 1 ? group.bytes : group.bytes.subarray(at, at + sliceBytes));
+      } catch (cause) {
+        throw await this.undoWrite(file, segment, cause);
+      }
+      const syncedFrom = performance.now();
+      await this.fatalIfFails('the log could not be synced', () => file.sync());
+      this.syncs.observe((performance.now() - syncedFrom) / 1000);
     }
-    const syncedFrom = performance.now();
-    await this.fatalIfFails('the log could not be synced', () => file.sync());
-    this.syncs.observe((performance.now() - syncedFrom) / 1000);
     segment.take(group);
     this.advanceMarker();
   }
@@ -294,23 +298,23 @@ export class SegmentedLog {
    * Writes a small group at the end of the file with zeros after it, unless the disk has no room
    * for them.
    */
-  private async write(file: OpenFile, segment: Segment, bytes: Buffer): Promise<void> {
-    const end = segment.end + bytes.length;
+  private async write(file: OpenFile, start: number, bytes: Buffer): Promise<void> {
+    const end = start + bytes.length;
     const ahead = Math.min(this.options.aheadBytes, this.options.segmentBytes - end);
     if (end > this.activeBytes && bytes.length * SMALL_SHARE <= ahead) {
       try {
         const extended = Buffer.alloc(bytes.length + ahead);
         extended.set(bytes);
-        await file.write(extended, segment.end);
+        await file.write(extended, start);
         this.activeBytes = end + ahead;
         return;
       } catch (cause) {
         if (!isOutOfRoom(cause)) throw cause;
-        await file.truncate(segment.end);
-        this.activeBytes = segment.end;
+        await file.truncate(start);
+        this.activeBytes = start;
       }
     }
-    await file.write(bytes, segment.end);
+    await file.write(bytes, start);
     this.activeBytes = Math.max(this.activeBytes, end);
   }
 
