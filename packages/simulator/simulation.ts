@@ -1,7 +1,7 @@
 /**
  * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do
  * their work, everything is healed, and then the cluster has to converge and to survive the fault of
- * a host and full disks; or, when more happened
+ * a host, full disks, and slow disks and links; or, when more happened
  * than is promised to be survived (promise-ledger.ts), everybody who waits has to be answered. The
  * result says what was wrong, if anything; the same seed gives the same trace, in Node and in a
  * browser, and however far the caller goes at once.
@@ -19,6 +19,7 @@ import { LogChecker } from './checks/log-checker';
 import { PromiseLedger, type Standing } from './checks/promise-ledger';
 import { Readers } from './checks/readers';
 import { ReadinessChecker } from './checks/readiness';
+import { Slowness } from './checks/slowness';
 import { Violation } from './checks/violation';
 import { Clients } from './model/clients';
 import { MasterProcess } from './model/master-process';
@@ -27,7 +28,14 @@ import type { SimProcess } from './model/sim-process';
 import { CONSUMER, StreamClients } from './model/stream-clients';
 import { type Cores, REAL_CORES, World } from './model/world';
 import { Nemesis } from './nemesis/nemesis';
-import { describeProfile, drawProfile, keepsAll, type Profile, type ProfileWish } from './nemesis/profile';
+import {
+  describeProfile,
+  drawProfile,
+  keepsAll,
+  type Profile,
+  type ProfileWish,
+  takesLargeAppends,
+} from './nemesis/profile';
 import { follow } from './nemesis/schedules';
 import { Trimmer } from './nemesis/trimmer';
 import { planUpgrade } from './nemesis/upgrader';
@@ -77,6 +85,8 @@ const SUPERVISOR_MS = 1_000;
 const CALM_MS = 5_000;
 /** Share of the converged runs in which disks fill. */
 const FULL_DISKS_SHARE = 0.25;
+/** Share of those with room for large appends in which everything becomes slow. */
+const SLOW_SHARE = 0.2;
 /** Beside the bound itself: what one request may add, and control records. */
 const IN_FLIGHT_SLACK = 20_000;
 
@@ -250,6 +260,7 @@ export class Simulation {
       yield* this.converge();
       if (profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
+      if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
       this.judge();
     } else yield* this.settle();
   }
@@ -308,6 +319,19 @@ export class Simulation {
     yield* new FullDisks({ world, clients, trimmer, random, kill }).check(holder);
     yield* this.until('L1: the logs become equal after the disks have room', () => this.isConverged());
     yield* this.until('L2: every client is answered after the disks have room', () => clients.open.size === 0);
+  }
+
+  private *slowDown(): Course {
+    const { world, clients, nemesis, checker } = this;
+    const random = nemesis.random.split('slowness');
+    const holder = this.holder();
+    if (holder === null || !(this.options.slow ?? random.chance(SLOW_SHARE))) return;
+    // While the queues of a lost broker stall, each member needs its own copy through the master's link.
+    yield* this.until('L1: the broker confirms every batch', () => holder.machine.view.inFlightBytes === 0);
+    const kill = (node: string): void => nemesis.kill(node);
+    yield* new Slowness({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
+    yield* this.until('L1: the logs become equal after the slowness', () => this.isConverged());
+    yield* this.until('L2: every client is answered after the slowness', () => clients.open.size === 0);
   }
 
   /** Nothing goes wrong any more, so nobody else leads. */

@@ -127,7 +127,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   protected override tick(): void {
-    this.dispatch({ type: 'tick', reign: freshReign(), random: Math.random() });
+    this.dispatch({ type: 'tick', reign: freshReign(), random: Math.random(), syncs: this.parts.store.syncCount });
   }
 
   protected override perform(effect: MasterEffect): void {

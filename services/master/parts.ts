@@ -109,7 +109,7 @@ function createRequests(
     limit: {
       knownBytes: () => late().broker.sizes.limit.knownBytes,
       isKnown: (bytes) => late().broker.sizes.limit.isKnown(bytes),
-      learn: (bytes) => late().broker.sizes.learn(bytes),
+      learn: (bytes) => late().broker.learnSize(bytes),
     },
   });
   const operators = new OperatorRequests(pending, () => late().broker.confirmLock());

@@ -19,6 +19,7 @@ export interface SizeEvents {
 export class BatchSizes {
   readonly limit: MessageLimit;
   private session: AmqpSession | null = null;
+  private bulk: AmqpSession | null = null;
   private tooLarge: string | null = null;
 
   constructor(private readonly events: SizeEvents) {
@@ -37,12 +38,18 @@ export class BatchSizes {
     this.session = session;
   }
 
+  /** A trial is as large as a batch, so it goes to this session while that is open. */
+  prefer(bulk: AmqpSession): void {
+    this.bulk = bulk;
+  }
+
   /**
    * Resolves when it is known whether the broker takes a message of this size, or that it does not
    * say. Never rejects.
    */
   async learn(bytes: number): Promise<void> {
-    if (this.session !== null) await this.limit.learn(this.session, bytes);
+    const session = this.bulk?.isOpen === true ? this.bulk : this.session;
+    if (session !== null) await this.limit.learn(session, bytes);
   }
 
   /** The batch with as many of its records as go through; null: not even one does. */

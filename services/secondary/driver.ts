@@ -11,7 +11,7 @@ import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { PeerLog } from '#storage/log-store';
-import { TrimmedError } from '#storage/log-store';
+import { StorageError, TrimmedError } from '#storage/log-store';
 import type { SecondaryBroker } from './broker/secondary-broker';
 import type { CatchUpReport } from './catch-up-report';
 import type { SecondaryEffect, SecondaryEvent } from './core/events';
@@ -125,6 +125,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
       case 'withdraw':
         reader.moved();
         return this.run(broker.withdraw());
+      case 'probeDisk':
+        return this.run(this.probeDisk(effect.bytes));
       case 'settle':
         return this.handles.settle(effect.tag);
       case 'requeue':
@@ -146,6 +148,16 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
         this.handles.clear();
         return this.run(broker.stopEntries());
     }
+  }
+
+  /** A disk that refuses the write has answered, and its time counts. */
+  private async probeDisk(bytes: number): Promise<void> {
+    try {
+      await this.parts.store.probe(bytes);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+    }
+    this.dispatch({ type: 'diskProbed' });
   }
 
   private async lookUpChecksum(index: number): Promise<void> {

@@ -132,6 +132,8 @@ export class AmqpLink<Ready> implements Anchor {
   private closing: Promise<void> | null = null;
   private isUp = false;
   private url = '';
+  /** Ends the wait for the end of the session. */
+  private left: () => void = () => undefined;
   private borrowed: AmqpSession | null = null;
   private readonly waitingForUp = new Set<() => void>();
   private readonly reasons = new LinkTrouble();
@@ -163,6 +165,15 @@ export class AmqpLink<Ready> implements Anchor {
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
+    return this.closing;
+  }
+
+  /** As `close`, but a borrowed session stays open for the anchor. The role must have closed its channels. */
+  leave(): Promise<void> {
+    if (!this.isBorrowing) return this.close();
+    this.stop.abort();
+    this.left();
+    this.closing ??= Promise.resolve(this.running).then(() => undefined);
     return this.closing;
   }
 
@@ -262,9 +273,12 @@ export class AmqpLink<Ready> implements Anchor {
     anchored?.signal.addEventListener('abort', end, { signal: session.signal });
     if (this.stop.signal.aborted || anchored?.isOpen === false) end();
     else this.reportConnected(url, session);
+    const left = new Promise<AmqpError>((resolve) => {
+      this.left = () => resolve(closedHere());
+    });
     await this.setUp(session);
     const phase = this.isUp ? 'up' : 'setting up';
-    const error = await session.ended;
+    const error = await Promise.race([session.ended, left]);
     this.session = null;
     this.becomeDown(error);
     return { phase, error };

@@ -10,6 +10,7 @@
  * are ten trials in the life of a process that sends ever larger messages.
  */
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
+import { transferMs } from '#protocol/slowness';
 import { AmqpError } from './error';
 import { sizeLimitIn } from './refusal';
 import type { AmqpSession } from './session';
@@ -95,7 +96,7 @@ async function isTaken(session: AmqpSession, size: number): Promise<boolean> {
   const channel = await session.openChannel('publish', 'size', { confirm: true });
   try {
     return await new Promise<boolean>((resolve, reject) => {
-      const overdue = setTimeout(() => resolve(false), ANSWER_MS);
+      const overdue = setTimeout(() => resolve(false), ANSWER_MS + transferMs(size));
       // To the default exchange, for a queue that cannot be: its name would be ours.
       channel.publishConfirmed({ exchange: '', routingKey: '' }, Buffer.alloc(size), {}, (error) => {
         clearTimeout(overdue);

@@ -146,7 +146,11 @@ test('two survivors that win a pre-vote at once do not wait for each other', () 
   const cluster = running();
   fail(cluster, 'a', 'power loss');
   cluster.run(600);
-  for (const node of ['b', 'c']) cluster.tellSecondary(node, { type: 'preVote', random: cluster.random.next() });
+  // c asks just after it has granted b.
+  for (const node of ['b', 'c']) {
+    cluster.tellSecondary(node, { type: 'preVote', random: cluster.random.next() });
+    cluster.run(6);
+  }
   cluster.runUntil('both are candidates', () => ['b', 'c'].every((node) => cluster.world.masterOf(node) !== null), 400);
   expect(appendFor(cluster, 3_000).gapMs).toBeLessThan(900);
 });
@@ -217,11 +221,56 @@ test('votes that take longer than the election timeout still elect a master', ()
   cluster.runUntil('another node leads', () => masterOf(cluster) !== undefined, 30_000);
 });
 
-test('disks that all take longer than the election timeout slow appends down, and cost one election', () => {
+test('disks that all take longer than the election timeout slow appends down, and cost no election', () => {
   const cluster = running();
   for (const node of NODES) cluster.slowStore(node, 1_400);
   expect(appendFor(cluster, 20_000).gapMs).toBeLessThan(10_000);
-  expect(epochsOf(cluster)).toEqual([2, 2, 2]);
+  expect(epochsOf(cluster)).toEqual([1, 1, 1]);
+});
+
+test('a stopped disk is replaced also among slow ones', () => {
+  const cluster = running();
+  cluster.faults.syncMs = 500;
+  appendFor(cluster, 3_000);
+  fail(cluster, 'a', 'stalled disk');
+  appendFor(cluster, 10_000);
+  expect([masterOf(cluster), ...epochsOf(cluster)]).toEqual(['b', 1, 2, 2]);
+});
+
+test('a candidate whose disk has stopped lets another node lead', () => {
+  const nodes = [...NODES, 'd', 'e'];
+  const cluster = new SimCluster({ promotable: nodes });
+  cluster.start(...nodes);
+  cluster.runUntil('all are voters', () => cluster.leader === 'a' && viewOf(cluster, 'a').isConfigurationComplete);
+  cluster.run(1_000);
+  cluster.world.diskOf('b').setStalled(true);
+  cluster.kill('a');
+  cluster.runUntil('b stands', () => cluster.world.masterOf('b') !== null, 1_500);
+  cluster.runUntil('c leads', () => cluster.world.masterOf('c')?.machine.view.tenure.isLeading === true, 2_500);
+});
+
+test('the node that is ahead leads, although another is first in turn', () => {
+  const cluster = running();
+  cluster.tellSecondary('b', { type: 'pause', paused: true });
+  appendFor(cluster, 300);
+  cluster.broker.purge('b');
+  fail(cluster, 'a', 'power loss');
+  cluster.tellSecondary('b', { type: 'pause', paused: false });
+  expect(appendFor(cluster, 3_000).gapMs).toBeLessThan(1_700);
+  expect([masterOf(cluster), ...epochsOf(cluster)]).toEqual(['c', 1, 2, 2]);
+});
+
+test('each node counts the changes of master, across its role changes and restarts', () => {
+  const cluster = running();
+  for (const [from, to] of ['ab', 'bc']) {
+    cluster.tellMaster(from, { type: 'transfer', request: cluster.world.nextRequest(), to });
+    cluster.runUntil(`${to} leads`, () => cluster.leader === to);
+    cluster.run(2_000);
+  }
+  cluster.kill('b');
+  cluster.start('b');
+  const views = [cluster.secondary('a'), cluster.secondary('b'), viewOf(cluster, 'c')];
+  expect(views.map(({ masterChanges }) => masterChanges)).toEqual([2, 2, 2]);
 });
 
 test('a master whose disk is full transfers leadership', () => {

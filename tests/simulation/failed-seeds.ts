@@ -56,4 +56,6 @@ export const FAILED_SEEDS: readonly number[] = [
   20000017, 22004596,
   // Two full nodes that lacked records took turns as candidates, ahead of the full one that had them.
   14014514,
+  // The others waited for a successor that could ask but not receive, and then stood at the same time.
+  24004581, 14016520,
 ];

@@ -9,6 +9,10 @@ test(`300 seeds from ${FIRST_SEED + 100} keep every guarantee`, () => {
   expect(failureOf('--seed', FIRST_SEED + 100, '--runs', 300)).toBeNull();
 });
 
+test('30 seeds of promotable nodes keep every guarantee on slow disks and links', () => {
+  expect(failureOf('--seed', FIRST_SEED, '--runs', 30, '--promotable', '--slow')).toBeNull();
+});
+
 test.each(['restarts', 'restarts after failover'])(
   '40 seeds of the schedule "%s" keep every guarantee',
   (schedule) => {

@@ -83,13 +83,14 @@ export class Clients {
     this.isOver = true;
   }
 
-  /** One append that has to succeed: at a healthy cluster. */
-  appendOnce(process: MasterProcess, writeConcern: WriteConcern, acknowledged?: () => void): void {
-    const operation = this.history.begin([this.text()]);
-    this.attempt(
-      { operation, ids: [null], writeConcern, process, triesLeft: 0, expectedSeq: null, acknowledged },
-      null,
-    );
+  /**
+   * One append that has to succeed: at a healthy cluster.
+   * @param sizes the least length of each of its texts
+   */
+  appendOnce(process: MasterProcess, writeConcern: WriteConcern, acknowledged?: () => void, sizes = [0]): void {
+    const operation = this.history.begin(sizes.map((size) => this.text().padEnd(size, '.')));
+    const ids = sizes.map(() => null);
+    this.attempt({ operation, ids, writeConcern, process, triesLeft: 0, expectedSeq: null, acknowledged }, null);
   }
 
   /** An atomic append to streams. With `acknowledged` it waits for a majority, and then calls that. */

@@ -9,7 +9,7 @@
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
 import type { Envelope } from './envelope';
-import type { Faults } from './faults';
+import { type Faults, msFor } from './faults';
 
 /** A wire message on a connection, as opposed to an AMQP method such as a confirm. */
 interface Cargo {
@@ -63,7 +63,7 @@ export class Connection {
   /** From the node to the broker. */
   up(run: () => void, cargo?: Cargo): void {
     if (!this.nodeOpen) return;
-    this.upAt = Math.max(this.upAt, this.arrival());
+    this.upAt = Math.max(this.upAt, this.arrival()) + this.transferMs(cargo);
     this.schedule(true, cargo, () => {
       if (!this.isSevered && this.brokerOpen) run();
     });
@@ -76,7 +76,7 @@ export class Connection {
 
   /** From the broker to the node. */
   down(run: () => void, cargo?: Cargo): void {
-    this.downAt = Math.max(this.downAt, this.arrival());
+    this.downAt = Math.max(this.downAt, this.arrival()) + this.transferMs(cargo);
     this.schedule(false, cargo, () => {
       if (!this.isSevered && this.nodeOpen) run();
     });
@@ -92,6 +92,10 @@ export class Connection {
   private arrival(): number {
     const { timeline, random, faults } = this.parts;
     const extra = random.chance(faults.slowHopRate) ? random.below(faults.slowHopMs) : 0;
-    return timeline.now + 1 + random.below(faults.hopMs) + extra;
+    return timeline.now + 1 + random.below(faults.hopMs) + extra + faults.linkMs;
+  }
+
+  private transferMs(cargo: Cargo | undefined): number {
+    return msFor(cargo?.parcel.bytes ?? 0, this.parts.faults.linkMsPerMb);
   }
 }

@@ -144,7 +144,7 @@ export class ControlSession {
     this.inbox = inbox;
     exclusive.consume(connection, inbox, (parcel) => receive(parcel, false), true);
     if (!isPromotable) return true;
-    this.replyQueue = exclusive.newReplyQueue();
+    this.replyQueue = exclusive.newQueue(REPLIES);
     exclusive.declare(connection, this.replyQueue);
     exclusive.consume(connection, this.replyQueue, (parcel) => receive(parcel, true));
     return true;

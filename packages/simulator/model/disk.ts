@@ -18,6 +18,7 @@ import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
 import { BrokenInvariant } from '../checks/broken-invariant';
 import { crc32 } from './crc32';
+import { DiskPace } from './disk-pace';
 import type { Faults } from './faults';
 
 /** Longest time for which a backup keeps the files of records that are to be dropped, in milliseconds. */
@@ -64,6 +65,9 @@ export class DiskModel {
   extraMs = 0;
   /** … and what it takes to save a promise. */
   promiseMs = 0;
+  /** Syncs of the log that have completed. */
+  syncs = 0;
+  private readonly pace: DiskPace;
   /** What completes when the stall ends; null: the disk is not stalled. */
   private stalled: (() => void)[] | null = null;
   /**
@@ -99,6 +103,7 @@ export class DiskModel {
     },
   ) {
     this.store = parts.random.hex(8);
+    this.pace = new DiskPace(parts.faults);
   }
 
   get outline(): LogOutline {
@@ -192,8 +197,9 @@ export class DiskModel {
 
   private keepSaving(promised: Promised, order: number, done: () => void): void {
     const { start } = this;
-    const { random } = this.parts;
-    this.completeAfter(1 + random.below(this.parts.faults.storeMs) + this.promiseMs + this.slowness(), () => {
+    const { random, faults, timeline } = this.parts;
+    const pacedMs = this.promiseMs + this.pace.promiseMs(timeline.now);
+    this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
       if (start !== this.start) return;
       if (this.full) return this.keepSaving(promised, order, done);
       // A newer one that was quicker is not put back: one is written after the other.
@@ -204,6 +210,11 @@ export class DiskModel {
       }
       done();
     });
+  }
+
+  /** A write beside the log. */
+  probe(bytes: number, done: () => void): void {
+    this.completeAfter(1 + this.extraMs + this.pace.syncMs(bytes), done);
   }
 
   /** The process is gone, or the machine: what was under way is there, or not, or in part. */
@@ -349,11 +360,19 @@ export class DiskModel {
     if (task === undefined) return;
     const { start } = this;
     const { random, faults } = this.parts;
-    this.completeAfter(1 + random.below(faults.storeMs) + this.extraMs + this.slowness(), () => {
+    const ends = this.pace.sliceEnds('records' in task ? task.records : []);
+    const pacedMs = this.extraMs + (ends.pop() ?? 0);
+    for (const ms of ends) this.completeAfter(ms, () => this.countSync());
+    this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
       if (start !== this.start) return;
+      this.countSync();
       this.perform(task);
       if (start === this.start) this.next();
     });
+  }
+
+  private countSync(): void {
+    this.syncs += 1;
   }
 
   private perform(task: Task): void {

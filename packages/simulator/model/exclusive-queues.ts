@@ -38,7 +38,7 @@ export class ExclusiveQueues {
   private readonly queues = new Map<string, Exclusive>();
   /** Declarations of an isolated broker. */
   private waiting: (() => void)[] = [];
-  private replyQueues = 0;
+  private names = 0;
 
   constructor(private readonly parts: Parts) {}
 
@@ -53,9 +53,10 @@ export class ExclusiveQueues {
     return this.queues.get(queue ?? '')?.connection ?? null;
   }
 
-  newReplyQueue(): string {
-    this.replyQueues += 1;
-    return `${REPLIES}.${100 + this.replyQueues}`;
+  /** A name that was never used. */
+  newQueue(prefix: string): string {
+    this.names += 1;
+    return `${prefix}.${100 + this.names}`;
   }
 
   /** False while another connection has it. */

@@ -50,6 +50,14 @@ export interface Faults {
   brokenRate: number;
   /** What a killed process was writing is on the disk, whole or in part; else it is lost. */
   tornRate: number;
+  /** Every sync takes this much longer. */
+  syncMs: number;
+  /** Time that every disk takes for a million bytes. */
+  diskMsPerMb: number;
+  /** Every hop between a node and the broker takes this much longer. */
+  linkMs: number;
+  /** Time that each direction of a connection takes for a million bytes. */
+  linkMsPerMb: number;
 }
 
 export const CALM: Readonly<Faults> = {
@@ -78,4 +86,13 @@ export const CALM: Readonly<Faults> = {
   fullRate: 0,
   brokenRate: 0,
   tornRate: 0,
+  syncMs: 0,
+  diskMsPerMb: 0,
+  linkMs: 0,
+  linkMsPerMb: 0,
 };
+
+/** Whole milliseconds that these bytes take. */
+export function msFor(bytes: number, msPerMb: number): number {
+  return Math.floor((bytes * msPerMb) / 1_000_000);
+}

@@ -161,7 +161,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   protected tick(): void {
     this.machine.hasRoom = this.disk.hasRoom;
-    this.dispatch({ type: 'tick', reign: this.world.random.hex(16), random: this.world.random.next() });
+    const { random } = this.world;
+    this.dispatch({ type: 'tick', reign: random.hex(16), random: random.next(), syncs: this.disk.syncs });
   }
 
   override controlChanged(state: 'up' | 'down' | 'locked'): void {
@@ -176,6 +177,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   protected get replyTo(): string {
     return this.control?.replyTo ?? this.lock;
+  }
+
+  override get recordsOutbox(): Connection | null {
+    return this.control === null || this.isBlocked ? super.recordsOutbox : (this.connection ?? super.recordsOutbox);
   }
 
   protected settle(connection: Connection): void {

@@ -3,11 +3,12 @@
  * around the machine.
  */
 
-import type { WireMessage } from '#protocol/wire/messages';
+import { type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondaryView } from '#secondary/core/view';
 import type { FaultInjector } from '#secondary/faults/injector';
+import type { Connection } from './connection';
 import type { ControlSession } from './control-session';
 import type { DiskModel } from './disk';
 import { type Envelope, unpack } from './envelope';
@@ -32,6 +33,8 @@ export class SecondaryProcess extends SimProcess {
   private channel = 0;
   private isConsuming = false;
   private inHand = 0;
+  /** The queue for fetched records, on the role's connection; null: they come to the inbox. */
+  private answerTo: string | null = null;
 
   constructor(
     world: ProcessHost,
@@ -87,11 +90,22 @@ export class SecondaryProcess extends SimProcess {
     return this.control.replyTo;
   }
 
-  protected settle(): void {
+  protected settle(connection: Connection): void {
     if (this.isWanted) this.consume();
+    const { exclusive } = this.world.broker;
+    const queue = exclusive.newQueue(this.node);
+    const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
+    connection.up(() =>
+      exclusive.whenDeclaring(connection, () => {
+        exclusive.declare(connection, queue);
+        exclusive.consume(connection, queue, (parcel) => enter(() => this.receiveControl(parcel)));
+        connection.down(() => enter(() => Object.assign(this, { answerTo: queue })));
+      }),
+    );
   }
 
   protected becomeDown(): void {
+    this.answerTo = null;
     this.closeChannel();
   }
 
@@ -201,6 +215,8 @@ export class SecondaryProcess extends SimProcess {
         const { promised } = effect;
         return disk.savePromise(promised, () => this.enter(() => this.dispatch({ type: 'promiseSaved', promised })));
       }
+      case 'probeDisk':
+        return disk.probe(effect.bytes, () => this.enter(() => this.dispatch({ type: 'diskProbed' })));
       case 'withdraw':
         return this.control.withdraw();
       case 'renewStore':
@@ -218,7 +234,7 @@ export class SecondaryProcess extends SimProcess {
       case 'requeue':
         return this.later(effect.afterMs, () => this.connection?.up(() => world.broker.giveBack(node, effect.tag)));
       case 'send':
-        return this.send(effect.to ?? REPLIES, effect.message);
+        return this.send(effect.to ?? REPLIES, withAnswerQueue(effect.message, this.answerTo));
       case 'broadcast':
         return this.send('control exchange', effect.message);
       case 'serve':

@@ -78,6 +78,8 @@ interface Serving {
 
 export abstract class SimProcess<Host extends ProcessHost = ProcessHost> implements ControlUser {
   isAlive = true;
+  /** Bytes of the records that it has sent in answer to fetches. */
+  servedBytes = 0;
   /** Since when the session stands and says what it has to; null: it does not. */
   private upSince: number | null = null;
   /** The role's connection: the lock and the durable queues. It ends with the control session. */
@@ -223,6 +225,11 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     return this.control === null ? (this.isUp ? this.connection : null) : this.control.up;
   }
 
+  /** The connection for answers to fetches; null: they are dropped. */
+  get recordsOutbox(): Connection | null {
+    return this.outbox;
+  }
+
   protected send(to: string | 'control exchange', message: WireMessage): void {
     const { outbox, replyTo } = this;
     if (outbox === null) return;
@@ -240,7 +247,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     const { generation } = this.disk;
     this.soon(() => {
       this.serving.delete(node);
-      const { outbox: connection, replyTo, disk } = this;
+      const { recordsOutbox: connection, replyTo, disk } = this;
       // Dropped meanwhile: whoever asks again is told so.
       if (connection === null || header.prevIndex < disk.base) return;
       const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit));
@@ -250,6 +257,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
         : { ...header, records };
       // A log that was cut meanwhile may not fit its header any more; then the codec has its say.
       const asBytes = this.world.options.asBytes || generation !== disk.generation;
+      for (const { bytes } of records) this.servedBytes += bytes.length;
       this.post(connection, to, pack(message, replyTo, asBytes));
     });
   }

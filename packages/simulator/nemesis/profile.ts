@@ -107,6 +107,8 @@ export interface ProfileWish {
   readonly promotable?: boolean;
   readonly wild?: boolean;
   readonly streams?: boolean;
+  /** Whether the run ends on slow disks and links. True also makes room for large appends. */
+  readonly slow?: boolean;
 }
 
 /** The rest stays as it is, so that the borders cost the rest no depth. */
@@ -118,12 +120,20 @@ const HOSTS_SHARE = 0.6;
 /** Runs in which an operator pauses secondaries now and then. */
 const PAUSE_SHARE = 0.1;
 const STREAMS_SHARE = 0.6;
+const ROOMY = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
   const profile = drawCluster(random, wish);
   const streams = random.split('streams');
   const hasStreams = streams.chance(STREAMS_SHARE);
-  return (wish.streams ?? hasStreams) ? withStreams(profile, streams) : profile;
+  const drawn = (wish.streams ?? hasStreams) ? withStreams(profile, streams) : profile;
+  return wish.slow === true ? { ...drawn, ...ROOMY, messageBytesMax: undefined } : drawn;
+}
+
+/** Whether the run has the limits of the product's defaults, within which megabytes may be appended. */
+export function takesLargeAppends({ inFlightBytesMax, bufferBytesMax, messageBytesMax }: Profile): boolean {
+  const isRoomy = inFlightBytesMax === ROOMY.inFlightBytesMax && bufferBytesMax === ROOMY.bufferBytesMax;
+  return isRoomy && messageBytesMax === undefined;
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {
@@ -248,8 +258,8 @@ function drawTame(random: SeededRandom, wish: ProfileWish): Profile {
     faults: withHoles(drawFaults(random, severity, inMemory), schedule, random),
     tickMs: random.pick([50, 100, 100, 150]),
     asBytes: random.chance(0.05),
-    inFlightBytesMax: random.chance(0.2) ? random.between(2_000, 10_000) : 1 << 26,
-    bufferBytesMax: random.chance(0.3) ? random.between(300, 3_000) : 1 << 24,
+    inFlightBytesMax: random.chance(0.2) ? random.between(2_000, 10_000) : ROOMY.inFlightBytesMax,
+    bufferBytesMax: random.chance(0.3) ? random.between(300, 3_000) : ROOMY.bufferBytesMax,
     clients: random.between(1, 4),
     thinkMs: random.pick([30, 100, 300]),
     inMemory,
@@ -303,6 +313,7 @@ function drawFaults(random: SeededRandom, severity: number, inMemory: boolean): 
   const some = (rate: number): number => (random.chance(0.4) ? random.next() * rate * severity : 0);
   const often = (ms: number): number => (random.chance(0.5) ? random.between(1, ms * severity) : 0);
   return {
+    ...CALM,
     hopMs: random.between(1, 10),
     slowHopRate: some(0.03),
     slowHopMs: often(300),

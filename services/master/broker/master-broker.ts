@@ -11,8 +11,10 @@
  * dropped, never kept for later: what must arrive is known to the caller.
  *
  * A promotable node sends and receives all other wire messages on its control connection, which is this
- * session's anchor. It can then lead before this session is up, and after it has ended.
+ * session's anchor. It can then lead before this session is up, and after it has ended. Fetched records
+ * leave on this session as soon as it is connected, so that they delay no announcement.
  */
+import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpError, amqpErrorOf } from '#amqp/error';
 import { takeExclusive } from '#amqp/exclusive';
@@ -21,6 +23,7 @@ import { type AmqpSession, pause } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
 import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '#node/broker-edge';
 import type { PromotableLink } from '#node/control/promotable-link';
+import { SharedHomes } from '#node/control/shared-homes';
 import type { RetryPolicy } from '#protocol/retry-policy';
 import type { ControlMessage, EntriesMessage, WireMessage } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
@@ -94,6 +97,7 @@ const LOCK_ANSWER_MS = 3000;
 /** The broker edge of a master. */
 export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   readonly standbys: HeardStandbys;
+  private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
   private readonly standbyListener: StandbyListener;
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
@@ -104,6 +108,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private readonly leftBehind = new Set<string>();
   /** The role has ended, and its session may still be closing. */
   private isClosed = false;
+  private readonly closed = new AbortController();
+  /** The session for fetched records, where the control connection carries the rest. */
+  private sending: AmqpSession | null = null;
 
   constructor(options: MasterBrokerOptions, events: MasterBrokerEvents) {
     const { node, topology, control } = options;
@@ -130,7 +137,10 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
       ...events,
       up: () => events.controlChanged(true),
       down: () => events.controlChanged(false),
-      message: (message, delivery) => events.message(message, replyToOf(delivery), sentAtOf(delivery), false),
+      message: (message, delivery) => {
+        this.homes.record(delivery);
+        events.message(message, replyToOf(delivery), sentAtOf(delivery), false);
+      },
       leads: { worksAlone: () => this.worksAlone(), headersOf: (message) => this.headersOf(message) },
     });
     super.start();
@@ -139,6 +149,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
 
   override async close(): Promise<void> {
     this.isClosed = true;
+    this.closed.abort();
     const close = async (): Promise<void> => {
       await Promise.all(this.works.map((work) => work.close()));
       await super.close();
@@ -222,9 +233,18 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
    * @returns false when it was dropped; the protocol repeats it
    */
   sendTo(queue: string, message: WireMessage): boolean {
-    return (
-      this.options.control?.sendTo(queue, message) ?? this.post({ exchange: '', routingKey: queue }, message, null)
-    );
+    const { control } = this.options;
+    const isBulk = message.type === 'entries' && this.sending?.isOpen === true;
+    if (control !== undefined && !isBulk) return control.sendTo(queue, message);
+    return this.post({ exchange: '', routingKey: queue }, message, null);
+  }
+
+  /** As `BatchSizes.learn`, but it resolves at the end of the role at the latest. */
+  async learnSize(bytes: number): Promise<void> {
+    const learnt = new AbortController();
+    const isOver = AbortSignal.any([learnt.signal, this.closed.signal]);
+    if (isOver.aborted) return;
+    await Promise.race([this.sizes.learn(bytes), once(isOver, 'abort')]).finally(() => learnt.abort());
   }
 
   /**
@@ -242,8 +262,9 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
 
   override get warnings(): readonly string[] {
     const works = this.works.flatMap(({ warnings }) => warnings);
+    const homes = this.homes.warningsWith(this.options.control?.homeName ?? null);
     const isFetched = this.active === null && this.options.control?.status().up === true;
-    return [...super.warnings, ...(isFetched ? [WITHOUT_SESSION] : []), ...this.topology.warnings, ...works];
+    return [...super.warnings, ...(isFetched ? [WITHOUT_SESSION] : []), ...this.topology.warnings, ...works, ...homes];
   }
 
   /**
@@ -292,6 +313,11 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   }
 
   protected override async setUp(session: AmqpSession): Promise<Ready> {
+    if (this.options.control !== undefined && !this.link.isBorrowing) {
+      await this.outbox.attach(session, 'answers');
+      this.sending = session;
+      this.sizes.prefer(session);
+    }
     await this.takeLock(session);
     const freshBroker = await this.topology.isFresh(session);
     await this.declareAll(session);

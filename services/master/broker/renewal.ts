@@ -16,13 +16,14 @@ import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import type { AmqpSession } from '#amqp/session';
 import { propertiesOf } from '#amqp/wire';
+import { transferMs } from '#protocol/slowness';
 import type { PublishBatch } from './publisher';
 
 /** A queue that is only moved or restarted accepts messages again within this time. */
 const REFUSED_MS_MAX = 3000;
-/** Time without a confirm, while the broker blocks no publisher. A slow disk takes less. */
+/** Time without a confirm, while the broker blocks no publisher, beside the batch's transfer. A slow disk takes less. */
 const SILENT_MS_MAX = 10_000;
-/** Time in which one queue has to accept one message. */
+/** Time in which one queue has to accept one message, beside its transfer. */
 const TRIAL_MS_MAX = 5000;
 const CLOSE_TIMEOUT_MS = 1000;
 
@@ -47,7 +48,7 @@ export class QueueRenewal {
   noteWaiting(oldest: PublishBatch | null, { answered }: { readonly answered: boolean }): void {
     if (this.silence !== null && !answered) return;
     if (this.silence !== null) clearTimeout(this.silence);
-    this.silence = oldest === null ? null : setTimeout(() => void this.becomeSilent(oldest), SILENT_MS_MAX);
+    this.silence = oldest === null ? null : setTimeout(() => void this.becomeSilent(oldest), silentMsMax(oldest));
     this.silence?.unref();
   }
 
@@ -70,7 +71,7 @@ export class QueueRenewal {
     if (!this.session.isOpen) return;
     if (this.session.publish.isBlocked) return this.noteWaiting(oldest, { answered: true });
     await Promise.allSettled([this.renewAll(oldest)]);
-    this.session.end(silent());
+    this.session.end(silent(oldest));
   }
 
   private renewAll(batch: PublishBatch): Promise<void> {
@@ -96,7 +97,7 @@ export class QueueRenewal {
 function refuses(channel: AmqpChannel, queue: string, { message, body, envelope }: PublishBatch): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const to = { exchange: '', routingKey: queue };
-    const overdue = setTimeout(() => resolve(true), TRIAL_MS_MAX);
+    const overdue = setTimeout(() => resolve(true), TRIAL_MS_MAX + transferMs(body.length));
     channel.publishConfirmed(to, body, propertiesOf(message, envelope), (error: AmqpError | null) => {
       clearTimeout(overdue);
       if (error === null) resolve(false);
@@ -106,7 +107,11 @@ function refuses(channel: AmqpChannel, queue: string, { message, body, envelope 
   });
 }
 
-function silent(): AmqpError {
-  const message = `the broker confirmed nothing for ${SILENT_MS_MAX} ms`;
+function silentMsMax({ body }: PublishBatch): number {
+  return SILENT_MS_MAX + transferMs(body.length);
+}
+
+function silent(oldest: PublishBatch): AmqpError {
+  const message = `the broker confirmed nothing for ${silentMsMax(oldest)} ms`;
   return new AmqpError(message, { code: 'timeout', blastRadius: 'connection' });
 }

@@ -28,6 +28,8 @@ export class Elections {
   /** Highest epoch that any member has been heard to follow. */
   private highestSeen = 0;
   private isRenewing = false;
+  /** Catch-ups in a row that have brought nothing in time. */
+  private stalls = 0;
   /** No claim is made before this time. */
   private listensUntil = 0;
 
@@ -78,9 +80,11 @@ export class Elections {
     const claim: Sender = { epoch, reign, log: identity };
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
     const options = { claim, self, secondaries, needsVotes, forced, heartbeatIntervalMs };
-    this.state.becomeCandidate(new Candidacy(log, options));
+    const candidacy = new Candidacy(log, { ...options, isNominated: !this.state.needsLock, stalls: this.stalls });
+    this.state.becomeCandidate(candidacy);
     this.promise({ epoch, reign, votedFor: `${self.node}/${self.store}`, identity }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));
+    candidacy.start(step.now, step.out);
   }
 
   /** Saves the vote, and with it the other facts that are on disk beside the log. */
@@ -131,7 +135,10 @@ export class Elections {
       if (this.view.restsOnSilence && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
       else this.leading.becomeReigning(candidacy.claim, step);
     }
-    if (verdict === 'retry') this.state.becomeStandby();
+    if (verdict === 'retry') {
+      this.stalls = candidacy.progress === 0 ? this.stalls + 1 : 0;
+      this.state.becomeStandby();
+    }
     if (verdict !== 'contradicted') return;
     this.state.contradictedBy = candidacy.source;
     this.state.becomeStandby();

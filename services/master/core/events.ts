@@ -162,8 +162,8 @@ export type MasterEvent =
   | { readonly type: 'nacked'; readonly publish: number }
   | { readonly type: 'unconfirmed'; readonly publish: number; readonly random: number }
   | Received
-  /** Time has passed. `reign` as in `up`; `random` in [0, 1). */
-  | { readonly type: 'tick'; readonly reign: string; readonly random: number }
+  /** Time has passed. `reign` as in `up`; `random` in [0, 1); `syncs`: how many the store has completed. */
+  | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember
   | TrimLog
   | UpgradeLog

@@ -137,8 +137,8 @@ export class Leading {
       // After a failed write the first configuration may name other members than before.
       this.state.membership.followConfiguration();
     }
-    const { stalls, announcer, broker } = this.state;
-    stalls?.checkDisk(step.now, step.out);
+    const { stalls, announcer, broker, syncs } = this.state;
+    stalls?.checkDisk(step.now, syncs, step.out);
     if (this.mayAnnounce(step)) announcer.tick(step.now, reign, broker.hasLock, step.out);
     if (this.state.publisher.isRetryDue(step.now))
       for (const node of this.view.members) step.out.push({ do: 'ensureMember', node });

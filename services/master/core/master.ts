@@ -388,7 +388,8 @@ export class MasterMachine {
     if (this.state.reigning !== null) this.leading.announceTo(replyTo, this.state.reigning, step);
   }
 
-  private tick({ reign, random }: Extract<MasterEvent, { type: 'tick' }>, step: Step): void {
+  private tick({ reign, random, syncs = 0 }: Extract<MasterEvent, { type: 'tick' }>, step: Step): void {
+    this.state.syncs = syncs;
     this.state.membership.table.tick(step.now, step.out);
     if (step.now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = step.now + SAVE_COMMIT_MS;
@@ -407,8 +408,8 @@ export class MasterMachine {
       if (reigning !== null) this.leading.tickReign(reigning, step);
       this.elections.yieldLock(OUTNUMBERED, random, step);
     } else if (reigning === null) {
-      if (this.view.listensBeforeBirth(step.now) || this.elections.listensForRival(step.now))
-        this.elections.restartWait();
+      const isListening = this.view.listensBeforeBirth(step.now) || this.elections.listensForRival(step.now);
+      if (isListening || claiming?.waitsForDisks === true) this.elections.restartWait();
       // A force that is prepared or given keeps the lock, because its operator waits for it.
       const { force } = this.state;
       this.elections.yieldLock(force.keepsLock(step.now) ? null : (claiming?.progress ?? 0), random, step);

@@ -56,6 +56,8 @@ export class MasterState {
   isStopping = false;
   /** Whether the store takes entries. */
   hasRoom = true;
+  /** Syncs that the store had completed at the last tick. */
+  syncs = 0;
   /** Another node leads, or has a better claim: this one is to become a secondary (rivals.ts). */
   isSuperseded = false;
   /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */

@@ -41,6 +41,8 @@ export interface Tenure {
   readonly isLeading: boolean;
   /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
   readonly progress: number | null;
+  /** It is connected, and waits for no disk. */
+  readonly canAct: boolean;
 }
 
 /** A read-only view of one master. */
@@ -131,6 +133,10 @@ export class MasterView extends ElectionView implements GateFacts {
   /** Seq up to which entries are known to be committed; 0: none. */
   get commit(): number {
     return this.state.log.commitSeq;
+  }
+
+  get masterChanges(): number {
+    return this.state.log.masterChanges;
   }
 
   /** Index up to which records are durable here and known to be committed. */
@@ -286,7 +292,9 @@ export class MasterView extends ElectionView implements GateFacts {
     const { broker, claiming, reigning, isLockedOut, isSuperseded } = this.state;
     const { hasRival, hasReleased: hasReleasedLock } = broker;
     const progress = reigning !== null || broker.hasLock ? null : (claiming?.progress ?? 0);
-    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading: reigning?.open === true, progress };
+    const isLeading = reigning?.open === true;
+    const canAct = this.state.canSend && claiming?.waitsForDisks !== true;
+    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading, progress, canAct };
   }
 
   /** Is a node up that could lead next? */

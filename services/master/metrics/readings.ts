@@ -63,6 +63,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
       { labels: { reason: 'malformed' }, value: broker.malformed },
     ],
     rlog_epoch: view.epoch.epoch,
+    rlog_master_changes_total: view.masterChanges,
     rlog_is_master: Number(phaseName === 'reigning'),
     rlog_elections_total: [
       { labels: { outcome: 'won' }, value: elections.won },

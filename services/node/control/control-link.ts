@@ -1,6 +1,7 @@
 /**
  * Keeps a node's control connection: its inbox, which also proves that no other process runs under its
- * node id, and its outbox. It carries every wire message except the batches in the durable queues.
+ * node id, and its outbox. It carries every wire message except records, which use the role's
+ * connections wherever these are there.
  *
  * States of a session, and how each is left:
  *   *locked out*  another process has the inbox of this node id; tried again about every second → *unbound*
@@ -49,7 +50,7 @@ export type ControlHost = Pick<EdgeEvents, 'trace' | 'callbackThrew'>;
  * Bounded, for a process that is stopped in a debugger; announcements repeat, and an answer that is
  * lost is fetched again.
  */
-const INBOX: QueueOptions = {
+export const INBOX: QueueOptions = {
   durable: false,
   exclusive: true,
   autoDelete: true,

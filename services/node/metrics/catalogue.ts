@@ -105,6 +105,10 @@ export const METRICS = {
   },
   rlog_epoch: { type: 'gauge', help: 'Epoch that this node leads or follows.' },
   rlog_is_master: { type: 'gauge', help: '1 while this node is the elected master.' },
+  rlog_master_changes_total: {
+    type: 'counter',
+    help: 'Failovers, leadership transfers and restarts of the master since the log began. It is read from the log, so it survives role changes and restarts.',
+  },
   rlog_elections_total: {
     type: 'counter',
     labels: ['outcome'],

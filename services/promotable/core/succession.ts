@@ -18,9 +18,10 @@
  * - A node asks for pre-votes after an election timeout. It looks at the lock after half that time,
  *   and asks at once if it is free: the master has crashed.
  * - Nodes take turns by their rank, and one that has granted a pre-vote lets the asking node try.
+ * - A candidate's time runs only while it is connected and waits for no disk.
  * - Directly after it has connected, a node waits longer: when the broker was restarted, the master
  *   is to return first.
- * - A node that lacks much, has a full disk or has no vote leaves the others some time. So does one
+ * - A node that has a full disk or no vote leaves the others some time. So does one
  *   that met another log: of two logs, the one that most nodes hold gets a master.
  */
 import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
@@ -35,7 +36,7 @@ export interface Following {
   readonly hasHeard: boolean;
   readonly hasMaster: boolean;
   readonly hasWonPreVote: boolean;
-  readonly grantedAt: number | null;
+  readonly yieldsUntil: number | null;
   readonly refusedAt: number | null;
   readonly foreignAt: number | null;
   readonly successor: string | null;
@@ -49,6 +50,7 @@ export interface Leading {
   readonly hasReleasedLock: boolean;
   readonly isLeading: boolean;
   readonly progress: number | null;
+  readonly canAct: boolean;
 }
 
 /** What a secondary does: look at the lock and report it to `recordLook`, ask for pre-votes, or change its role. */
@@ -68,7 +70,7 @@ export interface SuccessionSettings {
 const RETURN_INTERVALS = 3;
 /** Time that a successor has to claim before others try. */
 const SUCCESSOR_MS = 2_000;
-/** Records that a node may lack and still be among the first to try: a fetch or two. */
+/** Records that a node may lack and still be among the first to take the lock: a fetch or two. */
 const LAG_MAX = 4_096;
 const DISADVANTAGE_MS = 5_000;
 /** Time between two looks at the lock. */
@@ -102,8 +104,8 @@ export class Succession {
   private hasLed = false;
   /** The core has released the lock: others could do better, and need time to try. */
   private hasGivenUp = false;
-  /** The last progress of a candidate without the lock, and its time; null: the node is none. */
-  private step: { readonly progress: number; readonly at: number } | null = null;
+  /** The last progress of a candidate without the lock, and its time spent since; null: the node is none. */
+  private step: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
     this.timeoutMs = electionTimeoutMs(settings.heartbeatIntervalMs);
@@ -166,7 +168,8 @@ export class Succession {
     }
     if (tenure.hasReleasedLock) this.hasGivenUp = true;
     if (tenure.hasReleasedLock || tenure.isSuperseded) return 'follow';
-    if (this.isNominated && tenure.progress !== null) return this.hasTimedOut(now, tenure.progress) ? 'follow' : 'stay';
+    if (this.isNominated && tenure.progress !== null)
+      return this.hasTimedOut(now, tenure.progress, tenure.canAct) ? 'follow' : 'stay';
     this.step = null;
     // The lock may be held by this node's own connection, which the broker does not know to be dead.
     if (tenure.isLockedOut && (tenure.hasRival || !tenure.isLeading)) return 'follow';
@@ -176,10 +179,12 @@ export class Succession {
   }
 
   /** A candidate does not vote, so one that is not elected soon must make way for the others. */
-  private hasTimedOut(now: number, progress: number): boolean {
-    if (progress !== this.step?.progress) this.step = { progress, at: now };
+  private hasTimedOut(now: number, progress: number, canAct: boolean): boolean {
+    if (progress !== this.step?.progress) this.step = { progress, spentMs: 0, seenAt: now };
+    if (canAct) this.step.spentMs += now - this.step.seenAt;
+    this.step.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
-    return now - this.step.at >= this.timeoutMs * Math.min(most, first * 2 ** this.failures);
+    return this.step.spentMs >= this.timeoutMs * Math.min(most, first * 2 ** this.failures);
   }
 
   /** The time from which this node looks at the lock. */
@@ -199,11 +204,10 @@ export class Succession {
   /** @returns true when a pre-vote is to be sent now */
   private takeAsk(now: number, standing: Following): boolean {
     const { timeoutMs } = this;
-    const { rank, lag, grantedAt } = standing;
+    const { rank, yieldsUntil } = standing;
     if (!this.asksForPreVotes(standing) || now < this.nextAskAt) return false;
     const lostAt = this.overdueAt(standing) + (this.freeSince === null ? timeoutMs / 2 : 0);
-    const turnAt = Math.max(lostAt, (grantedAt ?? Number.NEGATIVE_INFINITY) + timeoutMs / 2);
-    if (now < turnAt + rank * ASK_RANK_MS + (lag > LAG_MAX ? timeoutMs / 2 : 0)) return false;
+    if (now < Math.max(lostAt, yieldsUntil ?? lostAt) + rank * ASK_RANK_MS) return false;
     this.askingSince ??= now;
     // Broadcasts also go to the queues of a dead broker, which take only so many.
     const { heartbeatIntervalMs } = this.settings;

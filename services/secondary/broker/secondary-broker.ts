@@ -1,6 +1,6 @@
 /**
  * A secondary's side of the broker: the control connection (services/node/control), and a connection
- * that only consumes its backlog. A backlog whose broker is lost can stall that one for seconds; the
+ * that only consumes its backlog and fetched records. A backlog whose broker is lost can stall that one for seconds; the
  * node then votes and fetches all the same. It also never publishes, so the broker reads its
  * settlements during an alarm.
  *
@@ -13,8 +13,9 @@ import { readWire, replyToOf } from '#amqp/wire';
 import type { EdgeEvents, EdgeStatus } from '#node/broker-edge';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
 import { ControlLink, type ControlOptions } from '#node/control/control-link';
-import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
+import { type ControlMessage, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryTracing } from '../tracing';
+import { AnswerQueue } from './answer-queue';
 
 /** `ControlOptions`, and what a secondary needs. */
 export interface SecondaryBrokerOptions extends ControlOptions {
@@ -57,6 +58,8 @@ export class SecondaryBroker {
   private readonly control: ControlLink;
   private readonly backlog: AmqpLink<void>;
   private readonly entries: QueueConsumer;
+  private readonly answers: AnswerQueue;
+  private isClosed = false;
   private redelivered = 0;
   private malformed = 0;
 
@@ -73,12 +76,19 @@ export class SecondaryBroker {
       delivery: (delivery, handle) => this.takeEntries(delivery, handle),
       missing: () => events.entriesMissing(),
     });
+    this.answers = new AnswerQueue(topology.controlQueue(node), {
+      ...host,
+      delivery: (name, delivery) => this.takeAnswer(name, delivery),
+    });
     this.backlog = new AmqpLink<void>(
       { ...options, anchor: this.control, connections: options.connections === 1 ? 0 : 1, purpose: 'consume' },
       {
         ...host,
         setUp: async () => undefined,
-        up: (_, session) => this.entries.attach(session),
+        up: (_, session) => {
+          this.entries.attach(session);
+          if (!this.backlog.isBorrowing) this.answers.attach(session);
+        },
         down: () => this.entries.detach(),
         blockedChanged: () => undefined,
         troubleChanged: () => undefined,
@@ -95,8 +105,10 @@ export class SecondaryBroker {
 
   /** Sends the buffered messages, and frees the node id unless the process keeps it. No callback follows. */
   async close(): Promise<void> {
+    this.isClosed = true;
     const stopped = this.entries.stop();
-    await this.control.detach(this.backlog, async () => void (await Promise.all([stopped, this.backlog.close()])));
+    // The next role needs no reconnection, even with one connection.
+    await this.control.detach(this.backlog, async () => void (await Promise.all([stopped, this.backlog.leave()])));
     if (this.options.control === undefined) await this.control.close();
   }
 
@@ -118,7 +130,8 @@ export class SecondaryBroker {
    * @param queue null: the one under the lock's name
    */
   sendTo(queue: string | null, message: WireMessage): boolean {
-    return this.control.sendTo(queue ?? this.options.topology.repliesQueue, message);
+    const to = queue ?? this.options.topology.repliesQueue;
+    return this.control.sendTo(to, withAnswerQueue(message, this.answers.name));
   }
 
   /** To every node that is connected. False: dropped, and repeated by the protocol. */
@@ -172,6 +185,14 @@ export class SecondaryBroker {
   private takeControl(message: WireMessage, delivery: ConsumeMessage): void {
     if (message.type === 'entries') this.options.tracing?.arrive(delivery.properties.headers);
     this.events.control(message, replyToOf(delivery));
+  }
+
+  private takeAnswer(queue: string, delivery: ConsumeMessage): void {
+    if (this.isClosed) return;
+    const read = readWire(queue, delivery);
+    if ('message' in read) return this.takeControl(read.message, delivery);
+    this.malformed += 1;
+    this.events.malformed(read.malformed);
   }
 
   private takeEntries(delivery: ConsumeMessage, handle: DeliveryHandle): void {

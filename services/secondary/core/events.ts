@@ -45,6 +45,8 @@ export type SecondaryEvent =
       readonly random: number;
     }
   | { readonly type: 'promiseSaved'; readonly promised: Promised }
+  /** The write of `probeDisk` has ended, successfully or not. */
+  | { readonly type: 'diskProbed' }
   | Dropped
   /** A snapshot is here and intact. `outline`: of the records that it stands for. */
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView }
@@ -61,6 +63,8 @@ export type SecondaryEffect =
   | FetchEffect
   /** Make the promise durable, then report `promiseSaved`. */
   | { readonly do: 'savePromise'; readonly promised: Promised }
+  /** Write and sync so many bytes beside the log, then report `diskProbed`. */
+  | { readonly do: 'probeDisk'; readonly bytes: number }
   /** Acknowledge the delivery to the broker. */
   | { readonly do: 'settle'; readonly tag: number }
   /** Return the delivery to the broker after a delay, so that it does not spin. */

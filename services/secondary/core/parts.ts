@@ -15,6 +15,7 @@ import { Reporter } from './reporter';
 import { Session } from './session';
 import type { SecondarySettings, SecondaryStart } from './settings';
 import { Ballot } from './voting/ballot';
+import { DiskComparison } from './voting/disk-comparison';
 import { ElectionTimer } from './voting/election-timer';
 import { MasterWatch } from './voting/master-watch';
 import { PreVote } from './voting/pre-vote';
@@ -38,7 +39,9 @@ export interface SecondaryParts {
   readonly master: MasterWatch;
   /** For how long no master was heard. */
   readonly timer: ElectionTimer;
-  /** This node's own pre-vote. */
+  /** Whether the master's disk is much slower than this one. */
+  readonly disks: DiskComparison;
+  /** This node's own pre-vote, and those that it was asked for. */
   readonly preVote: PreVote;
   /** Whether this log is the master's. */
   readonly integrity: Integrity;
@@ -82,6 +85,7 @@ export function secondaryParts(settings: SecondarySettings, start: SecondaryStar
     ballot,
     master,
     timer: new ElectionTimer(intervalMs),
+    disks: new DiskComparison(),
     preVote: new PreVote(self, intervalMs),
     integrity: new Integrity({ node, outline, log, following: ballot }, intervalMs),
     foreign: new ForeignWatch(),

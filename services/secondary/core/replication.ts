@@ -171,6 +171,7 @@ export class Replication {
     if (!placement.isSynced && ballot.isDurable && log.isFollowedBy(batch)) this.becomeSynced(out);
     const appended = placement.place(batch, out);
     if (appended) gap.recordProgress(now, fetched);
+    else if (batch.records.length === 0 && log.isFollowedBy(batch)) gap.recordProbed(now);
     return appended;
   }
 
@@ -195,10 +196,11 @@ export class Replication {
 
   private fetch(now: number, random: number, out: SecondaryEffect[]): void {
     const { gap, counters, log, reporter } = this.parts;
-    gap.recordFetch(now, random);
-    counters.fetches += 1;
+    const isProbe = gap.recordFetch(now, random) === 'probe';
     const { lastIndex, lastEpoch, lastReign } = log.outline;
     const range = { from: lastIndex + 1, lastEpoch, lastReign, limit: BATCH_RECORDS_MAX };
+    if (isProbe) return reporter.fetch({ ...range, probe: true }, out);
+    counters.fetches += 1;
     reporter.fetch(range, out);
     out.push(trace('debug', 'fetch.sent', range));
   }

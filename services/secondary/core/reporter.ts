@@ -130,7 +130,10 @@ export class Reporter {
   }
 
   /** Asks for the records from `from` on; `lastEpoch`, `lastReign`: of the record before it. */
-  fetch(range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit'>, out: SecondaryEffect[]): void {
+  fetch(
+    range: Pick<MessageOf<'fetch'>, 'from' | 'lastEpoch' | 'lastReign' | 'limit' | 'probe'>,
+    out: SecondaryEffect[],
+  ): void {
     const { following, self } = this.parts;
     this.send({ type: 'fetch', ...following.id, node: self.node, ...range }, out);
   }

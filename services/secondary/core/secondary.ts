@@ -15,15 +15,16 @@
  */
 import { isForeign, isPrefixOf } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
-import type { OutlineView } from '#protocol/log/outline';
+import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { trace } from '#protocol/trace';
-import type { MessageOf, WireMessage } from '#protocol/wire/messages';
+import { endOf, type MessageOf, saidEnd, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from './events';
 import type { SecondaryParts } from './parts';
 import { Replication } from './replication';
 import { SecondaryView } from './view';
 import type { VoteRequest } from './voting/ballot';
+import { standingOf } from './voting/standing';
 
 /**
  * How often a moving commit index is saved, in milliseconds. A crash loses the newest value, and
@@ -116,6 +117,8 @@ export class SecondaryMachine {
         return this.replication.storeFailed(now, event, out);
       case 'promiseSaved':
         return this.promiseSaved(now, event.promised, out);
+      case 'diskProbed':
+        return this.parts.disks.recordProbed(now);
       case 'dropped':
         if (event.exactIndex !== undefined) reporter.hurry();
         return this.parts.log.recordDropped(event);
@@ -139,10 +142,12 @@ export class SecondaryMachine {
   }
 
   private tick(now: number, inHand: number, out: SecondaryEffect[]): void {
-    const { session, integrity, ballot, reporter, master, log } = this.parts;
+    const { session, integrity, ballot, reporter, master, timer, log } = this.parts;
     this.replication.inHand = inHand;
     master.expireAddress(now);
     if (session.connected) integrity.tick(now, out);
+    // Otherwise the vote of a failover could wait for it.
+    if (reporter.ability.canLead && timer.isMasterLate(now)) ballot.saveCommit(out);
     if (now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = now + SAVE_COMMIT_MS;
       ballot.saveCommit(out);
@@ -170,33 +175,41 @@ export class SecondaryMachine {
   }
 
   /** A stale master or candidate must neither suppress an election nor divert this node's acks. */
-  private hear(now: number, message: MessageOf<'claim' | 'announce'>, replyTo: string | null): void {
-    const { ballot, master, timer, preVote } = this.parts;
+  private hear(
+    now: number,
+    message: MessageOf<'claim' | 'announce'>,
+    replyTo: string | null,
+    out: SecondaryEffect[],
+  ): void {
+    const { ballot, master, timer, disks, preVote } = this.parts;
     const isNew = message.type === 'claim' ? ballot.isAbove(message) : ballot.isToFollow(message);
     if (!isNew && !ballot.follows(message)) return;
     master.recordAddress(now, replyTo);
-    timer.hear(now, message);
+    const storing = message.type === 'announce' ? message.storing : undefined;
+    timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
     if (timer.quietSince === now) preVote.cancel();
   }
 
   private askForPreVotes(now: number, random: number, out: SecondaryEffect[]): void {
-    const { preVote, timer, ballot, self } = this.parts;
+    const { preVote, timer, ballot, log, self } = this.parts;
     if (!preVote.isOpen) out.push(trace('info', 'election.pre-vote', { silentMs: Math.round(now - timer.quietSince) }));
     const round = preVote.ask(now, random);
-    out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round } });
+    const end = saidEnd(log.outline.last, log.outline.lastSeq);
+    out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round, end } });
   }
 
   /** A node that would not vote does not answer. */
   private answerPreVote(
     now: number,
-    { node, round }: MessageOf<'prevote'>,
+    { node, round, end }: MessageOf<'prevote'>,
     to: string | null,
     out: SecondaryEffect[],
   ): void {
-    const { preVote, timer, ballot, integrity, self } = this.parts;
+    const { preVote, timer, ballot, integrity, reporter, log, self } = this.parts;
     if (to === null || node === self.node || !integrity.agrees) return;
-    const granted = timer.isMasterLost(now);
-    if (granted) preVote.recordGrant(now);
+    const isAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
+    const mayLead = reporter.ability.canLead === true && standingOf(this.parts)?.isVoter === true;
+    const granted = timer.isMasterLost(now) && preVote.grants(now, node, isAhead && mayLead);
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.id, ...self, round, granted } });
   }
 
@@ -204,7 +217,7 @@ export class SecondaryMachine {
     const { ballot, integrity, session } = this.parts;
     if (message.epoch > ballot.epoch + EPOCH_JUMP_MAX) return undefined;
     if (!ballot.accepts(message)) return this.refuseForeign(now, message, replyTo, out);
-    if (message.type === 'claim' || message.type === 'announce') this.hear(now, message, replyTo);
+    if (message.type === 'claim' || message.type === 'announce') this.hear(now, message, replyTo, out);
     switch (message.type) {
       case 'claim':
         return this.claimed({ claim: message, replyTo }, out);

@@ -92,6 +92,10 @@ export class SecondaryView {
     return this.parts.log.commitSeq;
   }
 
+  get masterChanges(): number {
+    return this.parts.log.masterChanges;
+  }
+
   /** Index up to which records are durable here and known to be committed. */
   get commitIndex(): number {
     return this.parts.log.durableCommitIndex;

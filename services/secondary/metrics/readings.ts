@@ -46,6 +46,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
       { labels: { reason: 'stale-epoch' }, value: counters.staleEpoch },
     ],
     rlog_epoch: epoch,
+    rlog_master_changes_total: view.masterChanges,
     rlog_is_master: 0,
     // A promotable node goes on from here when it stands for election.
     rlog_elections_total: [

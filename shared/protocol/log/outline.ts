@@ -82,6 +82,11 @@ export class LogOutline {
     return { lastIndex: index, epochs: this.epochs.filter(isWithin), controls: this.controls.filter(isWithin) };
   }
 
+  /** Number of the epochs that have a record up to `index`. */
+  epochCountAt(index: number): number {
+    return this.epochs.findLastIndex((start) => start.index <= index) + 1;
+  }
+
   /** Makes this outline that of the log with these facts. */
   restore({ lastIndex, epochs, controls }: OutlineFacts): void {
     this.lastIndex = lastIndex;

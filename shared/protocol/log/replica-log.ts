@@ -191,6 +191,11 @@ export class ReplicaLog {
     return this.shape.seqAt(this.durableCommitIndex);
   }
 
+  /** Number of the reigns after the first that have committed a record. */
+  get masterChanges(): number {
+    return Math.max(0, this.shape.epochCountAt(this.durableCommitIndex) - 1);
+  }
+
   /** Seq of the first entry that readers see; one above `durableSeq` when they see none. */
   get firstVisibleSeq(): number {
     return Math.max(this.firstSeq, Math.min(this.trimPoint.firstSeqOf(this.shape.identity), this.durableSeq + 1));
@@ -434,8 +439,9 @@ export class ReplicaLog {
     const parting = this.shape.partingPoint({ index: prevIndex, epoch, reign });
     if (parting !== null) return { do: 'send', to, message: { type: 'diverged', ...sender, ...parting } };
     if (prevIndex < this.base) return { do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex: this.base } };
-    const { durableIndex: lastIndex } = this;
-    return { do: 'serve', to, node, header: this.header(prevIndex, sender), lastIndex, limit, withChecksum };
+    const lastIndex = fetch.probe ? prevIndex : this.durableIndex;
+    const header = this.header(prevIndex, sender);
+    return { do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum };
   }
 
   toString(): string {

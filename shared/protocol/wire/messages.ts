@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { IDENTITY_LENGTH_MAX, type Identity } from '../identity';
 import type { LogEnd } from '../log/outline';
+import { SLICE_BYTES_MAX } from '../log/slices';
 import type { LogRecord } from '../record';
 import { REMOVED_MAX } from '../record';
 import { NAME_PATTERN } from '../topology';
@@ -136,6 +137,13 @@ export const wireSchemas = {
     expects: z.object({ ...end, store }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
+    /**
+     * The answer is to carry no records. It takes the path of the records, so it arrives after those that
+     * are on their way. Releases up to 0.4.0 answer with records.
+     */
+    probe: z.literal(true).optional(),
+    /** The queue for the records, on which they delay no other message. Left out: the reply_to. */
+    answerTo: z.string().min(1).max(255).optional(),
   }),
   /**
    * Answer to a fetch when the logs differ: the sender's log has `endEpoch` up to `endIndex`
@@ -198,16 +206,21 @@ export const wireSchemas = {
     round: position.optional(),
     /**
      * The master cannot commit: it hears no majority, or its disk finishes no write. This announcement
-     * restarts no election timer.
+     * restarts no election timer, except as `storing` says.
      */
     stalled: z.literal(true).optional(),
+    /**
+     * Only the disk is in the way: it has completed no sync for `ms`, with up to `bytes` in it. That
+     * restarts the timer of a node whose own disk is not much faster.
+     */
+    storing: z.object({ ms: position, bytes: position.max(SLICE_BYTES_MAX) }).optional(),
   }),
   /**
    * promotable secondary → control: would the voters take part in an election (Raft thesis §9.6)?
-   * `round` is random, and the answers repeat it.
+   * `round` is random, and the answers repeat it. Releases up to 0.4.0 leave out the end of their log.
    */
-  prevote: z.object({ ...sender, node, round: position }),
-  /** Answer to `prevote`. `granted`: the sender has not heard a master lately either. */
+  prevote: z.object({ ...sender, node, round: position, end: z.object(end).optional() }),
+  /** Answer to `prevote`. `granted`: the sender has not heard a master lately either, and is no better successor. */
   prevoted: z.object({ ...sender, node, store, round: position, granted: z.boolean() }),
   /** master → control: Raft's RequestVote. */
   claim: z.object({ ...sender, ...end, node, store }),
@@ -282,6 +295,11 @@ export function isSameEpoch(a: EpochId, b: EpochId): boolean {
 export function senderKnowsStreams(message: WireMessage): boolean | null {
   const isSaid = message.type === 'heartbeat' || message.type === 'join' || message.type === 'vote';
   return isSaid ? message.knowsStreams === true : null;
+}
+
+/** Names the queue for the records in a fetch. Other messages stay as they are; so does a fetch with null. */
+export function withAnswerQueue(message: WireMessage, answerTo: string | null): WireMessage {
+  return message.type === 'fetch' && answerTo !== null ? { ...message, answerTo } : message;
 }
 
 /** The end of a log, from the fields of a message. */

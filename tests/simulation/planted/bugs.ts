@@ -45,6 +45,7 @@ import { replace, secondariesThat } from './planting';
 import { PLANTED_READINESS_BUGS } from './readiness';
 import { PLANTED_READ_BUGS } from './reads';
 import { PLANTED_ROLE_BUGS } from './roles';
+import { PLANTED_SLOWNESS_BUGS } from './slowness';
 import { PLANTED_STREAM_BUGS } from './streams';
 import { PLANTED_TRIM_BUGS } from './trims';
 
@@ -238,6 +239,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_BORDER_BUGS,
   ...PLANTED_ROLE_BUGS,
   ...PLANTED_AVAILABILITY_BUGS,
+  ...PLANTED_SLOWNESS_BUGS,
   ...PLANTED_TRIM_BUGS,
   ...PLANTED_READINESS_BUGS,
   ...PLANTED_STREAM_BUGS,

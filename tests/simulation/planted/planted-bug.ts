@@ -13,6 +13,8 @@ export interface PlantedBug {
   readonly promotable?: boolean;
   /** It needs the stream workload. */
   readonly streams?: boolean;
+  /** It needs slow disks or links. */
+  readonly slow?: true;
   /** The rule that must detect it; left out: any. */
   readonly rule?: string;
   readonly cores?: Cores;

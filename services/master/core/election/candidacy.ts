@@ -11,6 +11,9 @@
  * `retry` means that the master claims again, one epoch higher. The claim is repeated, because a
  * node that was away or changing its role has not received it: quickly at first, then every heartbeat
  * interval.
+ *
+ * A nominated node claims while it saves its own vote, so that all votes are synced at the same time and
+ * the voters hear from it meanwhile. It counts no vote before its own is durable.
  */
 
 import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
@@ -24,6 +27,7 @@ import type { MasterEffect } from '../events';
 import { type BirthFacts, isTornBirth, mayBegin } from './birth';
 import { CatchUp } from './catch-up';
 import { Election, type Refuser } from './election';
+import { VotePace } from './vote-pace';
 
 /** The facts that a candidacy begins with. */
 interface CandidacyOptions {
@@ -37,6 +41,10 @@ interface CandidacyOptions {
   /** An operator has given up a lost majority: the best log that was heard is enough. */
   readonly forced: boolean;
   readonly heartbeatIntervalMs: number;
+  /** A majority stands behind this node. Left out: it has the lock instead. */
+  readonly isNominated?: boolean;
+  /** Catch-ups in a row that have stalled before. Left out: none. */
+  readonly stalls?: number;
 }
 
 /** The facts about the birth of a log that may change during a claim. */
@@ -56,6 +64,9 @@ const SETTLING_INTERVALS = 0.5;
 
 /** One claim and the steps after it. Positions are indexes of records, times are milliseconds. */
 export class Candidacy {
+  /** As of the last tick, a vote may still be on its way to a disk. */
+  waitsForDisks = true;
+  private readonly pace: VotePace;
   private readonly election: Election;
   /** Last index of this node's log at the time of the claim. */
   private readonly claimedIndex: number;
@@ -76,6 +87,7 @@ export class Candidacy {
     this.election = new Election(options.claim, options.self, outline.last, voters);
     this.claimedIndex = outline.lastIndex;
     this.isForced = options.forced;
+    this.pace = new VotePace(repeatMs(options.heartbeatIntervalMs));
   }
 
   get claim(): Sender {
@@ -151,17 +163,26 @@ export class Candidacy {
     return this.isBlank && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
   }
 
+  /** This node has begun to save its own vote. */
+  start(now: number, out: MasterEffect[]): void {
+    this.pace.start(now);
+    this.sendClaim(now, out);
+  }
+
   recordPromised(now: number, out: MasterEffect[]): void {
     if (this.isPromised) return;
+    this.pace.recordVote(now);
     this.isPromised = true;
     this.claimedAt = now;
     this.sendClaim(now, out);
   }
 
   sendClaim(now: number, out: MasterEffect[]): void {
-    if (!this.isPromised) return;
-    const { heartbeatIntervalMs: intervalMs } = this.options;
-    const isRecent = now - this.claimedAt < electionTimeoutMs(intervalMs);
+    const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
+    // A node whose disk has stopped falls silent, and lets another one stand.
+    const isAwaited = isNominated && this.waitsForDisks;
+    if (!this.isPromised && !isAwaited) return;
+    const isRecent = isAwaited || now - this.claimedAt < electionTimeoutMs(intervalMs);
     this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(intervalMs) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
@@ -172,12 +193,13 @@ export class Candidacy {
   }
 
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
+    if (vote.granted && isSameEpoch(vote, this.claim)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
-    if (this.catchUp !== null || (this.election.won && this.isWhole)) return;
+    if (!this.isPromised || this.catchUp !== null || (this.election.won && this.isWhole)) return;
     if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.claim)) return;
     const asker = { ...this.claim, node: this.options.self.node };
-    this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now);
+    this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);
     const { node, last } = ahead;
     const facts = { from: node, log: `${this.log.outline}`, index: last.index, epoch: last.epoch };
     out.push(trace('info', 'log.catching-up', facts));
@@ -200,6 +222,7 @@ export class Candidacy {
   }
 
   tick(now: number, out: MasterEffect[]): void {
+    this.waitsForDisks = this.pace.isWaiting(now);
     if (now >= this.nextClaimAt) this.sendClaim(now, out);
     this.catchUp?.ask(now, out);
     this.checkIsOver(now);

@@ -3,13 +3,15 @@
  * Where the two logs part, the candidate truncates its own tail.
  *
  *     fetching ──records──▶ storing ──durable──▶ fetching … ──the last record is here──▶ done
- *        │──no fitting answer for GIVE_UP_MS──▶ stalled (claim again)
+ *        │──no fitting answer in time──▶ stalled (claim again)
  *        └──the source lacks records that are committed here──▶ contradicted (no cut, no claim)
  *
  * The source has promised the claimed epoch, so its log does not grow meanwhile. But a source that
  * lost records after it voted could make this node truncate committed ones. Each fetch therefore
  * carries `expects`, the store and the end of the source's log. A node that no longer matches does
- * not answer; an answer without records is ignored.
+ * not answer; an answer without records is no progress.
+ *
+ * An unanswered fetch is followed by probes, as in secondary/core/entries/gap-repair.ts.
  */
 
 import { BATCH_RECORDS_MAX } from '#protocol/limits';
@@ -20,10 +22,10 @@ import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 import type { Refuser } from './election';
 
-/** Time after which an unanswered fetch is sent again. */
+/** Time after which an unanswered fetch is followed by a probe. */
 const RETRY_MS = 500;
-/** Time without a fitting answer after which the source is abandoned: six fetches. */
-const GIVE_UP_MS = 3_000;
+/** Time without a fitting answer after which the source is abandoned. It doubles with each one in a row, for narrow links. */
+const GIVE_UP_MS = { first: 3_000, longest: 96_000 };
 
 /** One catch-up from one source. Times are milliseconds. */
 export class CatchUp {
@@ -32,6 +34,7 @@ export class CatchUp {
   /** Number of appended batches and truncations. */
   steps = 0;
   private askAt: number;
+  private awaits: 'nothing' | 'records' | 'probe' = 'nothing';
   /** Time of the last fitting answer. */
   private heardAt: number;
 
@@ -40,6 +43,8 @@ export class CatchUp {
     readonly source: Refuser & { readonly replyTo: string },
     private readonly asker: Sender & { readonly node: string },
     now: number,
+    /** Catch-ups in a row that have stalled before this one. */
+    private readonly stalls = 0,
   ) {
     this.askAt = now;
     this.heardAt = now;
@@ -50,7 +55,7 @@ export class CatchUp {
   }
 
   isStalled(now: number): boolean {
-    return now - this.heardAt >= GIVE_UP_MS && this.log.isIdle;
+    return now - this.heardAt >= Math.min(GIVE_UP_MS.first * 2 ** this.stalls, GIVE_UP_MS.longest) && this.log.isIdle;
   }
 
   /** Fetches the next records, unless a fetch or a write is under way. */
@@ -61,7 +66,9 @@ export class CatchUp {
     const { store, last, lastSeq } = this.source;
     const expects = { store, ...saidEnd(last, lastSeq) };
     const range = { from: index + 1, lastEpoch, lastReign, limit: BATCH_RECORDS_MAX };
-    const message = { type: 'fetch', ...this.asker, ...range, expects } as const;
+    this.awaits = this.awaits === 'nothing' ? 'records' : 'probe';
+    const probe = this.awaits === 'probe' ? ({ probe: true } as const) : {};
+    const message = { type: 'fetch', ...this.asker, ...range, expects, ...probe } as const;
     out.push({ do: 'send', to: this.source.replyTo, message });
   }
 
@@ -72,8 +79,9 @@ export class CatchUp {
   receive(now: number, batch: MessageOf<'entries'>, out: MasterEffect[]): void {
     const { log } = this;
     const [first] = batch.records;
-    if (first === undefined || !log.isIdle) return;
-    if (!log.isFollowedBy(batch) || !log.outline.isFollowedBy(first)) return;
+    if (!log.isIdle || !log.isFollowedBy(batch)) return;
+    if (first === undefined) return this.awaits === 'probe' ? this.askAnew(now, out) : undefined;
+    if (!log.outline.isFollowedBy(first)) return;
     this.heardAt = now;
     this.steps += 1;
     for (const record of batch.records) log.append(record);
@@ -103,6 +111,11 @@ export class CatchUp {
   /** The fetched records are durable: fetches the next ones, if any are missing. */
   proceed(now: number, out: MasterEffect[]): void {
     this.heardAt = now;
+    this.askAnew(now, out);
+  }
+
+  private askAnew(now: number, out: MasterEffect[]): void {
+    this.awaits = 'nothing';
     this.askAt = now;
     this.ask(now, out);
   }

@@ -17,6 +17,7 @@ import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 import { Inboxes } from './inboxes';
 import type { Reign } from './reign';
+import type { StallWatch } from './stall-watch';
 
 /** The parts of a master that an announcement is made from. */
 interface AnnouncerParts {
@@ -31,7 +32,7 @@ interface AnnouncerParts {
     readonly lacksRoom: boolean;
   };
   /** Null: no other node stands for election while this one holds the lock. */
-  readonly stalls: { readonly isStalled: boolean } | null;
+  readonly stalls: Pick<StallWatch, 'said'> | null;
   /** URL of this node's HTTP edge; '' until it listens. */
   readonly edge: { readonly httpUrl: string };
 }
@@ -121,6 +122,6 @@ export class Announcer {
       httpUrl,
     } as const;
     const checksum = log.checksumAt(headIndex);
-    return { ...message, ...(checksum !== null && { checksum }), ...(stalls?.isStalled && { stalled: true }) };
+    return { ...message, ...(checksum !== null && { checksum }), ...stalls?.said };
   }
 }

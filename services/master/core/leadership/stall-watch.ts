@@ -1,26 +1,26 @@
 /**
  * Notices that a master cannot commit, where another node could replace it: it hears no majority
- * (Raft thesis §6.2, check-quorum), or its disk finishes no write.
+ * (Raft thesis §6.2, check-quorum), or its disk completes no sync.
  *
  * The master does not step down, because it must still report `no-quorum` and accept a force. It marks
- * its announcements instead, so that the election timers of the other nodes run out.
+ * its announcements instead, so that the election timers of the other nodes run out. It cannot tell
+ * a slow disk from a stopped one, so it leaves that to them (secondary/core/voting/disk-comparison.ts).
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
+import { SLICE_BYTES_MAX } from '#protocol/log/slices';
 import { trace } from '#protocol/trace';
+import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 
 /** Share of the election timeout after which a write is stalled. The election follows one timeout later. */
 const WRITE_SHARE = 0.25;
-/**
- * Where all disks are slow, elections would not end. So a master's first write may take some election
- * timeouts, and each later one a multiple of the first.
- */
-const FIRST_WRITE = { timeouts: 3, multiple: 2 };
+/** Least time between two warnings of a slow disk. */
+const REPORT_MS = 60_000;
 
 /** The parts of a master that are watched. */
 interface Watched {
-  readonly log: Pick<ReplicaLog, 'isIdle' | 'durableIndex'>;
+  readonly log: Pick<ReplicaLog, 'isIdle' | 'durableIndex' | 'pendingBytes'>;
   /** Time since which a majority of the voters, this node included, was heard. */
   readonly members: { majorityHeardAt(now: number): number };
 }
@@ -29,13 +29,13 @@ interface Watched {
 export class StallWatch {
   /** No majority was heard for an election timeout, so another master may have been elected. */
   isUnheard = false;
-  private isDiskStalled = false;
+  /** Time for which a write has waited without any progress of the store. */
+  private storingMs = 0;
   /** The members need not be looked at before this time. */
   private heardUntil = 0;
   private tickedAt = 0;
-  private write = { durableIndex: -1, since: 0, isReported: false };
-  /** Null: no write has ended yet. */
-  private firstWriteMs: number | null = null;
+  private write = { durableIndex: -1, syncs: 0, since: 0 };
+  private nextReportAt = 0;
   private readonly timeoutMs: number;
 
   constructor(
@@ -49,6 +49,13 @@ export class StallWatch {
     return this.isUnheard || this.isDiskStalled;
   }
 
+  /** The fields of an announcement. */
+  get said(): Pick<MessageOf<'announce'>, 'stalled' | 'storing'> {
+    if (!this.isStalled) return {};
+    const storing = { ms: this.storingMs, bytes: Math.min(this.parts.log.pendingBytes, SLICE_BYTES_MAX) };
+    return this.isUnheard ? { stalled: true } : { stalled: true, storing };
+  }
+
   /** Has to be called before each step of a reign: the process may have been stopped since the last. */
   checkMajority(now: number, out: MasterEffect[]): void {
     if (now < this.heardUntil) return;
@@ -58,26 +65,25 @@ export class StallWatch {
     if (this.isUnheard && !wasUnheard) out.push(trace('warn', 'leader.unheard', {}));
   }
 
-  /** Has to be called at each tick of a reign. */
-  checkDisk(now: number, out: MasterEffect[]): void {
+  /**
+   * Has to be called at each tick of a reign.
+   * @param syncs a count that changes whenever the store completes a sync
+   */
+  checkDisk(now: number, syncs: number, out: MasterEffect[]): void {
     const { isIdle, durableIndex } = this.parts.log;
-    if (this.write.durableIndex < 0) this.write = { durableIndex, since: now, isReported: false };
+    const { write, timeoutMs } = this;
     // While this process did not run, it could not learn that the write has ended.
-    else if (now - this.tickedAt > WRITE_SHARE * this.timeoutMs) this.write.since += now - this.tickedAt;
+    if (now - this.tickedAt > WRITE_SHARE * timeoutMs) write.since += now - this.tickedAt;
     this.tickedAt = now;
-    if (isIdle || durableIndex !== this.write.durableIndex) {
-      this.firstWriteMs ??= now - this.write.since;
-      this.write = { durableIndex, since: now, isReported: false };
-    }
-    const storingMs = Math.round(now - this.write.since);
-    this.isDiskStalled = storingMs >= this.writeMsMax;
-    if (!this.isDiskStalled || storingMs < this.timeoutMs || this.write.isReported) return;
-    this.write.isReported = true;
-    out.push(trace('warn', 'leader.resigning', { storingMs }));
+    if (isIdle || durableIndex !== write.durableIndex || syncs !== write.syncs)
+      this.write = { durableIndex, syncs, since: now };
+    this.storingMs = Math.round(now - this.write.since);
+    if (this.storingMs < timeoutMs || now < this.nextReportAt) return;
+    this.nextReportAt = now + REPORT_MS;
+    out.push(trace('warn', 'disk.slow', { storingMs: this.storingMs }));
   }
 
-  private get writeMsMax(): number {
-    if (this.firstWriteMs === null) return FIRST_WRITE.timeouts * this.timeoutMs;
-    return Math.max(WRITE_SHARE * this.timeoutMs, FIRST_WRITE.multiple * this.firstWriteMs);
+  private get isDiskStalled(): boolean {
+    return this.storingMs >= WRITE_SHARE * this.timeoutMs;
   }
 }

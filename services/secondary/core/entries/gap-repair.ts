@@ -4,10 +4,14 @@
  * Fetches repeat, with backoff, as long as the gap is open.
  *
  *     whole    ──gap──▶ waiting
- *     waiting  ──gapTimeoutMs without progress──▶ fetching
+ *     waiting  ──gapTimeoutMs without progress──▶ probing
+ *     probing  ──the probe is answered──▶ fetching
  *     fetching ──an answer was appended──▶ fetching (at once)
- *     fetching ──no answer──▶ fetching (after a backoff, without limit)
+ *     fetching, probing ──no answer──▶ probing (after a backoff, without limit)
  *     each     ──the gap is filled──▶ whole
+ *
+ * No timer can tell lost records from those on a narrow link. A *probe* is a fetch without records. Its
+ * answer takes their path, so they have arrived before it unless they are lost.
  *
  * The node that catches up sets the pace: it fetches again when the last answer is appended.
  *
@@ -30,6 +34,12 @@ export class GapRepair {
   private attempts = 0;
   /** Whether a fetch was sent, or must wait, in this gap. */
   private asked = false;
+  /** Nothing is on its way, so the next fetch asks for records. */
+  private isPathClear = false;
+  /** When the oldest unanswered probe was sent; null: none. */
+  private probedAt: number | null = null;
+  /** A late answer to a probe has been followed by a second wait, since the last progress. */
+  private hasWaitedAgain = false;
   /** The queue has delivered nothing new since records were last fetched. */
   private isQueueLate = false;
 
@@ -46,6 +56,7 @@ export class GapRepair {
     }
     if (this.dueAt !== null) return false;
     this.isQueueLate ||= urgent;
+    this.isPathClear = urgent;
     this.dueAt = this.isQueueLate ? now : now + this.gapTimeoutMs;
     return true;
   }
@@ -55,11 +66,24 @@ export class GapRepair {
    * once.
    */
   recordProgress(now: number, fetched: boolean): void {
-    this.attempts = 0;
+    this.forgetAttempts();
     this.isQueueLate = fetched;
+    this.isPathClear = fetched;
     if (this.dueAt === null) return;
     if (fetched) this.dueAt = now;
     else if (!this.asked) this.dueAt = now + this.gapTimeoutMs;
+  }
+
+  /** An answer without records has come, for the present end of the log. */
+  recordProbed(now: number): void {
+    if (this.probedAt === null) return;
+    // A probe that has waited behind a batch can still overtake it inside the broker.
+    const waitsAgain = now - this.probedAt > this.gapTimeoutMs / 2 && !this.isQueueLate && !this.hasWaitedAgain;
+    this.hasWaitedAgain ||= waitsAgain;
+    this.isPathClear = !waitsAgain;
+    this.dueAt = waitsAgain ? now + this.gapTimeoutMs : now;
+    this.attempts = Math.max(0, this.attempts - 1);
+    this.probedAt = null;
   }
 
   /** The master is back: ends a backoff. */
@@ -84,17 +108,30 @@ export class GapRepair {
     return this.dueAt !== null && now >= this.dueAt;
   }
 
-  /** A fetch was sent. `random` in [0, 1) spreads the next one. */
-  recordFetch(now: number, random: number): void {
+  /**
+   * A fetch is sent. `random` in [0, 1) spreads the next one.
+   * @returns whether it may ask for records
+   */
+  recordFetch(now: number, random: number): 'fetch' | 'probe' {
+    const { isPathClear } = this;
+    this.isPathClear = false;
+    this.probedAt = isPathClear ? null : (this.probedAt ?? now);
     this.attempts += 1;
-    this.asked = true;
+    this.asked ||= isPathClear;
     this.dueAt = now + retryDelayMs(FETCH_RETRY, this.attempts, random);
+    return isPathClear ? 'fetch' : 'probe';
   }
 
   private close(): void {
     this.dueAt = null;
-    this.attempts = 0;
     this.asked = false;
+    this.forgetAttempts();
+  }
+
+  private forgetAttempts(): void {
+    this.attempts = 0;
+    this.probedAt = null;
+    this.hasWaitedAgain = false;
   }
 
   toString(): string {

@@ -35,12 +35,20 @@ export class ElectionTimer {
     this.steppedAt = now;
   }
 
-  /** A claim or announcement of the epoch followed, or of a later one. */
-  hear(now: number, message: MessageOf<'claim' | 'announce'>): void {
+  /**
+   * A claim or announcement of the epoch followed, or of a later one.
+   * @param isExcused the master is stalled only by a disk that is about as slow as this node's
+   */
+  hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
     this.successor = message.type === 'announce' ? (message.successor ?? null) : null;
-    if (message.type === 'announce' && message.stalled === true && this.successor === null) return;
+    if (message.type === 'announce' && message.stalled === true && this.successor === null && !isExcused) return;
     this.quietSince = now;
     this.hasHeard = true;
+  }
+
+  /** Whether the master has missed some announcements, and may be lost soon. */
+  isMasterLate(now: number): boolean {
+    return now - this.quietSince >= this.timeoutMs / 4;
   }
 
   /** This node has connected, or the broker has blocked or unblocked publishers. */

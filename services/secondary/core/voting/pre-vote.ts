@@ -5,7 +5,8 @@
  *     none ──`ask`──▶ open ──a majority grants──▶ won
  *     open, won ──a master or candidate is heard, or the connection ends──▶ none
  *
- * Logs are not compared: a candidate that is behind catches up.
+ * It also answers the others. A node that is ahead of the asking one and may lead refuses for some time,
+ * so that it is elected itself. After that time a candidate that is behind catches up.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
@@ -19,13 +20,24 @@ interface Round {
   readonly granted: Voter[];
 }
 
+/** Election timeouts for which a better successor refuses. */
+const REFUSAL_TIMEOUTS = 2;
+/** As many as a log can have voters. */
+const ASKERS_MAX = 1_024;
+
+/** A node that has asked in the present silence. */
+interface Asker {
+  readonly askedAt: number;
+  /** Until when this node lets it try; null: it was not granted. */
+  triesUntil: number | null;
+}
+
 /** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
 export class PreVote {
-  /** When this node first granted another one's pre-vote in the present silence; null: it has not. */
-  grantedAt: number | null = null;
   /** When a voter last refused this node's pre-vote in the present silence; null: none has. */
   refusedAt: number | null = null;
   private round: Round | null = null;
+  private readonly askers = new Map<string, Asker>();
 
   constructor(
     private readonly self: Voter,
@@ -51,8 +63,33 @@ export class PreVote {
     else if (!includesVoter(this.round.granted, { node, store })) this.round.granted.push({ node, store });
   }
 
-  recordGrant(now: number): void {
-    this.grantedAt ??= now;
+  /** Until when this node lets others try whose pre-votes it has granted; null: it has granted none. */
+  get yieldsUntil(): number | null {
+    const ends = [...this.askers.values()].flatMap(({ triesUntil }) => triesUntil ?? []);
+    return ends.length === 0 ? null : Math.max(...ends);
+  }
+
+  /** Whether the node has had its turn in the present silence. */
+  hasAsked(node: string): boolean {
+    return this.askers.has(node);
+  }
+
+  /**
+   * Decides on the pre-vote of another node, while no master is heard.
+   * @param isBetter this node may lead, and its log is ahead of that node's
+   */
+  grants(now: number, node: string, isBetter: boolean): boolean {
+    const timeoutMs = electionTimeoutMs(this.heartbeatIntervalMs);
+    const asker = this.askers.get(node) ?? { askedAt: now, triesUntil: null };
+    if (this.askers.size < ASKERS_MAX) this.askers.set(node, asker);
+    const [first = asker] = this.askers.values();
+    if (isBetter && now < first.askedAt + REFUSAL_TIMEOUTS * timeoutMs) return false;
+    // Of two nodes that ask at once, only the first by name goes on.
+    if (asker.triesUntil === null && node < this.self.node) this.round = null;
+    asker.triesUntil ??= now + timeoutMs / 2;
+    // A node that still asks long after the grant has not won: it may be unable to receive.
+    if (now >= asker.triesUntil - timeoutMs / 4) asker.triesUntil = Math.min(asker.triesUntil, now);
+    return true;
   }
 
   /** Whether a majority has granted it. A sole voter's own pre-vote is none. */
@@ -65,7 +102,7 @@ export class PreVote {
 
   cancel(): void {
     this.round = null;
-    this.grantedAt = null;
+    this.askers.clear();
     this.refusedAt = null;
   }
 }

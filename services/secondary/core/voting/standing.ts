@@ -9,7 +9,7 @@ import type { SecondaryParts } from '../parts';
 export interface Standing {
   /** It has a vote with its present store, in a log that any node may lead. */
   readonly isVoter: boolean;
-  /** Its place among the nodes that could succeed the last master, from 0. */
+  /** Its place among the nodes that could succeed the last master and have not asked yet, from 0. */
   readonly rank: number;
   /** Records that it lacks, as far as it knows. */
   readonly lag: number;
@@ -23,8 +23,8 @@ export interface Standing {
   readonly hasMaster: boolean;
   /** A majority of the voters has granted its pre-vote. */
   readonly hasWonPreVote: boolean;
-  /** When it granted another node's pre-vote in this silence; null: it has not. */
-  readonly grantedAt: number | null;
+  /** Until when it lets others try whose pre-votes it has granted in this silence; null: it has granted none. */
+  readonly yieldsUntil: number | null;
   /** When its own pre-vote was last refused in this silence; null: it was not. */
   readonly refusedAt: number | null;
   /** Time at which a master or candidate of another log was heard, if none of this log was since; else null. */
@@ -41,7 +41,7 @@ export function standingOf(parts: SecondaryParts): Standing | null {
   const isRemoved = master.hasRemoved(self.node) || members?.removed?.includes(self.node) === true;
   if (!isConnected || !integrity.agrees || isRemoved) return null;
   const nodes = members?.nodes ?? [];
-  const heirs = nodes.filter((node) => node !== master.lastLeader);
+  const heirs = nodes.filter((node) => node !== master.lastLeader && !preVote.hasAsked(node));
   return {
     isVoter: nodes.includes(self.node) && includesVoter(members?.voters ?? [], self),
     rank: Math.max(0, heirs.indexOf(self.node)),
@@ -51,7 +51,7 @@ export function standingOf(parts: SecondaryParts): Standing | null {
     hasHeard: timer.hasHeard,
     hasMaster: master.isKnown,
     hasWonPreVote: preVote.isWon(members?.voters ?? []),
-    grantedAt: preVote.grantedAt,
+    yieldsUntil: preVote.yieldsUntil,
     refusedAt: preVote.refusedAt,
     foreignAt: foreign.heardAt,
     successor: timer.successor,

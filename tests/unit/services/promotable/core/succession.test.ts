@@ -10,7 +10,7 @@ const WELL: Following = {
   hasHeard: true,
   hasMaster: true,
   hasWonPreVote: false,
-  grantedAt: null,
+  yieldsUntil: null,
   refusedAt: null,
   foreignAt: null,
   successor: null,
@@ -22,6 +22,7 @@ const LEADS: Leading = {
   hasReleasedLock: false,
   isLeading: true,
   progress: null,
+  canAct: true,
 };
 const CLAIMS: Leading = { ...LEADS, isLeading: false, progress: 0 };
 
@@ -77,8 +78,7 @@ describe('a secondary asks for pre-votes', () => {
   test.each<[what: string, standing: Partial<Following>, at: number]>([
     ['after an election timeout, whoever has the lock', {}, 1_000],
     ['later by its rank', { rank: 2 }, 1_300],
-    ['later when it lacks much', { lag: 5_000 }, 1_500],
-    ['half a timeout after it has granted another one’s', { grantedAt: 900 }, 1_400],
+    ['after the time that it has left to another one', { yieldsUntil: 1_400 }, 1_400],
   ])('%s', (_, standing, at) => {
     expect(timesOf('ask', standing)[0]).toBe(at);
   });
@@ -157,6 +157,19 @@ describe('a master follows again', () => {
     expect(succession.lead(5_000, CLAIMS, false)).toBe('stay');
     const decisions = [6_900, 8_899, 8_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
     expect(decisions).toEqual(['stay', 'stay', 'follow']);
+  });
+
+  test('later by the time in which it could not act', () => {
+    const succession = nominated();
+    const decide = (now: number, canAct: boolean) => succession.lead(now, { ...CLAIMS, canAct }, false);
+    const decisions = [
+      decide(0, true),
+      decide(500, true),
+      decide(9_000, false),
+      decide(10_499, true),
+      decide(10_500, true),
+    ];
+    expect(decisions).toEqual(['stay', 'stay', 'stay', 'stay', 'follow']);
   });
 
   test('after twice that time when it has failed before, and has heard only candidates since', () => {

@@ -25,17 +25,48 @@ function repair(node: PartsHarness, now: number, random: number | null = 0): str
 }
 
 const FETCHED = ['fetch', 'fetch.sent'];
+const PROBED = ['fetch'];
+
+/** The answer to a probe arrives. */
+function echo(node: PartsHarness, now: number, prevIndex = LENGTH): void {
+  node.do((replication, out) => replication.entries(now, batch(prevIndex, 0), { tag: null, fail: false }, out));
+}
 
 describe('a node without some records', () => {
   test('waits for them, then fetches from behind its end, and counts one gap and each fetch', () => {
     const node = follower(2);
     expect([repair(node, 0), repair(node, GAP_MS - 1)]).toEqual([[], []]);
+    const [probe] = node.do((replication, out) => replication.repair(GAP_MS, 0, out));
+    expect(probe).toMatchObject({ message: { type: 'fetch', from: LENGTH + 1, probe: true } });
+    echo(node, GAP_MS);
     const effects = node.do((replication, out) => replication.repair(GAP_MS, 0, out));
     expect(told(effects)).toEqual(FETCHED);
     const range = { from: LENGTH + 1, lastEpoch: 1, lastReign: 'r1', limit: BATCH_RECORDS_MAX };
     expect(effects[0]).toEqual({ do: 'send', to: null, message: { type: 'fetch', ...SENDER, node: 's1', ...range } });
-    expect([repair(node, GAP_MS), repair(node, GAP_MS + 60_000)]).toEqual([[], FETCHED]);
+    expect([repair(node, GAP_MS), repair(node, GAP_MS + 60_000)]).toEqual([[], PROBED]);
+    echo(node, GAP_MS + 60_000);
+    expect(repair(node, GAP_MS + 60_000)).toEqual(FETCHED);
     expect(node.view.counters).toMatchObject({ gaps: 1, fetches: 2 });
+  });
+
+  test('only probes while an answer may be on its way, and ignores the probes that come after it', () => {
+    const node = follower(9);
+    repair(node, 0);
+    expect([1, 10, 20].map((s) => repair(node, 1_000 * s))).toEqual([PROBED, PROBED, PROBED]);
+    node.do((replication, out) => replication.entries(20_000, batch(LENGTH, 1), { tag: null, fail: false }, out));
+    expect(repair(node, 20_000)).toEqual(FETCHED);
+    echo(node, 20_000);
+    expect(repair(node, 20_000)).toEqual([]);
+  });
+
+  test('waits once more after a probe that was slow, because the batch may be close behind it', () => {
+    const node = follower(2);
+    repair(node, 0);
+    repair(node, GAP_MS);
+    echo(node, 1_000);
+    expect([repair(node, 1_000), repair(node, 1_000 + GAP_MS)]).toEqual([[], PROBED]);
+    echo(node, 2_000);
+    expect(repair(node, 2_000)).toEqual(FETCHED);
   });
 
   test('fetches at once while its log is not checked, which is no gap', () => {
@@ -60,6 +91,8 @@ describe('a node without some records', () => {
     const node = follower();
     node.deliver(7, batch(LENGTH + 1, 1));
     repair(node, 0);
+    expect(repair(node, GAP_MS)).toEqual(PROBED);
+    echo(node, GAP_MS);
     expect(repair(node, GAP_MS)).toEqual(FETCHED);
   });
 

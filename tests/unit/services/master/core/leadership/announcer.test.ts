@@ -10,7 +10,7 @@ const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 
 /** The announcer of a reign; left out: of one with two members that begins. */
-function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { isStalled: boolean } | null = null) {
+function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: object } | null = null) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const edge = { httpUrl: '' };
   const announcer = new Announcer({ self: SELF, log: harness.log, members, stalls, edge }, INTERVAL_MS);
@@ -93,11 +93,11 @@ test.each([
 });
 
 test('where members stand for election, they hear eight announcements per timeout, and of a stall', () => {
-  const stalls = { isStalled: false };
+  const stalls = { said: {} };
   const { announce, tick } = announcing(reignOfThree(), stalls);
   expect(announce(0)[0]).not.toHaveProperty('message.stalled');
   expect([124, 125, 249, 250].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
-  stalls.isStalled = true;
+  stalls.said = { stalled: true };
   expect(announce(300)).toMatchObject([{ message: { stalled: true } }]);
 });
 

@@ -1,20 +1,17 @@
 import { StallWatch } from '#master/core/leadership/stall-watch';
 
-function watching({ hasWritten = true } = {}) {
-  const log = { isIdle: false, durableIndex: 1 };
+function watching() {
+  const log = { isIdle: false, durableIndex: 1, pendingBytes: 100 };
+  const store = { syncs: 0 };
   const heard = { at: 0 };
   const watch = new StallWatch({ log, members: { majorityHeardAt: () => heard.at } }, 500);
   const out = [];
   const stalledAt = (...ticks) =>
     ticks.filter((now) => {
-      watch.checkDisk(now, out);
+      watch.checkDisk(now, store.syncs, out);
       return watch.isStalled;
     });
-  if (hasWritten) {
-    stalledAt(0);
-    log.durableIndex += 1;
-  }
-  return { log, heard, watch, out, stalledAt };
+  return { log, store, heard, watch, out, stalledAt };
 }
 
 test('a write is stalled after a quarter of the election timeout, until it ends', () => {
@@ -24,18 +21,23 @@ test('a write is stalled after a quarter of the election timeout, until it ends'
   expect(stalledAt(270)).toEqual([]);
 });
 
-const every200 = (from: number, to: number) =>
-  Array.from({ length: (to - from) / 200 + 1 }, (_, at) => from + 200 * at);
-
-test('the first write may take three timeouts', () => {
-  expect(watching({ hasWritten: false }).stalledAt(...every200(0, 3_000))).toEqual([3_000]);
+test('each completed sync is progress', () => {
+  const { store, stalledAt } = watching();
+  expect(stalledAt(0, 200, 400)).toEqual([400]);
+  store.syncs += 1;
+  expect(stalledAt(420, 669, 670)).toEqual([670]);
 });
 
-test('a write may take twice as long as the first', () => {
-  const { log, stalledAt } = watching({ hasWritten: false });
-  stalledAt(...every200(0, 1_200));
-  log.durableIndex += 1;
-  expect(stalledAt(...every200(1_400, 4_200))).toEqual([4_200]);
+test('it says how long the write has waited and how large a slice is, unless no majority is heard either', () => {
+  const { log, watch, out, stalledAt } = watching();
+  stalledAt(0, 200);
+  expect(watch.said).toEqual({});
+  stalledAt(400);
+  expect(watch.said).toEqual({ stalled: true, storing: { ms: 400, bytes: 100 } });
+  log.pendingBytes = 15_000_000;
+  expect(watch.said.storing?.bytes).toBe(1.5 * 2 ** 20);
+  watch.checkMajority(1_000, out);
+  expect(watch.said).toEqual({ stalled: true });
 });
 
 test('a long turn of the event loop is no stall of the disk', () => {
@@ -47,7 +49,7 @@ test('a stall is logged once, when it has lasted for a timeout', () => {
   stalledAt(0, 200, 400, 600, 800);
   expect(out).toEqual([]);
   stalledAt(1_000, 1_200);
-  expect(out).toMatchObject([{ event: 'leader.resigning', facts: { storingMs: 1_000 } }]);
+  expect(out).toMatchObject([{ event: 'disk.slow', facts: { storingMs: 1_000 } }]);
 });
 
 test('a master is unheard from one timeout after a majority was last heard, until it is heard again', () => {

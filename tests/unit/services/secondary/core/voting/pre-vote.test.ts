@@ -58,6 +58,29 @@ test('grants expire with their round, and when a master is heard', () => {
 
 test('only the first grant of a silence delays this node, so that a hopeless candidate cannot do so for ever', () => {
   const { preVote } = asking();
-  for (const now of [100, 200]) preVote.recordGrant(now);
-  expect(preVote.grantedAt).toBe(100);
+  for (const now of [100, 200]) preVote.grants(now, 'b', false);
+  expect(preVote.yieldsUntil).toBe(600);
+});
+
+test('a node that keeps asking after the grant is waited for no longer', () => {
+  const { preVote } = asking();
+  for (const now of [100, 225, 350, 475]) preVote.grants(now, 'b', false);
+  expect(preVote.yieldsUntil).toBe(350);
+});
+
+test('a better successor refuses for two timeouts in all, and does not wait for the node that asked', () => {
+  const { preVote } = asking();
+  expect([preVote.grants(100, 'b', true), preVote.grants(2_099, 'c', true)]).toEqual([false, false]);
+  expect([preVote.yieldsUntil, preVote.hasAsked('b')]).toEqual([null, true]);
+  expect(preVote.grants(2_100, 'c', true)).toBe(true);
+});
+
+test.each([
+  ['a', false],
+  ['c', true],
+])('after b has granted %s, its own round is open: %s', (node, isOpen) => {
+  const preVote = new PreVote(B, 500);
+  preVote.ask(0, 0.5);
+  preVote.grants(10, node, false);
+  expect(preVote.isOpen).toBe(isOpen);
 });

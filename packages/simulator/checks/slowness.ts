@@ -1,0 +1,137 @@
+/**
+ * Checks a healthy cluster whose disks and links all become equally slow at once.
+ *
+ * - L5: while no node fails, the master stays.
+ * - L6: each append is acknowledged in a time that follows from its bytes and the rates, and no member
+ *   fetches it twice. After the master has failed, the time follows from the syncs and hops of one
+ *   election, even if its first heir lacks megabytes.
+ *
+ * The bounds are computed from the model's rates, not from anything that the nodes measure.
+ */
+import type { SeededRandom } from '#simulator/seeded-random';
+import type { Clients } from '../model/clients';
+import { CALM, msFor } from '../model/faults';
+import type { MasterProcess } from '../model/master-process';
+import type { World } from '../model/world';
+import type { Course } from '../playback';
+import { Violation } from './violation';
+
+const STEP_MS = 50;
+const RETRY_MS = 200;
+const MB = 1_000_000;
+/** Ticks, the wait before a fetch, and the hops and syncs of a fast cluster. */
+const APPEND_SLACK_MS = 1_000;
+/** An election timeout and a role change, too. */
+const FAILOVER_SLACK_MS = 2_500;
+
+/** Appends that are made at once, each as the sizes of its entries. */
+type Load = readonly (readonly number[])[];
+
+const SMALL: Load = [[0]];
+const LARGE: readonly Load[] = [[[MB], [MB], [MB]], [[2 * MB]], [Array.from({ length: 40 }, () => MB / 10)]];
+
+interface Parts {
+  readonly world: World;
+  readonly clients: Pick<Clients, 'appendOnce'>;
+  readonly random: SeededRandom;
+  /** Ends a node's process. */
+  readonly kill: (node: string) => void;
+  /** Number of the masters that were elected so far. */
+  readonly reigns: () => number;
+}
+
+export class Slowness {
+  constructor(private readonly parts: Parts) {}
+
+  /** Throws a `Violation`. */
+  *check(master: MasterProcess): Course {
+    const { world, random } = this.parts;
+    Object.assign(world.faults, {
+      syncMs: random.pick([0, 0, 100, 500, 1_500]),
+      diskMsPerMb: random.pick([0, 100, 1_000]),
+      linkMs: random.pick([0, 10, 50]),
+      linkMsPerMb: random.pick([0, 400, 800, 2_000]),
+    });
+    world.trace.note(world.now, `slow: ${this.pace}`);
+    for (const load of [SMALL, random.pick(LARGE), SMALL]) yield* this.append(master, load, 'all');
+    if (world.options.isPromotable === true && master.machine.view.voters.length >= 3) yield* this.failOver(master);
+    Object.assign(world.faults, CALM);
+  }
+
+  private *append(master: MasterProcess, load: Load, w: 'all' | 'majority'): Course {
+    const { world, clients, reigns } = this.parts;
+    const bytes = load.flat().reduce((sum, size) => sum + size, 0);
+    const what = `${bytes} bytes with ${this.pace}`;
+    const before = { now: world.now, reigns: reigns(), servedBytes: master.servedBytes };
+    const open = new Set(load);
+    for (const sizes of load) clients.appendOnce(master, w, () => open.delete(sizes), [...sizes]);
+    while (open.size > 0) {
+      yield world.now + STEP_MS;
+      const hasStayed = master.isAlive && master.machine.view.phaseName === 'reigning' && reigns() === before.reigns;
+      if (!hasStayed) throw new Violation('L5', `the master is deposed by ${what}`);
+      if (world.now - before.now > this.appendMs(bytes))
+        throw new Violation('L6', `not acknowledged within ${this.appendMs(bytes)} ms: ${what}`);
+    }
+    // An answer for the load before may still have been on its way.
+    const servedBytes = master.servedBytes - before.servedBytes;
+    if (bytes > 0 && servedBytes > 1.1 * bytes * master.machine.view.members.length)
+      throw new Violation('L6', `${servedBytes} bytes are fetched for ${what}`);
+  }
+
+  private *failOver(master: MasterProcess): Course {
+    const { world, clients, random, kill, reigns } = this.parts;
+    const hasLaggard = master.machine.view.voters.length >= 5 && random.chance(0.7);
+    if (hasLaggard) yield* this.leaveHeirBehind(master);
+    const boundMs = this.failoverMs(hasLaggard);
+    const isHung = random.chance(0.5);
+    if (isHung) master.freeze();
+    else kill(master.node);
+    world.trace.note(world.now, `the master ${master.node} fails`);
+    const before = { now: world.now, reigns: reigns() };
+    const seen = { isAcknowledged: false };
+    while (!seen.isAcknowledged) {
+      for (const next of world.options.masters.flatMap((node) => world.masterOf(node) ?? []))
+        if (next !== master) clients.appendOnce(next, 'majority', () => Object.assign(seen, { isAcknowledged: true }));
+      yield world.now + RETRY_MS;
+      if (reigns() > before.reigns + 1) throw new Violation('L5', `a new master is deposed with ${this.pace}`);
+      if (!seen.isAcknowledged && world.now - before.now > boundMs)
+        throw new Violation('L6', `no append within ${boundMs} ms of the master's failure, with ${this.pace}`);
+    }
+    if (isHung) master.thaw();
+    else world.start(master.node);
+  }
+
+  /** The node that is first in turn misses a large append. */
+  private *leaveHeirBehind(master: MasterProcess): Course {
+    const { world, random } = this.parts;
+    const heir = world.secondaryOf(master.machine.view.members.toSorted()[0] ?? '');
+    heir?.dispatch({ type: 'pause', paused: true });
+    yield* this.append(master, random.pick(LARGE), 'majority');
+    heir?.dispatch({ type: 'pause', paused: false });
+  }
+
+  /**
+   * The bytes pass two disks and two links. Each megabyte takes a sync on both disks, perhaps after
+   * another, and two round trips between nodes.
+   */
+  private appendMs(bytes: number): number {
+    const { syncMs, diskMsPerMb, linkMs, linkMsPerMb } = this.parts.world.faults;
+    const batchMs = 4 * syncMs + 8 * linkMs;
+    return APPEND_SLACK_MS + Math.ceil((bytes + 1) / MB) * batchMs + 2 * msFor(bytes, diskMsPerMb + linkMsPerMb);
+  }
+
+  /**
+   * A vote takes two syncs, after two for each node's commit index. The epoch record and the append
+   * take two each. There is a round trip for the pre-vote and the vote, and two for each record.
+   * A probe and a fetch may each wait on the new master's link for an answer of 2 MB to the laggard.
+   */
+  private failoverMs(hasLaggard: boolean): number {
+    const { syncMs, linkMs, linkMsPerMb } = this.parts.world.faults;
+    return FAILOVER_SLACK_MS + 10 * syncMs + 24 * linkMs + (hasLaggard ? 4 * linkMsPerMb : 0);
+  }
+
+  private get pace(): string {
+    const { syncMs, diskMsPerMb, linkMs, linkMsPerMb } = this.parts.world.faults;
+    return `syncs of ${syncMs} ms + ${diskMsPerMb} ms/MB and hops of ${linkMs} ms + ${linkMsPerMb} ms/MB`;
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Holds the queue in which a secondary takes fetched records. It is on the backlog's connection, so that
+ * megabytes on a narrow link delay no announcement. Without it the records come to the inbox.
+ */
+import { randomInt } from 'node:crypto';
+import type { ConsumeMessage } from 'amqplib/callback_api';
+import type { AmqpChannel } from '#amqp/channel';
+import { AmqpError } from '#amqp/error';
+import type { AmqpSession } from '#amqp/session';
+import { INBOX } from '#node/control/control-link';
+
+const CLOSE_TIMEOUT_MS = 1_000;
+
+interface AnswerEvents {
+  delivery(queue: string, delivery: ConsumeMessage): void;
+  callbackThrew(error: unknown): void;
+}
+
+export class AnswerQueue {
+  private consumed: { readonly name: string; readonly channel: AmqpChannel } | null = null;
+
+  /** @param prefix the name of the inbox; digits follow it */
+  constructor(
+    private readonly prefix: string,
+    private readonly events: AnswerEvents,
+  ) {}
+
+  /** Null: it is not consumed. */
+  get name(): string | null {
+    return this.consumed?.channel.isOpen === true ? this.consumed.name : null;
+  }
+
+  /** Declares it in the background, because that waits for seconds after a broker is lost. */
+  attach(session: AmqpSession): void {
+    this.consume(session).catch((error: unknown) => {
+      if (!(error instanceof AmqpError)) this.events.callbackThrew(error);
+    });
+  }
+
+  private async consume(session: AmqpSession): Promise<void> {
+    const name = `${this.prefix}.${randomInt(10 ** 14, 2 ** 48)}`;
+    const channel = await session.openChannel('consume', 'answers');
+    await channel.declareQueue(name, INBOX);
+    await channel.consume(name, {
+      noAck: true,
+      onMessage: (delivery) => this.events.delivery(name, delivery),
+      onCancel: () => void channel.close(CLOSE_TIMEOUT_MS),
+      onThrow: (error) => this.events.callbackThrew(error),
+    });
+    this.consumed = { name, channel };
+  }
+}
