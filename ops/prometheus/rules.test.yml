@@ -20,6 +20,24 @@ tests:
               summary: No master is elected for the log orders, so appends are refused.
               runbook: docs/operations/monitoring.md#no-master
 
+  - name: a new node catches up with old changes of master, and later the master flaps
+    interval: 1m
+    input_series:
+      - series: rlog_master_changes_total{log="orders", node="a"}
+        values: 20x20 21+1x10
+      - series: rlog_master_changes_total{log="orders", node="b"}
+        values: 0x10 20x20
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RlogMasterFlapping, exp_alerts: [] }
+      - { eval_time: 25m, alertname: RlogMasterFlapping, exp_alerts: [] }
+      - eval_time: 26m
+        alertname: RlogMasterFlapping
+        exp_alerts:
+          - exp_labels: { severity: ticket, log: orders }
+            exp_annotations:
+              summary: The master of the log orders has changed 6 times in 15 minutes.
+              runbook: docs/operations/monitoring.md#the-master-keeps-changing
+
   - name: no node answers at all
     interval: 15s
     alert_rule_test:

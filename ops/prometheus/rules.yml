@@ -14,6 +14,14 @@ groups:
           summary: No master is elected for the log {{ $labels.log }}, so appends are refused.
           runbook: docs/operations/monitoring.md#no-master
 
+      # The maximum of all nodes, because one that catches up counts the log's whole history.
+      - alert: RlogMasterFlapping
+        expr: max by (log) (rlog_master_changes_total) - max by (log) (rlog_master_changes_total offset 15m) > 5
+        labels: { severity: ticket }
+        annotations:
+          summary: The master of the log {{ $labels.log }} has changed {{ $value }} times in 15 minutes.
+          runbook: docs/operations/monitoring.md#the-master-keeps-changing
+
       # Also covers a node that was never scraped, or a log that has been dead for over a week.
       - alert: RlogScrapeFailing
         expr: up{job=~"replicated-log.*"} == 0
