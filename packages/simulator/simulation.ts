@@ -89,6 +89,8 @@ const FULL_DISKS_SHARE = 0.25;
 const SLOW_SHARE = 0.2;
 /** Beside the bound itself: what one request may add, and control records. */
 const IN_FLIGHT_SLACK = 20_000;
+/** Many times what the elections, trims and membership changes of a run write. */
+const CONTROL_RECORDS_MAX = 2_000;
 
 /** One run from its beginning to its end. */
 export function simulate(options: SimulationOptions): RunResult {
@@ -443,6 +445,7 @@ export class Simulation {
   }
 
   private appeared(record: LogRecord, format: LogFormat): void {
+    if (record.index - record.seq > CONTROL_RECORDS_MAX) throw new Violation('bounds', 'control records without end');
     if (record.control !== null) return;
     const { bytes } = record;
     const entry = this.entries.get(bytes) ?? entryOf(bytes);

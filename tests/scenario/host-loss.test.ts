@@ -237,12 +237,32 @@ test('a stopped disk is replaced also among slow ones', () => {
   expect([masterOf(cluster), ...epochsOf(cluster)]).toEqual(['b', 1, 2, 2]);
 });
 
-test('a candidate whose disk has stopped lets another node lead', () => {
+function fiveRunning(): SimCluster {
   const nodes = [...NODES, 'd', 'e'];
   const cluster = new SimCluster({ promotable: nodes });
   cluster.start(...nodes);
   cluster.runUntil('all are voters', () => cluster.leader === 'a' && viewOf(cluster, 'a').isConfigurationComplete);
   cluster.run(1_000);
+  return cluster;
+}
+
+test('a candidate that is cut off follows again, and deposes nobody at its return', () => {
+  const cluster = fiveRunning();
+  cluster.faults.syncMs = 100;
+  cluster.kill('a');
+  cluster.runUntil('b claims', () => cluster.world.masterOf('b')?.machine.view.epoch.epoch === 2, 2_000);
+  cluster.run(20);
+  cluster.world.bar('b');
+  cluster.run(5_000);
+  expect([cluster.world.masterOf('b'), cluster.leader]).toEqual([null, 'c']);
+  const { epoch } = viewOf(cluster, 'c');
+  cluster.world.allow('b');
+  cluster.run(5_000);
+  expect(viewOf(cluster, 'c').epoch).toEqual(epoch);
+});
+
+test('a candidate whose disk has stopped lets another node lead', () => {
+  const cluster = fiveRunning();
   cluster.world.diskOf('b').setStalled(true);
   cluster.kill('a');
   cluster.runUntil('b stands', () => cluster.world.masterOf('b') !== null, 1_500);

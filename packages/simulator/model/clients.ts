@@ -275,6 +275,8 @@ export class Clients {
       case 'acknowledged': {
         if (answer.first !== answer.seq - operation.texts.length + 1)
           throw new Violation('S5', `${operation.texts.length} entries are acknowledged from ${answer.first} on`);
+        if (attempt.writeConcern === 'majority' && answer.seq > process.machine.view.commit)
+          throw new Violation('S4', `${answer.seq} is acknowledged by a majority before it is committed`);
         const isSafe = answer.w >= majority(process.machine.view.members.length + 1);
         const { reign } = process.machine.view.epoch;
         this.history.recordAcknowledged(operation, { seq: answer.seq, isSafe: isSafe || this.wishes.keepsAll, reign });

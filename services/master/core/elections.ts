@@ -135,10 +135,8 @@ export class Elections {
       if (this.view.restsOnSilence && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
       else this.leading.becomeReigning(candidacy.claim, step);
     }
-    if (verdict === 'retry') {
-      this.stalls = candidacy.progress === 0 ? this.stalls + 1 : 0;
-      this.state.becomeStandby();
-    }
+    if (verdict !== 'pending') this.stalls = verdict === 'retry' && candidacy.progress === 0 ? this.stalls + 1 : 0;
+    if (verdict === 'retry') this.state.becomeStandby();
     if (verdict !== 'contradicted') return;
     this.state.contradictedBy = candidacy.source;
     this.state.becomeStandby();

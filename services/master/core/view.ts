@@ -41,7 +41,7 @@ export interface Tenure {
   readonly isLeading: boolean;
   /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
   readonly progress: number | null;
-  /** It is connected, and waits for no disk. */
+  /** False while a candidate waits for the syncs of the votes. */
   readonly canAct: boolean;
 }
 
@@ -293,7 +293,8 @@ export class MasterView extends ElectionView implements GateFacts {
     const { hasRival, hasReleased: hasReleasedLock } = broker;
     const progress = reigning !== null || broker.hasLock ? null : (claiming?.progress ?? 0);
     const isLeading = reigning?.open === true;
-    const canAct = this.state.canSend && claiming?.waitsForDisks !== true;
+    // One that is cut off must time out, or it would claim at its return without a pre-vote.
+    const canAct = !this.state.canSend || claiming?.waitsForDisks !== true;
     return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading, progress, canAct };
   }
 

@@ -18,7 +18,7 @@
  * - A node asks for pre-votes after an election timeout. It looks at the lock after half that time,
  *   and asks at once if it is free: the master has crashed.
  * - Nodes take turns by their rank, and one that has granted a pre-vote lets the asking node try.
- * - A candidate's time runs only while it is connected and waits for no disk.
+ * - A candidate's time stands still while votes are being synced.
  * - Directly after it has connected, a node waits longer: when the broker was restarted, the master
  *   is to return first.
  * - A node that has a full disk or no vote leaves the others some time. So does one

@@ -193,7 +193,7 @@ export class Candidacy {
   }
 
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
-    if (vote.granted && isSameEpoch(vote, this.claim)) this.pace.recordVote(now);
+    if (isSameEpoch(vote, this.claim)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
     if (!this.isPromised || this.catchUp !== null || (this.election.won && this.isWhole)) return;

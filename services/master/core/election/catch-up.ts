@@ -25,7 +25,7 @@ import type { Refuser } from './election';
 /** Time after which an unanswered fetch is followed by a probe. */
 const RETRY_MS = 500;
 /** Time without a fitting answer after which the source is abandoned. It doubles with each one in a row, for narrow links. */
-const GIVE_UP_MS = { first: 3_000, longest: 96_000 };
+const GIVE_UP_MS = { first: 3_000, longest: 24_000 };
 
 /** One catch-up from one source. Times are milliseconds. */
 export class CatchUp {
