@@ -58,4 +58,6 @@ export const FAILED_SEEDS: readonly number[] = [
   14014514,
   // The others waited for a successor that could ask but not receive, and then stood at the same time.
   24004581, 14016520,
+  // A pre-vote named records that were still being written.
+  47001292,
 ];

@@ -194,7 +194,8 @@ export class SecondaryMachine {
     const { preVote, timer, ballot, log, self } = this.parts;
     if (!preVote.isOpen) out.push(trace('info', 'election.pre-vote', { silentMs: Math.round(now - timer.quietSince) }));
     const round = preVote.ask(now, random);
-    const end = saidEnd(log.outline.last, log.outline.lastSeq);
+    // Only these records are sure to survive the role change.
+    const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
     out.push({ do: 'broadcast', message: { type: 'prevote', ...ballot.id, node: self.node, round, end } });
   }
 

@@ -31,7 +31,7 @@ import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/me
 import { ChecksumTrail } from './checksum-trail';
 import { type DropEffect, type Dropped, Drops, type DropTerms } from './drops';
 import { type Group, GroupCommit } from './group-commit';
-import { isAtLeastAsUpToDate, type LogOutline, type OutlineView } from './outline';
+import { isAtLeastAsUpToDate, type LogEnd, type LogOutline, type OutlineView } from './outline';
 import { TrimPoint } from './trim-point';
 import { wholeIndexAt } from './units';
 
@@ -156,6 +156,11 @@ export class ReplicaLog {
   /** Every record up to here is durable in this node's store. */
   get durableIndex(): number {
     return this.groups.durableIndex;
+  }
+
+  get durableEnd(): LogEnd {
+    const { shape, durableIndex: index } = this;
+    return { index, epoch: shape.epochAt(index) ?? 0, reign: shape.reignAt(index), log: shape.identity };
   }
 
   /** Seq of the last durable entry outside an incomplete unit: up to here readers see the log. */
@@ -450,9 +455,7 @@ export class ReplicaLog {
 
   /** Has this store the log that the candidate expects, durably and as far as its end was named? */
   private meets(expected: NonNullable<MessageOf<'fetch'>['expects']>, store: string): boolean {
-    const { shape, durableIndex: index } = this;
-    const durable = { index, epoch: shape.epochAt(index) ?? 0, reign: shape.reignAt(index), log: shape.identity };
-    return store === expected.store && isAtLeastAsUpToDate(durable, endOf(expected));
+    return store === expected.store && isAtLeastAsUpToDate(this.durableEnd, endOf(expected));
   }
 
   private beginAt(first: number, out: LogEffects): void {
