@@ -78,7 +78,7 @@ export class StoreLease {
       // A look-up runs for each entry, and would pass the proxy for each field that it reads.
       return typeof value === 'function' ? own.set(name, value.bind(lent)).get(name) : value;
     };
-    this.store = new Proxy(lent, { get });
+    this.store = new Proxy<LogStore>(lent, { get });
   }
 
   private perform(name: keyof typeof OPERATIONS, args: readonly unknown[]): Promise<unknown> {
