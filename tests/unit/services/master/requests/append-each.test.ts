@@ -36,8 +36,8 @@ jest.mock('#master/broker/master-broker', () => ({
     }
     readonly sizes = {
       limit: { knownBytes: sizes.known, isKnown: (bytes: number) => bytes <= sizes.known },
-      learn: async () => events?.messageLimitChanged(sizes.taken),
     };
+    learnSize = async (): Promise<void> => events?.messageLimitChanged(sizes.taken);
     readonly warnings = [];
     close = async (): Promise<void> => undefined;
     publishEntries = async (message: EntriesMessage): Promise<void> => {
