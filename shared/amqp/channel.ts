@@ -13,7 +13,7 @@
  * `mismatch` or `denied` when the broker refused it (the channel has ended then), `timeout`,
  * `channel-lost`, or the reason why the channel or connection had ended.
  */
-import type { Channel, ConfirmChannel, ConsumeMessage, Message, Options } from 'amqplib/callback_api';
+import type { Channel, ConfirmChannel, ConsumeMessage, Message, Options, Replies } from 'amqplib/callback_api';
 import { type AmqpConnection, closedHere } from './connection';
 import { AmqpError, amqpErrorOf } from './error';
 import { Settlements } from './settlements';
@@ -70,6 +70,9 @@ export interface QueueOptions {
   readonly arguments: Readonly<Record<string, string | number | boolean>>;
 }
 
+/** What queue.declare-ok reports: messages that are ready for delivery, and consumers. */
+export type QueueCounts = Pick<Replies.AssertQueue, 'messageCount' | 'consumerCount'>;
+
 type Reply<T> = (error: unknown, value?: T) => void;
 
 /** One channel on one `AmqpConnection`; `purpose` names it in error messages. */
@@ -120,8 +123,15 @@ export class AmqpChannel {
   }
 
   /** Rejects with `missing` when there is no such queue. */
-  checkQueue(queue: string): Promise<void> {
-    return this.request(`look for queue ${queue}`, (reply) => this.raw().checkQueue(queue, reply));
+  async checkQueue(queue: string): Promise<QueueCounts> {
+    let counts: QueueCounts = { messageCount: 0, consumerCount: 0 };
+    await this.request(`look for queue ${queue}`, (reply) =>
+      this.raw().checkQueue(queue, (error, found) => {
+        counts = found;
+        reply(error);
+      }),
+    );
+    return counts;
   }
 
   /** Deletes a queue. Succeeds when there is none. */

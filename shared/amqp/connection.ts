@@ -69,6 +69,10 @@ export class AmqpConnection {
     model.on('unblocked', () => this.becomeBlocked(null));
   }
 
+  get brokerVersion(): string {
+    return String(this.model.connection.serverProperties.version);
+  }
+
   /**
    * Opens a connection. `onBlockedChange` is called with the broker's reason when it blocks
    * publishes (connection.blocked), and with null when it unblocks them. Rejects with an

@@ -47,7 +47,7 @@ async function examineBroker(url: string, question: BrokerQuestion): Promise<rea
 async function examineObjects(session: AmqpSession, { logName, members }: BrokerQuestion): Promise<readonly Finding[]> {
   const names = topologyOf(logName);
   const own = `${logName}.doctor.${randomUUID()}`;
-  const steps: readonly (readonly [string, (channel: AmqpChannel) => Promise<void>])[] = [
+  const steps: readonly (readonly [string, (channel: AmqpChannel) => Promise<unknown>])[] = [
     [`the log ${logName} is not known`, (channel) => channel.checkExchange(names.entriesExchange)],
     ...members.map((node) => {
       const look = (channel: AmqpChannel) => channel.checkQueue(names.entriesQueue(node));

@@ -18,6 +18,7 @@ import { declareClientQueue } from '../client-queue';
 import { QueuePublisher } from '../queue-publisher';
 import type { SessionWork } from '../session-work';
 import { DirectReplies } from './direct-replies';
+import { FormerConsumer, keepsLostDeliveries, RETURNED_AFTER_MS } from './former-consumer';
 import { Intake, type IntakeOptions } from './intake';
 import { Screening } from './screening';
 
@@ -35,6 +36,7 @@ const FIXED_PREFETCH_BYTES = 128 * 1024 * 1024;
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 /** After so long without trouble, what was in the way is over. */
 const STABLE_AFTER_MS = 2_000;
+const PAUSED = `paused for up to ${RETURNED_AFTER_MS / 1000} s, because another consumer may hold earlier appends`;
 
 interface AppendQueueOptions extends IntakeOptions {
   readonly queueType: QueueType;
@@ -83,11 +85,13 @@ export class AppendQueue implements SessionWork {
   private async serve(session: AmqpSession): Promise<void> {
     for (let attempt = 1; this.isCurrent(session); attempt += 1) {
       try {
-        await this.watch(session, await this.declare(session));
+        const traits = await this.declare(session);
+        if (!traits.isClassic && keepsLostDeliveries(session.consume.brokerVersion)) await this.untilAlone(session);
+        await this.watch(session, traits);
       } catch (error) {
         if (!(error instanceof AmqpError)) throw error;
         if (this.trouble === null) attempt = 1;
-        if (this.isCurrent(session)) this.noteTrouble(error);
+        if (this.isCurrent(session)) this.noteTrouble('appends.queue-failed', error.message);
       }
       await pause(retryDelayMs(RETRY, attempt, Math.random()), session.signal);
     }
@@ -108,6 +112,20 @@ export class AppendQueue implements SessionWork {
     const isClassic = await declareClientQueue(session, { queue, settings: { 'x-queue-type': 'classic' } }, trace);
     if (!isClassic) trace('warn', 'appends.delivery-limit', { queue });
     return { isClassic, hasDeliveryLimit: !isClassic };
+  }
+
+  /** Resolves when no earlier consumer can hold appends, or the session was detached. */
+  private untilAlone(session: AmqpSession): Promise<void> {
+    return session.onThrowAwayChannel('former consumer', async (channel) => {
+      const former = new FormerConsumer();
+      while (this.isCurrent(session)) {
+        const verdict = former.judge(await channel.checkQueue(this.queue), performance.now());
+        if (verdict === 'paused') this.noteTrouble('appends.paused', PAUSED);
+        else this.trouble = null;
+        if (verdict === 'gone') return;
+        await pause(LOOK_MS, session.signal);
+      }
+    });
   }
 
   /**
@@ -158,8 +176,8 @@ export class AppendQueue implements SessionWork {
     return this.closing;
   }
 
-  private noteTrouble({ message: reason }: AmqpError): void {
-    this.options.trace(reason === this.trouble ? 'debug' : 'warn', 'appends.queue-failed', { reason });
+  private noteTrouble(event: 'appends.paused' | 'appends.queue-failed', reason: string): void {
+    this.options.trace(reason === this.trouble ? 'debug' : 'warn', event, { reason });
     this.trouble = reason;
   }
 }
