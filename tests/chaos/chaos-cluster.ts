@@ -10,6 +10,7 @@ import type { LogEvent } from '#protocol/log-events';
 import { type QueueType, topologyOf } from '#protocol/topology';
 import { SeededRandom } from '#simulator/seeded-random';
 import { type Answer, type Asked, ask } from '../support/http/ask';
+import { pacedBy } from '../support/real/disk-pace';
 import { RealProcess } from '../support/real/process';
 import { TcpProxy } from '../support/real/tcp-proxy';
 import type { Cast } from './cast';
@@ -246,6 +247,7 @@ export class ChaosCluster {
       DATA_DIR: this.dataDirOf(node),
       SECONDARIES: this.cast.secondaries.join(','),
       QUEUE_TYPE: this.options.queueType,
+      ...pacedBy(this.paceFileOf(node)),
       ...role,
     };
   }
@@ -260,6 +262,10 @@ export class ChaosCluster {
   dataDirOf(node: string): string {
     mkdirSync(this.options.dir, { recursive: true });
     return join(this.options.dir, node);
+  }
+
+  paceFileOf(node: string): string {
+    return `${this.dataDirOf(node)}.pace`;
   }
 
   private slot(node: string): Slot {

@@ -24,6 +24,7 @@ import {
   WEIGHTS_OF_SEVERAL,
 } from './fault';
 import { MemberFaults } from './member-faults';
+import { SlowFaults } from './slow-faults';
 
 const SESSION_ENDED = 'broker.session-ended';
 const FIRST_MS = 60_000;
@@ -39,6 +40,7 @@ export class ChaosNemesis {
 
   private readonly disks: DiskFaults;
   private readonly memberFaults: MemberFaults;
+  private readonly slowFaults: SlowFaults;
   private isWhole: boolean;
 
   constructor(
@@ -48,6 +50,7 @@ export class ChaosNemesis {
     this.isWhole = parts.cluster.cast.late === null;
     this.disks = new DiskFaults(parts, view);
     this.memberFaults = new MemberFaults(parts, view);
+    this.slowFaults = new SlowFaults(parts, view);
   }
 
   /** Until that time, by the run's clock, or until something is broken. */
@@ -139,6 +142,10 @@ export class ChaosNemesis {
         return this.cut(either);
       case 'network delay':
         return this.delay(either);
+      case 'narrow links':
+        return this.slowFaults.narrowLinks(either);
+      case 'slow disks':
+        return this.slowFaults.slowDisks(either);
       case 'data folder deleted':
         return this.disks.wipe(either);
       case 'older folder restored':

@@ -1,20 +1,19 @@
 /** Slow disks and narrow links slow a log of promotable nodes down, and depose only a master that is slower than the rest. */
-import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { type DiskPace, pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { RUN_DIR } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
 const TEST_MS = 120_000;
 const ANSWER_MS = 60_000;
-const NODE_OPTIONS = `--require ${JSON.stringify(join(__dirname, '../../support/real/slow-disk.js'))}`;
-const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', NODE_OPTIONS };
+const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority' };
 
 const paceFileOf = (cluster: RealCluster, id: string) => join(RUN_DIR, `${cluster.log}-${id}.pace`);
 
 async function start(cluster: RealCluster, env = {}): Promise<RealNode> {
-  const envOf = (id: string) => ({ SLOW_DISK: paceFileOf(cluster, id), ...env });
+  const envOf = (id: string) => ({ ...pacedBy(paceFileOf(cluster, id)), ...env });
   const secondaries = cluster.secondaryIds.map((id) => cluster.startSecondary(id, envOf(id)));
   const [master] = await Promise.all([cluster.startMaster(envOf('master')), ...secondaries]);
   await cluster.ready(master);
@@ -22,11 +21,8 @@ async function start(cluster: RealCluster, env = {}): Promise<RealNode> {
   return master;
 }
 
-function slowDisks(cluster: RealCluster, pace: { syncMs?: number; bytesPerMs?: number }, nodes = cluster.nodes): void {
-  for (const { id } of nodes) {
-    writeFileSync(`${paceFileOf(cluster, id)}.new`, JSON.stringify(pace));
-    renameSync(`${paceFileOf(cluster, id)}.new`, paceFileOf(cluster, id));
-  }
+function slowDisks(cluster: RealCluster, pace: DiskPace, nodes = cluster.nodes): void {
+  for (const { id } of nodes) setPace(paceFileOf(cluster, id), pace);
 }
 
 async function append(master: RealNode, count: number, bytes: number): Promise<void> {

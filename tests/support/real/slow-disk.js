@@ -15,7 +15,8 @@ async function wait(descriptor) {
   const { syncMs = 0, bytesPerMs = Number.POSITIVE_INFINITY } = JSON.parse(
     fs.readFileSync(process.env.SLOW_DISK, 'utf8'),
   );
-  await delay(syncMs + bytes / bytesPerMs);
+  const ms = syncMs + bytes / bytesPerMs;
+  if (ms > 0) await delay(ms);
 }
 
 const { write, fdatasync } = fs;

@@ -26,7 +26,7 @@ const PIECES_PER_SECOND = 10;
 /** One direction of a connection. */
 class Pipe {
   private held: { bytes: Buffer; dueAt: number }[] = [];
-  private heldBytes = 0;
+  heldBytes = 0;
   private freeAt = 0;
   private timer: NodeJS.Timeout | null = null;
   private hasEnded = false;
@@ -124,6 +124,10 @@ class Pair {
     this.watch(node);
   }
 
+  get isBacklogged(): boolean {
+    return this.pipes.some(({ heldBytes }) => heldBytes > 0);
+  }
+
   /** Connects to the broker, if it has not yet, and forwards from now on. */
   open(target: URL, slowness: Slowness): void {
     this.isFrozen = false;
@@ -202,6 +206,11 @@ export class TcpProxy {
   /** Connections that one end or both believe to be open. */
   get connections(): number {
     return this.pairs.size;
+  }
+
+  /** Whether bytes wait in it. */
+  get isBacklogged(): boolean {
+    return [...this.pairs].some(({ isBacklogged }) => isBacklogged);
   }
 
   /** Ends the connections that are there; new ones are served. */
