@@ -31,6 +31,7 @@ import { overload } from './rows/overload';
 import { catchUp, events, wholeLog } from './rows/reading';
 import { retention } from './rows/retention';
 import { sizing } from './rows/sizing';
+import { slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
 import { conditionalAppends, manyStreams } from './rows/streams';
 import { longestTurn } from './rows/turns';
@@ -52,6 +53,7 @@ const ROWS: readonly Row[] = [
 
 /** Rows for investigating one subject, which run only when they are named. */
 const NAMED_ROWS: readonly Row[] = [
+  slowFailover,
   budget,
   curves,
   blockedClients,

@@ -10,7 +10,7 @@ import { digits } from '../digits';
 import type { Row, RowResult } from '../row';
 
 /** What `npm start -- --equal` sets. */
-const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
+export const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 const RETRY_MS = 10;
 /** Longer than any election; what takes longer is a failed run. */
 const GIVE_UP_MS = 60_000;
@@ -92,7 +92,7 @@ async function handOver({ url }: BenchNode): Promise<number> {
 }
 
 /** Resolves with the master, once it hears all nodes and each holds what it holds. */
-async function untilWell(cluster: BenchCluster): Promise<BenchNode> {
+export async function untilWell(cluster: BenchCluster): Promise<BenchNode> {
   let leader = cluster.master;
   await eventually('one node leads and the others follow', async () => {
     const healths = await Promise.all(cluster.nodes.map((node) => node.health()));
@@ -109,7 +109,7 @@ async function untilWell(cluster: BenchCluster): Promise<BenchNode> {
   return leader;
 }
 
-async function appendAnywhere(nodes: readonly BenchNode[], startedAt: number): Promise<void> {
+export async function appendAnywhere(nodes: readonly BenchNode[], startedAt: number): Promise<void> {
   const init = {
     method: 'POST',
     // The old master may still take appends when it is asked to hand over.
@@ -131,7 +131,7 @@ async function startAgain(cluster: BenchCluster, node: BenchNode): Promise<void>
   else await node.start();
 }
 
-function row(
+export function row(
   id: string,
   title: string,
   elapsedMs: readonly number[],
