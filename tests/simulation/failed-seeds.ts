@@ -60,4 +60,6 @@ export const FAILED_SEEDS: readonly number[] = [
   24004581, 14016520,
   // A pre-vote named records that were still being written.
   47001292,
+  // Members whose own disks had stalled long before excused the stopped disk of the master.
+  471001269,
 ];

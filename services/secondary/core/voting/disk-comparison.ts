@@ -10,6 +10,9 @@ import type { SecondaryEffect } from '../events';
 
 type Storing = NonNullable<MessageOf<'announce'>['storing']>;
 
+/** A slow result serves for later writes too, which spares a slow disk some timed ones. It may have recovered since. */
+const RESULT_VALID_MS = 2_000;
+
 /** Times are milliseconds of the monotonic clock. */
 export class DiskComparison {
   /** Start of the last timed write. */
@@ -22,10 +25,9 @@ export class DiskComparison {
   excuses(now: number, { ms, bytes }: Storing, out: SecondaryEffect[]): boolean {
     const { startedAt, ownMs } = this;
     if (ownMs === null) return true;
-    const allowedMs = MUCH_SLOWER * ownMs;
-    // A slow result serves for later writes too, which spares a slow disk most of the timed ones.
-    if (ms < allowedMs && now < startedAt + ownMs + allowedMs) return true;
-    if (startedAt < now - ms) {
+    const isComparable = ms < MUCH_SLOWER * ownMs;
+    if (isComparable && now < startedAt + ownMs + RESULT_VALID_MS) return true;
+    if (isComparable || startedAt < now - ms) {
       this.startedAt = now;
       this.ownMs = null;
       this.isTraced = false;

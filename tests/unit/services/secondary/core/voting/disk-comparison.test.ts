@@ -38,3 +38,12 @@ test('a fast result says nothing about a later write', () => {
   excuses(2_250, 2_000);
   expect([excuses(2_375, 2_000), out]).toEqual([true, [{ do: 'probeDisk', bytes: 77 }]]);
 });
+
+test.each([
+  ['a later write', 12_000],
+  ['the same write', 1_000],
+])('after a long stall of its own, it times its disk again for %s of the master', (_, since) => {
+  const { excuses, out } = compared(8_000);
+  excuses(12_300, since);
+  expect(out).toEqual([{ do: 'probeDisk', bytes: 77 }]);
+});
