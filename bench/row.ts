@@ -69,8 +69,8 @@ export interface BenchContext {
   rawStream(): Promise<LimitMeasured>;
 }
 
-/** Another build or Node executable than that of the run. */
-export type Variant = Partial<Pick<ClusterOptions, 'dist' | 'node'>>;
+/** Another build or Node executable than that of the run; `isCold` skips the warm-up. */
+export type Variant = Partial<Pick<ClusterOptions, 'dist' | 'node'>> & { readonly isCold?: boolean };
 
 export interface LimitMeasured {
   readonly value: number;

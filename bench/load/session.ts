@@ -88,7 +88,7 @@ export class BenchSession implements BenchContext {
 
   private async createCluster(
     secondaries: number,
-    more: Pick<ClusterOptions, 'env' | 'profileDir'> & Variant,
+    { isCold = false, ...more }: Pick<ClusterOptions, 'env' | 'profileDir'> & Variant,
   ): Promise<BenchCluster> {
     const number = this.clusters.length + 1;
     const { dist } = this;
@@ -98,7 +98,7 @@ export class BenchSession implements BenchContext {
     const cluster = new BenchCluster({ amqpUrl: this.amqpUrl, dist, directory, logName, secondaries, ...more });
     this.clusters.push(cluster);
     await cluster.start();
-    await warmUp(cluster, this.isQuick ? 3_000 : 8_000);
+    if (!isCold) await warmUp(cluster, this.isQuick ? 3_000 : 8_000);
     return cluster;
   }
 }

@@ -1,5 +1,4 @@
 /** Failover where disks or links are slow, timed as in failover.ts. Each sample has a new cluster. */
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
@@ -16,17 +15,19 @@ interface SlowCase {
   prepare(context: BenchContext, proxy: TcpProxy): Promise<BenchCluster>;
 }
 
+const APPEND_MS_MAX = 30_000;
+/** Timers, syncs and round trips decide these times, so a warm-up would only lengthen the run. */
+const COLD = { isCold: true };
+
 const CASES: readonly SlowCase[] = [
   {
     id: 'failover-slow-disks',
     title: 'every sync takes 500 ms',
     targets: [6, 4],
     async prepare(context) {
-      const folder = context.directory('pace');
-      const file = join(folder, 'disk.json');
-      mkdirSync(folder, { recursive: true });
+      const file = join(context.directory('pace'), 'disk.json');
       setPace(file, {});
-      const cluster = await settled(await context.newCluster(2, { ...EQUAL, ...pacedBy(file) }));
+      const cluster = await settled(await context.newCluster(2, { ...EQUAL, ...pacedBy(file) }, COLD));
       setPace(file, { syncMs: 500 });
       return append(cluster, 1, 10);
     },
@@ -37,7 +38,7 @@ const CASES: readonly SlowCase[] = [
     targets: [8, 4],
     async prepare(context, proxy) {
       const env = { ...EQUAL, AMQP_URL: proxy.url, AMQP_CONNECTIONS: '1' };
-      const cluster = await settled(await context.newCluster(2, env));
+      const cluster = await settled(await context.newCluster(2, env, COLD));
       proxy.slow({ delayMs: 50 });
       return append(cluster, 1, 10);
     },
@@ -47,7 +48,7 @@ const CASES: readonly SlowCase[] = [
     title: 'five nodes, one lacks 15 MB on 20 Mbit/s',
     targets: [3, 1.5],
     async prepare(context, proxy) {
-      const cluster = await context.newCluster(4, EQUAL);
+      const cluster = await context.newCluster(4, EQUAL, COLD);
       const [laggard] = cluster.secondaries;
       await laggard?.stop();
       await laggard?.start({ AMQP_URL: proxy.url });
@@ -98,6 +99,7 @@ async function append(cluster: BenchCluster, count: number, bytes: number): Prom
   const answer = await fetch(`${cluster.master.url}/messages`, {
     method: 'POST',
     redirect: 'manual',
+    signal: AbortSignal.timeout(APPEND_MS_MAX),
     headers: { 'Content-Type': 'application/x-ndjson' },
     body: `${JSON.stringify('x'.repeat(bytes))}\n`.repeat(count),
   });
