@@ -62,4 +62,6 @@ export const FAILED_SEEDS: readonly number[] = [
   47001292,
   // Members whose own disks had stalled long before excused the stopped disk of the master.
   471001269,
+  // A re-admitted node reported ready by the vote that it had before its removal.
+  473002516,
 ];

@@ -357,6 +357,7 @@ export class SecondaryMachine {
     if (isRemoved === this.wasRemoved) return;
     this.wasRemoved = isRemoved;
     if (isRemoved) this.parts.session.stop(out);
+    else this.parts.master.reachAgain();
     out.push(trace('warn', isRemoved ? 'node.removed' : 'node.admitted', { log: identity }));
   }
 

@@ -102,6 +102,12 @@ export class MasterWatch {
     this.target ??= head;
   }
 
+  /** After a re-admission, the log may still name this node a voter, so it must catch up to be ready. */
+  reachAgain(): void {
+    this.isReached = false;
+    this.target = this.last?.head ?? null;
+  }
+
   /** @returns true when the node reaches the master by the seq that it has applied now */
   reaches(applied: number): boolean {
     if (this.isReached || this.target === null || applied < this.target) return false;
