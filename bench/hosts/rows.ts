@@ -24,7 +24,7 @@ const BRIEFLY = { ...MASTER, appendsWhileDown: 60 };
 
 export const HOST_ROWS: readonly HostRow[] = [
   ...HOST_FAULT_NAMES.flatMap((fault) => [
-    row('faults', `${fault} of the master's host`, [3, 1.5], { fault, ...MASTER }),
+    row('faults', `${fault} of the master's host`, [1.5, 1.5], { fault, ...MASTER }),
     row('faults', `${fault} of a secondary's host`, [3, 1.5], { fault, ...SECONDARY }),
   ]),
   row('reads', "power loss of a secondary's host, 250 linearizable reads/s", [3, 0.5], {
@@ -33,10 +33,10 @@ export const HOST_ROWS: readonly HostRow[] = [
     master: 'host1',
     readsPerSecond: 250,
   }),
-  row('disk', "the master's file system is frozen", [3, 1.5], briefly('fsfreeze')),
-  row('disk', "the master's fdatasync never returns", [3, 1.5], briefly('fdatasync')),
+  row('disk', "the master's file system is frozen", [1.5, 1.5], briefly('fsfreeze')),
+  row('disk', "the master's fdatasync never returns", [1.5, 1.5], briefly('fdatasync')),
   row('sigterm', 'SIGTERM of the master', [1, 0.3], briefly('SIGTERM')),
-  row('hung', 'hung master over plain HTTP, against etcd', [1.5, 1]),
+  row('hung', 'hung master over plain HTTP, against etcd', [1, 1]),
   row('overload', 'elections under overload', [0, 0]),
 ];
 
