@@ -121,11 +121,12 @@ export class PromotableNode {
     const { host, succession } = this;
     const { logger } = this.parts;
     if (host.tenure === null) return;
+    const isDiskStalled = host.tenure.role === 'master' && host.tenure.node.tenure().isDiskStalled;
     const startedAt = performance.now();
     if (role === 'master') succession.becomeMaster();
     else succession.becomeSecondary(startedAt, Math.random());
     logEvent(logger, 'info', 'role.changing', { to: role });
-    void host.reopen(this.planOf(role), 'change').then((hasStarted) => {
+    void host.reopen(this.planOf(role), 'change', isDiskStalled).then((hasStarted) => {
       const elapsedMs = Math.round(performance.now() - startedAt);
       if (hasStarted) logEvent(logger, 'info', 'role.changed', { to: role, elapsedMs });
     });

@@ -15,7 +15,7 @@ const SOUND_MS = 6_000;
 const SERVED_MS = { min: 250, max: 1_000 };
 
 /** These may be true of one node only, so the others are tried before `Retry-After` is honoured. */
-const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'standby', 'deposed', 'shutting-down'];
+const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'not-ready', 'standby', 'deposed', 'shutting-down'];
 
 /** Whether the same request may succeed later or at another node. */
 export function isPassing(error: RlogError): boolean {

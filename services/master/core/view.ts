@@ -43,6 +43,8 @@ export interface Tenure {
   readonly progress: number | null;
   /** False while a candidate waits for the syncs of the votes. */
   readonly canAct: boolean;
+  /** A write has waited for long, as last seen in its reign. */
+  readonly isDiskStalled: boolean;
 }
 
 /** A read-only view of one master. */
@@ -295,7 +297,8 @@ export class MasterView extends ElectionView implements GateFacts {
     const isLeading = reigning?.open === true;
     // One that is cut off must time out, or it would claim at its return without a pre-vote.
     const canAct = !this.state.canSend || claiming?.waitsForDisks !== true;
-    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading, progress, canAct };
+    const isDiskStalled = this.state.stalls?.isDiskStalled === true;
+    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading, progress, canAct, isDiskStalled };
   }
 
   /** Is a node up that could lead next? */

@@ -110,11 +110,14 @@ export class NodeHost<T extends Tenure> {
     await this.stores.lock.release();
   }
 
-  /** Replaces the running tenure. Resolves with whether the next one started; a failure exits. */
-  async reopen(plan: TenurePlan<T>, reason: Reason): Promise<boolean> {
+  /**
+   * Replaces the running tenure. Resolves with whether the next one started; a failure exits.
+   * @param isDiskStalled the next role may be far off, so requests are refused instead of held
+   */
+  async reopen(plan: TenurePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
     if (this.tenure === null) return false;
     this.edge.pause();
-    const hold = setTimeout(() => this.refuseRequests(), LIMITS[reason].holdMs);
+    const hold = setTimeout(() => this.refuseRequests(), isDiskStalled ? 0 : LIMITS[reason].holdMs);
     const done = this.replace(plan, reason)
       .catch((error: unknown) => {
         this.exit(error);

@@ -70,6 +70,10 @@ test(
     await successorOf(cluster);
     expect((await stuck).status).toBe(503);
     expect(linesOf(cluster, 'leader.disk-slower')).not.toEqual([]);
+    // A request that it held would end with the process, which gives its disk up after 5 s.
+    await master.process.line('that it steps down', ({ event }) => event === 'role.changing');
+    expect((await master.post({ message: 'late' })).json()).toMatchObject({ type: '/problems/not-ready' });
+    expect((await master.get('/livez')).status).toBe(200);
   }),
   TEST_MS,
 );

@@ -83,7 +83,7 @@ export class StallWatch {
     out.push(trace('warn', 'disk.slow', { storingMs: this.storingMs }));
   }
 
-  private get isDiskStalled(): boolean {
+  get isDiskStalled(): boolean {
     return this.storingMs >= WRITE_SHARE * this.timeoutMs;
   }
 }
