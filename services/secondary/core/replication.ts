@@ -146,7 +146,7 @@ export class Replication {
   becomeReady(out: SecondaryEffect[]): void {
     const { applied, isSynced } = this.view;
     const { log, master } = this.parts;
-    if (isSynced && log.trimPoint.isSaved && master.reaches(applied)) this.isReadyDue = true;
+    if (isSynced && log.trimPoint.isSaved && master.reaches(applied, log.durableIndex)) this.isReadyDue = true;
     if (!this.isReadyDue || !this.view.ready) return;
     this.isReadyDue = false;
     out.push(trace('info', 'node.ready', { applied }));

@@ -29,6 +29,8 @@ export class MasterWatch {
   private last: Announcement | null = null;
   /** The seq to be reached; null until the first announcement after connecting. */
   private target: number | null = null;
+  /** The index to be reached as well, since configurations have no seq. */
+  private targetIndex = 0;
   private removed: readonly string[] = [];
   /** As last announced; null: the master does not tie readiness to a vote. */
   private learners: readonly Voter[] | null = [];
@@ -105,12 +107,12 @@ export class MasterWatch {
   /** After a re-admission, the log may still name this node a voter, so it must catch up to be ready. */
   reachAgain(): void {
     this.isReached = false;
-    this.target = this.last?.head ?? null;
+    this.targetIndex = this.last?.headIndex ?? 0;
   }
 
   /** @returns true when the node reaches the master by the seq that it has applied now */
-  reaches(applied: number): boolean {
-    if (this.isReached || this.target === null || applied < this.target) return false;
+  reaches(applied: number, index = 0): boolean {
+    if (this.isReached || this.target === null || applied < this.target || index < this.targetIndex) return false;
     this.isReached = true;
     return true;
   }
@@ -119,6 +121,7 @@ export class MasterWatch {
   forget(): void {
     this.last = null;
     this.target = null;
+    this.targetIndex = 0;
   }
 
   /** The connection is lost. */

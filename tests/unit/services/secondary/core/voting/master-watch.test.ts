@@ -36,6 +36,15 @@ describe('a node is ready', () => {
     expect(watch.isReached).toBe(true);
   });
 
+  test('after a re-admission only with the records up to it, even if none is an entry', () => {
+    const watch = new MasterWatch(500);
+    watch.record(0, announce(5));
+    watch.reaches(5, 7);
+    watch.record(10, announce(5, { headIndex: 9 }));
+    watch.reachAgain();
+    expect([watch.isReached, watch.reaches(5, 8), watch.reaches(5, 9)]).toEqual([false, false, true]);
+  });
+
   test('never before a master was heard', () => {
     expect(new MasterWatch(500).reaches(1_000)).toBe(false);
   });
