@@ -118,10 +118,11 @@ export class AppendQueue implements SessionWork {
   private untilAlone(session: AmqpSession): Promise<void> {
     return session.onThrowAwayChannel('former consumer', async (channel) => {
       const former = new FormerConsumer();
+      const since = performance.now();
       while (this.isCurrent(session)) {
         const verdict = former.judge(await channel.checkQueue(this.queue), performance.now());
         if (verdict === 'paused') this.noteTrouble('appends.paused', PAUSED);
-        else this.trouble = null;
+        else if (performance.now() - since >= STABLE_AFTER_MS) this.trouble = null;
         if (verdict === 'gone') return;
         await pause(LOOK_MS, session.signal);
       }
