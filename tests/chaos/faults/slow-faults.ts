@@ -1,6 +1,6 @@
 /** Slow disks and narrow links, of one node or of all. A slow disk may also meet the loss of the master. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { setPace } from '../../support/real/disk-pace';
+import { setPace } from '#tests/support/real/disk-pace';
 import type { ChaosParts, ChaosView } from '../view';
 import type { Struck } from './fault';
 
