@@ -2,7 +2,7 @@
  * One HTTP request on a connection of its own: no pool that could queue, retry or reuse what a test
  * wants to see apart.
  */
-import { type IncomingHttpHeaders, request } from 'node:http';
+import { type Agent, type IncomingHttpHeaders, request } from 'node:http';
 
 const WITHIN_MS = 60_000;
 
@@ -23,13 +23,15 @@ export interface Asked {
   readonly signal?: AbortSignal;
   /** Without an answer for so long, the promise rejects. */
   readonly withinMs?: number;
+  /** For a test that needs to keep its connection. */
+  readonly agent?: Agent;
 }
 
 /** @param base the server's address, without a slash at its end */
 export function ask(base: string, { method = 'GET', path, headers = {}, body, ...bounds }: Asked): Promise<Answer> {
-  const { signal, withinMs = WITHIN_MS } = bounds;
+  const { signal, withinMs = WITHIN_MS, agent = false } = bounds;
   return new Promise((resolve, reject) => {
-    const options = { method, headers, agent: false, ...(signal === undefined ? {} : { signal }) } as const;
+    const options = { method, headers, agent, ...(signal === undefined ? {} : { signal }) } as const;
     const outgoing = request(`${base}${path}`, options);
     const overdue = () => outgoing.destroy(new Error(`no answer to ${method} ${base}${path} within ${withinMs} ms`));
     const timer = setTimeout(overdue, withinMs);

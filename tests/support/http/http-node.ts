@@ -26,7 +26,7 @@ export class HttpNode {
   }
 
   /** Sends an append and waits as long as it takes. */
-  post(append: Append, more: Pick<Asked, 'headers' | 'signal' | 'withinMs'> = {}): Promise<Answer> {
+  post(append: Append, more: Pick<Asked, 'headers' | 'signal' | 'withinMs' | 'agent'> = {}): Promise<Answer> {
     const headers = { 'Content-Type': 'application/json', ...more.headers };
     return this.ask({ ...more, method: 'POST', path: '/messages', headers, body: JSON.stringify(append) });
   }
