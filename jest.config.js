@@ -9,19 +9,19 @@
 for (const name of Object.keys(process.env))
   if (/^(AMQP_|MANAGEMENT_URL|PEER_URLS|RLOG_(URL|TOKEN|DATA))/.test(name)) delete process.env[name];
 
-/** Pure tests are quick, except these: exhaustive searches, and tests that run many programs or write many files. */
+/** Pure tests are quick, except these: searches, scenarios, and tests that wait, run many programs or write many files. */
 const PURE_SYSTEM = [
   'contract/generated-',
   'model/',
   'simulation/planted/',
-  'simulation/sweep',
+  'simulation/(sweep|failed-seeds)',
   'unit/ops/',
   'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
   'unit/bench/former-build',
-  'scenario/(host-loss|attack)',
+  'scenario/',
   'unit/packages/cli/(commands/(backup|import-input|inspect)|produce\\.test|rlog\\.test)',
   'unit/packages/cli/input/properties',
-  'unit/packages/client/(order|suite)\\.test',
+  'unit/packages/client/(order|suite|liveness|read-faults)\\.test',
   'unit/packages/console/(lab/traffic|page/messages/reads)',
   'unit/services/master/requests/append-each',
   'unit/services/node/peers/mutual-tls',

@@ -1,11 +1,6 @@
 /** The seeds of `npm test`. sweep.test.ts continues where these end. */
-import { FAILED_SEEDS } from './failed-seeds';
 import { FIRST_SEED, failureOf } from './run-seeds';
 
 test(`50 seeds from ${FIRST_SEED} keep every guarantee, and the same seed is the same run`, () => {
   expect(failureOf('--seed', FIRST_SEED, '--runs', 50, '--twice')).toBeNull();
-});
-
-test('the seeds that failed once do not fail any more', () => {
-  expect(failureOf('--seeds', FAILED_SEEDS.join(','))).toBeNull();
 });
