@@ -94,12 +94,14 @@ export function planOf(request: PlanRequest): readonly Stage[] {
       // tests would take half of two cores from all their clusters, so they have a stage of their own.
       const integration = jest(['integration'], 'system', jestArgs, FAULT_WORKERS);
       const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
-      const pure = [jest(['pure'], 'system', jestArgs, 1), ...extras(chaos(1, CHAOS_SEED), ESLINT)];
+      const pure = [jest(['pure'], 'system', jestArgs, 1), ...extras(ESLINT)];
       const otherBrokers = [
         onSecondBroker(SECOND_BROKER_TESTS),
         ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
       ];
-      return [[[BUILD]], [[integration]], [[...compose, ...extras(...otherBrokers)], pure], [[hosts('system')]]];
+      const shared = [[...compose, ...extras(...otherBrokers)], pure];
+      // One process plays every client and link of a chaos run, and starves beside other clusters.
+      return [...inOrder(BUILD, integration), shared, ...inOrder(...extras(chaos(1, CHAOS_SEED)), hosts('system'))];
     }
     case 'long':
       return inOrder(
