@@ -1,4 +1,4 @@
-/** The append queue keeps its order when a master is lost together with its broker, on the RabbitMQ that Compose ships. */
+/** The append queue keeps its order when a master is lost with its broker, on Compose's RabbitMQ. */
 import { ComposeProject, onProject } from '../support/compose/project';
 import { eventually } from '../support/eventually';
 

@@ -10,7 +10,7 @@ import type { SecondaryEffect } from '../events';
 
 type Storing = NonNullable<MessageOf<'announce'>['storing']>;
 
-/** A slow result serves for later writes too, which spares a slow disk some timed ones. It may have recovered since. */
+/** Reusing a slow result spares a slow disk some timed writes. It expires, because disks recover. */
 const RESULT_VALID_MS = 2_000;
 
 /** Times are milliseconds of the monotonic clock. */
