@@ -45,8 +45,9 @@ export const STREAM_RULES = {
     return isShort ? `a read of ${stream} from ${from} succeeded without seq ${next.seq}` : null;
   },
 
-  position({ position }, log) {
-    if (position === undefined) return null;
+  /** `stored-position` judges the other consumers. */
+  position({ operation, position = 0 }, log) {
+    if (operation !== 'consume') return null;
     const stored = positionOf(log.stream(CONSUMER.name), CONSUMER.name);
     const skipped = log.stream(CONSUMER.input).find(({ seq }) => seq > stored && seq <= position);
     return skipped === undefined ? null : `the consumer reported position ${position}, and the log has ${stored}`;

@@ -113,7 +113,7 @@ const PLANTED: [string, string, Partial<Call>, Partial<Call>][] = [
   ['stream-read', 'a silently trimmed start', orders([2]), orders([2], 7)],
   ['stream-read', 'a short read', orders([1]), { ...orders([1]), ...failed() }],
   ['consumer-stop', 'a needless stop', stopped('trimmed'), stopped('fenced')],
-  ['position', 'a lost position', { position: 6 }, { position: 5 }],
+  ['position', 'a lost position', { operation: 'consume', position: 6 }, { operation: 'consume', position: 5 }],
   ['count', 'a wrong count of lines', { messages: ['a'], count: 2 }, { messages: ['a'], count: 1 }],
   ['count', 'a wrong count of a copy', { ...read([a]), count: 2 }, { ...read([a]), count: 1 }],
   ['error-type', 'an error of another class', failed({ stored: null }), failed()],
@@ -141,6 +141,11 @@ it.each(PLANTED_FOR_SERVICES)('%s finds %s', (rule, _, wrong, legal) => {
     checkAnswers([...SUCCESSES, call(more)], SERVICES_LOG, foreign).map((finding) => finding.rule);
   expect(rulesOf(wrong)).toEqual([rule]);
   expect(rulesOf(legal)).toEqual([]);
+});
+
+it("a consumer's position is compared only with its own stream", () => {
+  const log = [...LOG, { ...entry(8, ''), stream: 'shipping', version: 1, position: 7 }];
+  expect(checkAnswers([...SUCCESSES, call({ operation: 'standby', position: 7 })], log)).toEqual([]);
 });
 
 it('every rule has a planted violation', () => {
