@@ -13,7 +13,7 @@ import { trace } from '#protocol/trace';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 
-/** Share of the election timeout after which a write is stalled. The election follows one timeout later. */
+/** Share of the election timeout after which a write is stalled. The timeout counts from its start. */
 const WRITE_SHARE = 0.25;
 /** Least time between two warnings of a slow disk. */
 const REPORT_MS = 60_000;

@@ -21,6 +21,8 @@ export class ElectionTimer {
   successor: string | null = null;
   /** The broker blocks publishers, which silences every node. */
   isBlocked = false;
+  /** The silence began with a message that did not report a stall. */
+  private wasHealthy = false;
   private steppedAt: number | null = null;
   private readonly timeoutMs: number;
 
@@ -40,10 +42,17 @@ export class ElectionTimer {
    * @param isExcused the master is stalled only by a disk that is about as slow as this node's
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
-    this.successor = message.type === 'announce' ? (message.successor ?? null) : null;
-    if (message.type === 'announce' && message.stalled === true && this.successor === null && !isExcused) return;
-    this.quietSince = now;
-    this.hasHeard = true;
+    const { successor = null, stalled = false, storing } = message.type === 'announce' ? message : {};
+    this.successor = successor;
+    if (!stalled || successor !== null || isExcused) {
+      this.quietSince = now;
+      this.hasHeard = true;
+      this.wasHealthy = !stalled;
+    } else if (this.wasHealthy && storing !== undefined) {
+      // The master's last announcements were sent before it knew that its write had stopped.
+      this.quietSince = Math.min(this.quietSince, now - storing.ms);
+      this.wasHealthy = false;
+    }
   }
 
   /** Whether the master has missed some announcements, and may be lost soon. */
@@ -55,6 +64,7 @@ export class ElectionTimer {
   restart(now: number, isBlocked = false): void {
     this.quietSince = now;
     this.hasHeard = false;
+    this.wasHealthy = false;
     this.successor = null;
     this.isBlocked = isBlocked;
   }

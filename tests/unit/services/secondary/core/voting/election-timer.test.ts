@@ -1,0 +1,39 @@
+import { ElectionTimer } from '#secondary/core/voting/election-timer';
+
+const healthy = { type: 'announce' };
+const waiting = (ms: number) => ({ type: 'announce', stalled: true, storing: { ms, bytes: 1 } });
+
+/** The master's write begins at 1,000, and it still announces itself as healthy at 1,200. */
+function timer() {
+  const made = new ElectionTimer(500);
+  made.hear(1_200, healthy);
+  return made;
+}
+
+test('the silence of a master with a stopped disk begins with its write', () => {
+  const stopped = timer();
+  stopped.hear(1_325, waiting(325));
+  stopped.hear(1_450, waiting(450));
+  expect(stopped.quietSince).toBe(1_000);
+});
+
+test('time that a slow disk has excused does not count afterwards', () => {
+  const slow = timer();
+  slow.hear(1_325, waiting(325));
+  slow.hear(5_000, waiting(4_000), true);
+  slow.hear(5_125, waiting(4_125));
+  expect(slow.quietSince).toBe(5_000);
+});
+
+test('time before a reconnection does not count', () => {
+  const reconnected = timer();
+  reconnected.restart(3_000);
+  reconnected.hear(3_125, waiting(2_125));
+  expect(reconnected.quietSince).toBe(3_000);
+});
+
+test('a master that hears no majority is silent from its last healthy announcement', () => {
+  const unheard = timer();
+  unheard.hear(1_325, { type: 'announce', stalled: true });
+  expect(unheard.quietSince).toBe(1_200);
+});
