@@ -2,6 +2,7 @@
 
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
 import { basesOf } from '#client/transport/address';
+import { Attempt } from '#client/transport/attempt';
 import { type Ask, Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
@@ -23,7 +24,7 @@ export interface Download {
 
 /** @throws RlogError */
 export async function download(url: string, since: string | undefined, context: Context): Promise<Download> {
-  return opened(await nodesAt([url], context).exchange({ path: '/backup', query: { since } }, new AbortController()));
+  return opened(await nodesAt([url], context).exchange({ path: '/backup', query: { since } }, new Attempt()));
 }
 
 /**
@@ -53,10 +54,7 @@ export async function committedHeader(context: Context, retryMs: number, since?:
 /** The last seq that a node knows to be committed; 0 if it does not answer. */
 export async function commitAt(url: string, context: Context): Promise<number> {
   try {
-    const reply = await nodesAt([url], context).exchange(
-      { path: '/messages', query: { limit: 1 } },
-      new AbortController(),
-    );
+    const reply = await nodesAt([url], context).exchange({ path: '/messages', query: { limit: 1 } }, new Attempt());
     await reply.discard();
     return Number(reply.headers.get('Rlog-Commit'));
   } catch (error) {

@@ -1,6 +1,7 @@
 /** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
 import type { BulkReceipt, Receipt } from '../answers';
 import { cutOffError, errorOf, isRefusal, type Problem, RlogError } from '../errors';
+import { Attempt } from '../transport/attempt';
 import { ATTEMPT_MS_MIN } from '../transport/call';
 import { type Ask, type Nodes, withTimeout } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
@@ -19,7 +20,7 @@ export class AppendRequest {
   readonly sentAt: number = performance.now();
   /** Of the body, in UTF-16 units. */
   readonly length: number;
-  readonly hangUp: AbortController = new AbortController();
+  readonly hangUp: Attempt = new Attempt();
   /** Number of appends that have their answer. */
   answered = 0;
   /** Of the master's head, from the answer to a fail-stop request; null: it has none. */

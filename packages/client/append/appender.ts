@@ -44,7 +44,7 @@ export class Appender {
   /** Both in call order. */
   private queue: PendingAppend[] = [];
   private inFlight: AppendRequest[] = [];
-  private readonly counts = { ids: 0, calls: 0, requests: 0, overdue: 0 };
+  private readonly counts = { ids: 0, calls: 0, requests: 0, overdue: 0, atFailure: 0 };
   private lastResult: 'none' | 'delivered' | 'failed' = 'none';
   private failedAt = Number.NEGATIVE_INFINITY;
   /** All calls from number `since` on have this `w`. */
@@ -271,7 +271,6 @@ export class Appender {
 
   /** Settles each append of the request or queues it again; never rejects. */
   private async send(request: AppendRequest): Promise<void> {
-    const { turns } = this.nodes;
     const after = this.predecessor;
     const failures: RlogError[] = [];
     const tell = (append: PendingAppend, outcome: Receipt | BulkReceipt | RlogError): void => {
@@ -296,7 +295,7 @@ export class Appender {
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
     if (failures[0] === undefined) this.recordDelivered();
-    else this.recordFailure(failures[0], { request, after, turns });
+    else this.recordFailure(failures[0], request, after);
     this.retire(request);
     this.wake();
   }
@@ -350,13 +349,15 @@ export class Appender {
     this.gathering.size.recordDelivered();
   }
 
-  private recordFailure(error: RlogError, { request, after, turns }: Attempt): void {
+  private recordFailure(error: RlogError, request: AppendRequest, after: AppendRequest | undefined): void {
     this.lastResult = 'failed';
     this.failedAt = performance.now();
     if (isOutOfOrder(error)) return after && this.recallOverdue(after);
     if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);
-    if (turns !== this.nodes.turns) return;
-    this.nodes.turn(turns);
+    // Requests that fail together count once.
+    if (request.number <= this.counts.atFailure) return;
+    this.counts.atFailure = this.counts.requests;
+    this.nodes.recordFailure(request.hangUp);
     // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.
     const unsent = new UnreachableError(`not sent, as the appends before it fail: ${error.message}`, false, {
       cause: error,
@@ -371,14 +372,6 @@ export class Appender {
     this.counts.overdue += 1;
     this.recall(({ number }) => number <= request.number);
   }
-}
-
-interface Attempt {
-  readonly request: AppendRequest;
-  /** The request that it named as its predecessor. */
-  readonly after: AppendRequest | undefined;
-  /** `Nodes.turns` when it was sent. */
-  readonly turns: number;
 }
 
 function stoppedBy(cause: unknown): AbortedError {

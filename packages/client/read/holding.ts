@@ -5,6 +5,7 @@
 import type { Entry } from '../answers';
 import { isRefusal, RefusedError, UnreachableError } from '../errors';
 import { hasIdentity, type Position, positionText } from '../position';
+import type { Attempt } from '../transport/attempt';
 import type { Exchange, Nodes } from '../transport/nodes';
 
 /** @param tokens resume tokens that the log must hold too, where the node can check them */
@@ -30,7 +31,7 @@ function isHoldsUnknown(error: unknown): boolean {
   return faults.some(({ path, message }) => path === 'holds' && !message.startsWith('must be'));
 }
 
-async function compare(nodes: Nodes, base: string, position: Position, hangUp: AbortController): Promise<void> {
+async function compare(nodes: Nodes, base: string, position: Position, hangUp: Attempt): Promise<void> {
   const { seq } = position;
   const reply = await nodes.exchange({ base, path: `/messages/${seq}`, expectedStatus: 410 }, hangUp);
   // Such a node shows nothing of a trimmed entry that could be compared.

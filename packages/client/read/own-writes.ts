@@ -1,20 +1,33 @@
 /**
- * Makes a client's reads show its own acknowledged appends. A read goes to the current node as usual,
- * and the headers of the answer tell whether it covers the last write. Only if it does not, the nodes in
- * `urls` are searched (write-search.ts), and this and later reads move to the node that was found.
+ * Makes a client's reads show its own acknowledged appends. A read goes to its node as usual, and the
+ * headers of the answer tell whether it covers the last write. Only if it does not, the nodes in `urls` are
+ * probed until one shows the write, the master turns out to have lost it, or the time is up. Positions
+ * decide, not addresses, because a master may advertise another spelling than the one in `urls`.
  *
  * Unlike a session's read, this one never fails for the write: when no node shows it in time, the best
  * one answers.
  */
 import { isRefusal, TimeoutError } from '../errors';
+import type { Attempt } from '../transport/attempt';
+import { isMaster, type NodeState, type Search, stateIn } from '../transport/cluster';
 import type { Write } from '../transport/last-write';
 import type { Ask, Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
-import { sightingOf, WAIT_MS, WriteSearch } from './write-search';
+
+/** How long a read waits for the write, by what the nodes say. */
+const WAIT_MS = {
+  /** All are secondaries of an unlisted master. One that keeps up learns of a commit within a few ticks. */
+  secondaries: 250,
+  /** The master has the entry and a majority is slow to confirm it, or the entry may still be in a queue. */
+  master: 1_000,
+  /** The master is gone, and an election would commit the entry. One takes about a second. */
+  failover: 4_000,
+} as const;
+const PAUSE_MS = { first: 5, max: 100 };
 
 /** The ways to send the attempt of a read. */
 interface Ways {
-  /** To the current node, or away from it if it is stale. */
+  /** To the read's node, or away from it if it is stale. */
   readonly routed: Exchange;
   /** To the node that the request names. */
   readonly direct: Exchange;
@@ -22,50 +35,99 @@ interface Ways {
   readonly timeoutMs: number;
 }
 
-export class OwnWrites {
-  /** The address in `urls` at which the master was last found. */
-  private master: string | null = null;
-
-  constructor(
-    private readonly nodes: Nodes,
-    private readonly probe: (base: string, hangUp: AbortController) => Promise<Reply | null>,
-  ) {}
-
-  async read(ask: Ask, hangUp: AbortController, { routed, direct, timeoutMs }: Ways): Promise<Reply> {
-    const { urls, lastWrite } = this.nodes;
-    const write = lastWrite.current;
-    if (write === null || ask.isForMaster) return routed(ask, hangUp);
-    const need = { write, committed: ask.query?.committed === true };
-    const since = performance.now();
-    const withinMs = Number(ask.query?.timeoutMs ?? timeoutMs) / 2;
-    const waiting = this.awaitsCommit(ask, write) ? withCommitOf(write, ask, withinMs) : null;
-    const waited = waiting && (await routed(waiting, hangUp).catch((error: unknown) => nullIfForWait(error, write)));
-    const reply = waited ?? (await routed(ask, hangUp));
-    const served = sightingOf(reply, need);
-    if (served.isCommitted) write.state = 'committed';
-    if (served.leads) this.master = served.base;
-    // A client of one secondary has asked to see its lag.
-    const isPinned = urls.length === 1 && !served.leads && served.base !== write.base;
-    if (served.shows || isPinned) return reply;
-    const search = { urls, probe: this.probe, signal: hangUp.signal, since, until: since + withinMs };
-    const better = await new WriteSearch(need, search).betterThan(served);
-    if (better === null) return reply;
-    await reply.discard();
-    if (better.leads) this.master = better.base;
-    this.nodes.turnTo(better.base);
-    return direct({ ...ask, base: better.base }, hangUp);
-  }
-
-  /** With `w=1` the commit follows the receipt. The master can wait for it, which saves a search. */
-  private awaitsCommit({ query = {} }: Ask, write: Write): boolean {
-    const { current } = this.nodes;
-    const isAtMaster = current === write.base || current === this.master;
-    return isAtMaster && write.state === 'new' && query.committed === true && query.minSeq === undefined;
-  }
+/** What a node's state means for a read that should show the write. */
+interface Standing extends NodeState {
+  readonly shows: boolean;
+  /** The last seq that the read would cover. */
+  readonly end: number;
+  readonly isHeld: boolean;
+  /** It is the master that acknowledged the write, or a later one. */
+  readonly leads: boolean;
+  readonly hasLost: boolean;
 }
 
-function withCommitOf({ seq }: Write, ask: Ask, withinMs: number): Ask {
-  return { ...ask, query: { ...ask.query, minSeq: seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) } };
+export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, ways: Ways): Promise<Reply> {
+  const { cluster } = nodes;
+  const write = nodes.lastWrite.current;
+  if (write === null || ask.isForMaster) return ways.routed(ask, hangUp);
+  const { committed, minSeq, timeoutMs = ways.timeoutMs } = ask.query ?? {};
+  const since = performance.now();
+  const withinMs = Number(timeoutMs) / 2;
+  const base = cluster.pick('any', since);
+  // With `w=1` the commit follows the receipt. The master can wait for it, which saves a search.
+  const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
+  const query = { ...ask.query, minSeq: write.seq, timeoutMs: Math.floor(Math.min(WAIT_MS.master, withinMs)) };
+  const waited =
+    awaitsCommit && (base === write.base || cluster.leadership(base, since) !== null)
+      ? await ways.routed({ ...ask, query }, hangUp).catch((error: unknown) => nullIfForWait(error, write))
+      : null;
+  const reply = waited ?? (await ways.routed(ask, hangUp));
+  const judge = (state: NodeState, url: string): Standing => standingOf(state, url, write, committed === true);
+  const served = judge(stateIn(reply.headers), reply.base);
+  if (served.commit >= write.seq) write.state = 'committed';
+  // A client of one secondary has asked to see its lag.
+  if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.base !== write.base)) return reply;
+  const better = await betterNode(nodes, { write, judge, served, since, withinMs }, hangUp.signal);
+  if (better === null) return reply;
+  await reply.discard();
+  cluster.prefer(better);
+  return ways.direct({ ...ask, base: better }, hangUp);
+}
+
+function standingOf(state: NodeState, url: string, write: Write, committed: boolean): Standing {
+  const { head, commit, epoch, stale } = state;
+  // A node of an earlier epoch may have another entry with the seq.
+  const isOfItsEpoch = epoch >= write.epoch || url === write.base;
+  const isHeld = head >= write.seq && isOfItsEpoch;
+  const leads = isMaster(state) && isOfItsEpoch;
+  const [shows, hasLost] = [commit >= write.seq || (!committed && isHeld), leads && stale === null && head < write.seq];
+  return { ...state, shows, end: committed ? commit : head, isHeld, leads, hasLost };
+}
+
+interface Miss {
+  readonly write: Write;
+  readonly judge: (state: NodeState, url: string) => Standing;
+  readonly served: Standing;
+  /** When the read began to wait, and for how long it may, whatever the nodes say. */
+  readonly since: number;
+  readonly withinMs: number;
+}
+
+/** A node that would answer better than `served` did, if any. Updates the state of the write. */
+async function betterNode({ cluster, prober }: Nodes, miss: Miss, signal: AbortSignal): Promise<string | null> {
+  const { write, judge, served, since, withinMs } = miss;
+  const { urls } = cluster;
+  const beganAt = performance.now();
+  // A stale node is the last resort: a new master may have dropped what it shows.
+  const decides = ({ hasLost, shows, stale }: Standing): boolean => hasLost || (shows && stale === null);
+  const rank: Search['rank'] = (state, url) => {
+    const node = judge(state, url);
+    if (decides(node)) return Number.POSITIVE_INFINITY;
+    return node.end > served.end && (node.shows || node.stale === null || served.stale !== null) ? node.end : null;
+  };
+  await prober.until((now) => {
+    const seen = urls.flatMap((url) => {
+      const state = cluster.stateOf(url, 'positions', beganAt);
+      return state ? [judge(state, url)] : [];
+    });
+    if (seen.some(({ hasLost }) => hasLost)) write.state = 'lost';
+    if (seen.some(decides) || (write.state === 'overdue' && seen.length === urls.length)) return null;
+    const waitMs = write.state === 'overdue' ? 0 : waitMsFor(seen, urls.length);
+    const patientUntil = Math.max(beganAt + WAIT_MS.secondaries, since + waitMs);
+    if (now >= patientUntil && write.state !== 'lost') write.state = 'overdue';
+    const leftMs = Math.min(patientUntil, since + withinMs) - now;
+    if (leftMs <= 0) return null;
+    const everyMs = Math.min(PAUSE_MS.first + now - beganAt, PAUSE_MS.max);
+    for (const url of urls) prober.ask(url, 'positions', { since: beganAt, everyMs: everyMs / 2 });
+    return Math.min(everyMs, leftMs);
+  }, signal);
+  return cluster.pick({ among: urls, since: beganAt, rank }, performance.now());
+}
+
+function waitMsFor(seen: readonly Standing[], listed: number): number {
+  if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
+  if (seen.length === listed && seen.every(({ stale }) => stale !== 'no-master')) return 0;
+  return 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld) ? WAIT_MS.failover : WAIT_MS.master;
 }
 
 /** Null for an error that the read might not have had without the wait. */

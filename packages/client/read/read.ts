@@ -7,6 +7,7 @@ import type { Entry } from '../answers';
 import { cutOffError, RefusedError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
+import type { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import type { Ask } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
@@ -172,14 +173,16 @@ export class RangeRead {
     return { path: '/messages', query, headers: HEADERS };
   }
 
-  private async exchange(ask: Ask, hangUp: AbortController): Promise<Reply> {
+  private async exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
       const plain = this.suffices && (await this.plainReply(ask, hangUp, this.suffices));
       if (plain) return plain;
       // With a bare seq in `holds` a stale node refuses instead of waiting, which helps if there are others.
-      const holds = this.required.filter((each) => hasIdentity(each) || (each.seq > 0 && nodes.known.length > 1));
+      const holds = this.required.filter(
+        (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
+      );
       return router
         .routeRead(holding(nodes, holds, ...this.holds), this.options.timeoutMs)(ask, hangUp)
         .catch(explainOldNode);
@@ -194,7 +197,7 @@ export class RangeRead {
   }
 
   /** Null when the node refuses, or its answer does not suffice. */
-  private async plainReply(ask: Ask, hangUp: AbortController, suffices: Suffices): Promise<Reply | null> {
+  private async plainReply(ask: Ask, hangUp: Attempt, suffices: Suffices): Promise<Reply | null> {
     // A node that lacks the token is not waited for: the master decides.
     const held = this.holds.length > 0 && { holds: this.holds, timeoutMs: 0 };
     try {

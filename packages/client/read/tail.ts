@@ -127,6 +127,7 @@ async function* follow(
     headers: { Accept: 'text/event-stream', ...(token !== null && { 'Last-Event-ID': token }) },
   });
   const { nodes } = router;
+  let base = '';
   const exchange = router.route((each, hangUp) => nodes.exchange(each, hangUp).catch(explainOldNode));
   const read = (reply: Reply): AsyncIterable<TailEvent | TailProgress> => {
     const names = Object.keys(recent);
@@ -134,14 +135,15 @@ async function* follow(
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;
-    return eventsOf(reply, () => router.leave(reply.base, { signal }));
+    base = reply.base;
+    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }));
   };
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
     for (;;) {
       for await (const event of nodes.stream(ask, read, call)) {
         if (stream !== undefined && event.type === 'entry' && event.entry.stream !== stream)
-          throw new RlogError(`${nodes.current} ignores the parameter stream: upgrade it`, false);
+          throw new RlogError(`${base} ignores the parameter stream: upgrade it`, false);
         if (isBefore(event, firstSeq)) continue;
         firstSeq = 0;
         token = event.token;
@@ -160,14 +162,18 @@ function isBefore(event: TailEvent | TailProgress, seq: number): boolean {
 }
 
 /** The events of one connection. Ends when the node is stale and `leave` has found another one. */
-async function* eventsOf(reply: Reply, leave: () => Promise<boolean>): AsyncGenerator<TailEvent | TailProgress, void> {
+async function* eventsOf(
+  reply: Reply,
+  leave: (stale: string) => Promise<boolean>,
+): AsyncGenerator<TailEvent | TailProgress, void> {
   const events: EventSourceMessage[] = [];
   const comments: string[] = [];
   const parser = createParser({ onEvent: (event) => events.push(event), onComment: (text) => comments.push(text) });
   for await (const text of reply.texts(SILENT_MS_MAX)) {
     parser.feed(text);
     for (const event of events.splice(0)) yield tailEventOf(event);
-    if (comments.splice(0).some((comment) => comment.startsWith('stale ')) && (await leave())) return;
+    const stale = comments.splice(0).find((comment) => comment.startsWith('stale '));
+    if (stale !== undefined && (await leave(stale.slice('stale '.length)))) return;
   }
   throw cutOffError(reply.base, new Error('the stream ended'));
 }

@@ -1,148 +1,132 @@
 /**
- * Finds out that a node which owes an answer has hung or is cut off. Its connections stay open then,
- * and a request would wait for as long as they do. A node that works answers `/livez` also while an
- * append waits for others, so silence there ends the request, which is sent again elsewhere.
- *
- * A master that is cut off from the broker still answers, and cannot learn that it was replaced. While
- * it reports no quorum the other nodes are probed too, and one that is current in another epoch ends
- * the request.
- *
- * A request that any master could answer moves sooner, as soon as master-search.ts finds another one.
+ * Ends the requests that wait at a node which will not answer them, so that they are sent elsewhere. A
+ * node that hangs or loses power closes no connection. Waiting alone proves nothing, since an append may
+ * wait for a slow member, so the node is probed. The others are probed only while it is in doubt.
  */
-import { cutOffError, lostError, type RlogError, UnreachableError } from '../errors';
-import { MasterSearch } from './master-search';
-import type { ResponseHeaders, Transport } from './transport';
+import { lostError, type RlogError, UnreachableError } from '../errors';
+import { type Cluster, currentNode, DOUBT_MS } from './cluster';
+import { PROBE_MS_MAX, type Prober } from './prober';
 
-/** Most requests are answered sooner, and cost no probe. */
-const PROBE_EVERY_MS = 1_000;
-/** Longer than a busy node or a collection of garbage takes. With the pause it is less than `SOUND_MS`. */
-const PROBE_MS_MAX = 2_000;
-/**
- * A browser has six connections to a host. Where requests hold all of them, a probe waits for one,
- * and its silence says nothing.
- */
+/** What a request may move to: a new `master`, or from a stale node to a `current` one. */
+export type Mobility = 'master' | 'current' | null;
+
+/** Before and between the probes of the node. Most requests are answered sooner, and cost no probe. */
+const OWN_MS = { master: 300, other: 1_000 };
+/** Between the probes of the other nodes: `early` for as long as a failover takes. */
+const OTHERS_MS = { early: 50, earlyFor: 3_000, late: 500 };
+/** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
 const PROBED_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY : 5;
 
-type OnLost = (error: RlogError) => void;
-
-interface LivenessOptions {
-  readonly urls: readonly string[];
-  readonly fetch: Transport;
-  /** Called with the new master, before the requests that wait elsewhere are ended. */
-  readonly onMaster: (url: string) => void;
+interface Request {
+  readonly since: number;
+  readonly mobility: Mobility;
+  readonly onLost: (error: RlogError) => void;
 }
 
 export class Liveness {
-  /** By address of the node. */
   private readonly nodes = new Map<string, WatchedNode>();
 
-  constructor(private readonly options: LivenessOptions) {}
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly prober: Prober,
+  ) {}
 
-  /**
-   * Calls `onLost` once if the node stops answering.
-   * @param isMovable the request is for the master, and may be sent twice
-   * @returns ends the watch
-   */
-  watch(base: string, onLost: OnLost, isMovable = false): () => void {
-    const node = this.nodes.get(base) ?? new WatchedNode(base, this.options);
+  /** Calls `onLost` at most once. @returns a function that ends the watch */
+  watch(base: string, onLost: Request['onLost'], mobility: Mobility): () => void {
+    const node = this.nodes.get(base) ?? new WatchedNode(base, this.cluster, this.prober);
+    const request = { since: performance.now(), mobility, onLost };
     this.nodes.set(base, node);
-    node.add(onLost, isMovable);
+    node.requests.add(request);
     return () => {
-      node.remove(onLost);
-      if (node.isUnwatched && this.nodes.get(base) === node) this.nodes.delete(base);
+      node.requests.delete(request);
+      if (node.requests.size === 0 && this.nodes.get(base) === node && this.nodes.delete(base)) node.stop();
     };
   }
 }
 
-/** A node that owes answers. One probe at a time serves all requests to it. */
 class WatchedNode {
-  private readonly watchers = new Set<OnLost>();
-  /** Those of the watchers whose requests may move to another master. */
-  private readonly movable = new Set<OnLost>();
-  private search: MasterSearch | null = null;
-  private timer: ReturnType<typeof setTimeout> | undefined;
-  private probe: AbortController | null = null;
-  private wasUnreachable = false;
+  readonly requests = new Set<Request>();
+  private readonly since = performance.now();
+  private readonly timer = setTimeout(() => this.start(), OWN_MS.master);
+  private stopped: AbortController | null = null;
+  /** Since when the node has not shown that it is the master; null: it has. */
+  private doubtSince: number | null = null;
+  /** When another master was found. */
+  private foundAt: number | null = null;
 
   constructor(
     private readonly base: string,
-    private readonly options: LivenessOptions,
+    private readonly cluster: Cluster,
+    private readonly prober: Prober,
   ) {}
 
-  get isUnwatched(): boolean {
-    return this.watchers.size === 0;
-  }
-
-  add(onLost: OnLost, isMovable: boolean): void {
-    this.watchers.add(onLost);
-    if (this.watchers.size === 1) this.schedule();
-    if (!isMovable) return;
-    this.movable.add(onLost);
-    this.search ??= new MasterSearch(this.base, this.options, (master) => this.moveTo(master));
-  }
-
-  remove(onLost: OnLost): void {
-    this.watchers.delete(onLost);
-    if (this.movable.delete(onLost) && this.movable.size === 0) {
-      this.search?.stop();
-      this.search = null;
-    }
-    if (!this.isUnwatched) return;
+  stop(): void {
     clearTimeout(this.timer);
-    this.probe?.abort();
+    this.stopped?.abort();
   }
 
-  private moveTo(master: string): void {
-    this.options.onMaster(master);
-    const error = new UnreachableError(`${this.base} has not answered, and ${master} is the master`, 'unknown');
-    for (const onLost of [...this.movable]) onLost(error);
+  private start(): void {
+    this.stopped = new AbortController();
+    void this.prober.until((now) => this.look(now), this.stopped.signal);
   }
 
-  private schedule(): void {
-    this.timer = setTimeout(() => void this.check(), PROBE_EVERY_MS);
+  private look(now: number): number {
+    const { base, cluster, since } = this;
+    const requests = [...this.requests];
+    const forMaster = cluster.urls.some((url) => url !== base) ? requests.filter(moves('master')) : [];
+    const everyMs = forMaster.length > 0 ? OWN_MS.master : OWN_MS.other;
+    if (forMaster.length === 0 && now < since + everyMs) return Math.min(OWN_MS.master, since + everyMs - now);
+    this.prober.ask(base, 'life', { since, everyMs });
+    const older = (ms: number): Request[] => requests.filter((request) => now - request.since >= ms);
+    const silence = `it has not answered a probe for ${PROBE_MS_MAX} ms`;
+    if (cluster.silentMs(base, now) >= PROBE_MS_MAX && requests.length <= PROBED_MAX)
+      this.end(older(PROBE_MS_MAX), lostError(base, new Error(silence)));
+    if (cluster.isReplaced(base, since)) this.move(older(OWN_MS.other), 'is cut off, and another master was elected');
+    this.leaveIfStale(now, requests.filter(moves('current')));
+    if (forMaster.length > 0) this.findMaster(now, forMaster);
+    return forMaster.length > 0 ? DOUBT_MS / 2 : 2 * DOUBT_MS;
   }
 
-  private async check(): Promise<void> {
-    const owed = [...this.watchers];
-    const error = owed.length > PROBED_MAX ? null : await this.silence();
-    if (error !== null) for (const onLost of owed) if (this.watchers.has(onLost)) onLost(error);
-    if (!this.isUnwatched) this.schedule();
+  private leaveIfStale(now: number, reads: readonly Request[]): void {
+    const { base, cluster, since } = this;
+    const stale = cluster.stateOf(base, 'life', since)?.stale;
+    // `isReplaced` needs the others' answers too.
+    if (!stale || (reads.length === 0 && stale !== 'no-quorum')) return;
+    this.askOthers(reads.length > 0 ? 'positions' : 'life', OWN_MS.other);
+    const current = cluster.pick(currentNode(cluster, { base, stale }, Math.max(since, now - PROBE_MS_MAX)), now);
+    if (current === null || reads.length === 0) return;
+    cluster.prefer(current);
+    this.move(reads, `is stale (${stale}), and ${current} is not`);
   }
 
-  /** Why the node counts as lost; null: it answered. */
-  private async silence(): Promise<RlogError | null> {
-    const probe = new AbortController();
-    this.probe = probe;
-    const late = new Error(`it has not answered a probe for ${PROBE_MS_MAX} ms`);
-    this.timer = setTimeout(() => probe.abort(late), PROBE_MS_MAX);
-    try {
-      const headers = await this.headersOf(this.base, probe.signal);
-      this.wasUnreachable = false;
-      if (headers.get('Rlog-Stale') !== 'no-quorum' || !(await this.isReplaced(headers, probe.signal))) return null;
-      return new UnreachableError(`${this.base} is cut off, and another master has been elected`, 'unknown');
-    } catch (error) {
-      if (probe.signal.reason === late) return lostError(this.base, late);
-      // A node that shuts down refuses connections and still answers, so one refusal is tolerated.
-      if (this.wasUnreachable) return cutOffError(this.base, error);
-      this.wasUnreachable = true;
-      return null;
-    } finally {
-      clearTimeout(this.timer);
-    }
+  private findMaster(now: number, requests: readonly Request[]): void {
+    const { base, cluster, since } = this;
+    const isUnasked = cluster.stateOf(base, 'life', since) === undefined && cluster.silentMs(base, now) < DOUBT_MS;
+    const doubtSince = isUnasked || cluster.leadership(base, now, since) === 2 ? null : (this.doubtSince ?? now);
+    const master = doubtSince !== null && cluster.urls.find((url) => cluster.leadership(url, now, doubtSince) === 2);
+    this.doubtSince = doubtSince;
+    this.foundAt = master ? (this.foundAt ?? now) : null;
+    if (doubtSince === null) return;
+    const { early, earlyFor, late } = OTHERS_MS;
+    if (this.foundAt === null) this.askOthers('life', now - doubtSince < earlyFor ? early : late);
+    // Two addresses may lead to one node, whose other answer is then on its way.
+    else if (now - this.foundAt >= DOUBT_MS / 2) this.move(requests, `has not answered, and ${master} is the master`);
   }
 
-  private async isReplaced(own: ResponseHeaders, signal: AbortSignal): Promise<boolean> {
-    const others = this.options.urls.filter((url) => url !== this.base);
-    const answers = await Promise.all(others.map((url) => this.headersOf(url, signal).catch(() => null)));
-    const epoch = own.get('Rlog-Epoch');
-    return answers.some((other) => other?.has('Rlog-Stale') === false && (other.get('Rlog-Epoch') ?? epoch) !== epoch);
+  private askOthers(subject: 'life' | 'positions', everyMs: number): void {
+    const { base, since } = this;
+    for (const url of this.cluster.urls) if (url !== base) this.prober.ask(url, subject, { since, everyMs });
   }
 
-  private async headersOf(base: string, signal: AbortSignal): Promise<ResponseHeaders> {
-    // Browsers refuse `fetch` as a method of another object.
-    const { fetch } = this.options;
-    const response = await fetch(`${base}/livez`, { signal });
-    await response.body?.cancel();
-    return response.headers;
+  private move(requests: readonly Request[], cause: string): void {
+    this.end(requests, new UnreachableError(`${this.base} ${cause}`, 'unknown'));
   }
+
+  private end(requests: readonly Request[], error: RlogError): void {
+    for (const request of requests) if (this.requests.delete(request)) request.onLost(error);
+  }
+}
+
+function moves(to: Mobility): (request: Request) => boolean {
+  return ({ mobility }) => mobility === to;
 }

@@ -1,20 +1,25 @@
 /**
  * Sends requests to the nodes of a log: to one that answers, and what only the master does to the
- * master. A node that is not the master redirects (307); the address is remembered until the master
- * fails. `exchange` is one attempt, and `stream` repeats attempts by the rules of call.ts.
+ * master. cluster.ts picks the node, and one that is not the master redirects (307). `exchange` is one
+ * attempt, and `stream` repeats attempts by the rules of call.ts.
  */
 
 import { lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import { urlOf } from './address';
+import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
+import { Cluster, type Subject, stateIn } from './cluster';
 import { LastWrite } from './last-write';
-import { Liveness } from './liveness';
+import { Liveness, type Mobility } from './liveness';
+import { Prober } from './prober';
 import { Reply } from './reply';
 import { isPassing, pause, Retries } from './retries';
 import { type TokenSource, withCurrentToken } from './token';
 import type { Transport, TransportResponse } from './transport';
 
 const REDIRECTS_MAX = 5;
+/** A read without entries, for its headers. */
+const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 
 interface NodesOptions {
   /** Without a slash at the end. */
@@ -35,14 +40,14 @@ export interface Ask {
   readonly isForMaster?: boolean;
   /** It may be sent twice. The default is true for PUT. */
   readonly isIdempotent?: boolean;
-  /** Address of the node to ask. Left out: the current one, or the master. */
+  /** Address of the node to ask. Left out: the cluster picks it. */
   readonly base?: string;
   /** A status that counts as an answer, as 2xx does. */
   readonly expectedStatus?: number;
 }
 
 /** One attempt, as `Nodes.exchange` makes it. */
-export type Exchange = (ask: Ask, hangUp: AbortController) => Promise<Reply>;
+export type Exchange = (ask: Ask, hangUp: Attempt) => Promise<Reply>;
 
 export interface RequestOptions extends CallOptions {
   /** Replaces `Nodes.exchange` for the attempts of this call. */
@@ -57,32 +62,15 @@ export interface RequestOptions extends CallOptions {
 }
 
 export class Nodes {
-  /** How often a failure has made the calls turn to the next node. */
-  turns = 0;
   readonly lastWrite: LastWrite = new LastWrite();
-  private master: string | null = null;
-  /** Asked instead of the node whose turn it is, until the next failure. */
-  private preferred: string | null = null;
+  readonly cluster: Cluster;
+  readonly prober: Prober;
   private readonly liveness: Liveness;
 
   constructor(private readonly options: NodesOptions) {
-    this.liveness = new Liveness({ ...options, onMaster: (url) => this.turnToMaster(url) });
-  }
-
-  get urls(): readonly string[] {
-    return this.options.urls;
-  }
-
-  /** Address of the node to ask. */
-  get current(): string {
-    const { urls } = this.options;
-    return this.preferred ?? urls[this.turns % urls.length] ?? '';
-  }
-
-  /** The configured addresses, and that of the master if a node has named it. */
-  get known(): readonly string[] {
-    const { urls } = this.options;
-    return this.master === null || urls.includes(this.master) ? urls : [...urls, this.master];
+    this.cluster = new Cluster(options.urls);
+    this.prober = new Prober(this.cluster, (...probe) => this.probe(...probe));
+    this.liveness = new Liveness(this.cluster, this.prober);
   }
 
   newCall(kind: CallKind, options: CallOptions): Call {
@@ -99,29 +87,9 @@ export class Nodes {
     }
   }
 
-  /**
-   * After a failure: forgets the master, and turns to the next node. Calls that fail together turn once.
-   * @param turns as they were when the attempt began
-   */
-  turn(turns: number): void {
-    if (turns !== this.turns) return;
-    this.master = null;
-    this.preferred = null;
-    this.turns += 1;
-  }
-
-  /** Turns to one of the known nodes. If it fails, the others follow in their order. */
-  turnTo(base: string): void {
-    const { urls } = this.options;
-    this.preferred = base;
-    while (urls.includes(base) && urls[this.turns % urls.length] !== base) this.turns += 1;
-  }
-
-  /** The attempts that are under way fail because of this, and must not turn again. */
-  private turnToMaster(url: string): void {
-    this.turns += 1;
-    this.turnTo(url);
-    this.master = url;
+  /** The attempt has failed for a cause that may pass, so the next one goes to another node. */
+  recordFailure({ route }: Attempt): void {
+    for (const url of route) this.cluster.recordFailure(url);
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -152,7 +120,7 @@ export class Nodes {
       if (interruption !== undefined) throw interruption;
     };
     // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
-    let hangUp = new AbortController();
+    let hangUp = new Attempt();
     const interrupt = (error: RlogError): void => {
       interruption ??= error;
       hangUp.abort(error);
@@ -161,14 +129,12 @@ export class Nodes {
     options.iteration?.watch(interrupt);
     try {
       for (; ; ask = nextAsk()) {
-        const { turns } = this;
         let isSent = false;
         let tailingSince: number | null = null;
         try {
           throwIfInterrupted();
           // It can be sent only once, so not to a node that hangs.
-          if (effect === 'once' && this.master === null)
-            await (await this.exchange({ path: '/livez' }, hangUp)).discard();
+          if (effect === 'once') await (await this.exchange({ path: '/livez', isForMaster: true }, hangUp)).discard();
           call.sent();
           isSent = true;
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
@@ -188,10 +154,10 @@ export class Nodes {
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
-          if (isPassing(error)) this.turn(turns);
+          if (isPassing(error)) this.recordFailure(hangUp);
           const pauseMs = isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          hangUp = new AbortController();
+          hangUp = new Attempt();
           await pause(pauseMs, hangUp.signal);
         }
       }
@@ -206,7 +172,7 @@ export class Nodes {
    * @param hangUp ends the attempt; it is also aborted here when the node stops answering probes
    * @throws RlogError
    */
-  exchange(ask: Ask, hangUp: AbortController): Promise<Reply> {
+  exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { token, retryMs } = this.options;
     if (typeof token !== 'function') return this.attempt(ask, hangUp);
     const send = (current: string): Promise<Reply> =>
@@ -214,18 +180,23 @@ export class Nodes {
     return withCurrentToken(token, send, { retryMs, signal: hangUp.signal });
   }
 
-  private async attempt(ask: Ask, hangUp: AbortController): Promise<Reply> {
+  private async attempt(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
-    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, isMovable(ask)));
+    // A read that has begun is served whole by its node.
+    const mobility = ask.isForMaster ? mobilityOf(ask) : null;
+    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, mobility));
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
     return reply;
   }
 
-  private async follow(ask: Ask, hangUp: AbortController): Promise<{ base: string; response: TransportResponse }> {
-    let base = ask.base ?? (ask.isForMaster ? this.master : null) ?? this.current;
+  private async follow(ask: Ask, hangUp: Attempt): Promise<{ base: string; response: TransportResponse }> {
+    const askedAt = performance.now();
+    let base = ask.base ?? this.cluster.pick(ask.isForMaster ? 'master' : 'any', askedAt);
+    hangUp.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
+      hangUp.route.push(base);
       let response = await this.fetchFrom(base, ask, 'manual', hangUp);
       let next = baseOf(response.headers.get('Location'), ask.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
@@ -234,10 +205,10 @@ export class Nodes {
         response = await this.fetchFrom(base, ask, 'follow', hangUp);
         next = baseOf(response.url, ask.path);
       }
-      this.noteForwarding(response);
       const isRedirected = isHidden || response.status === 307;
+      if (!isRedirected) this.record(base, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
-      this.master = next;
+      this.cluster.recordMaster(next, askedAt);
       base = next;
       if (isHidden && response.status !== 401) return { base, response };
       await new Reply(base, response).discard();
@@ -246,10 +217,22 @@ export class Nodes {
     throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
-  /** A node that forwards names the master. Only a configured address is known to be reachable. */
-  private noteForwarding({ headers }: TransportResponse): void {
+  private async probe(base: string, subject: Subject, hangUp: Attempt): Promise<unknown> {
+    if (subject === 'positions') return (await this.exchange({ ...EMPTY_READ, base }, hangUp)).json();
+    // Browsers refuse `fetch` as a method of another object.
+    const { fetch } = this.options;
+    const askedAt = performance.now();
+    const { headers, body } = await fetch(`${base}/livez`, { signal: hangUp.signal });
+    this.cluster.record(base, stateIn(headers), askedAt);
+    return body?.cancel();
+  }
+
+  /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
+  private record(base: string, { headers, ok }: TransportResponse, askedAt: number): void {
+    const { cluster } = this;
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
-    if (master !== undefined && this.options.urls.includes(master)) this.master = master;
+    if (master !== undefined && cluster.urls.includes(master)) cluster.recordMaster(master, askedAt);
+    else if (master === undefined && ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);
   }
 
   /** No token goes from an encrypted connection to one that is not. */
@@ -261,13 +244,13 @@ export class Nodes {
     base: string,
     ask: Ask,
     redirect: 'manual' | 'follow',
-    hangUp: AbortController,
+    hangUp: Attempt,
   ): Promise<TransportResponse> {
     const { method = 'GET', path, body = null } = ask;
     const { token, fetch } = this.options;
     const { signal } = hangUp;
     const headers = { ...ask.headers, ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }) };
-    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), isMovable(ask));
+    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), mobilityOf(ask));
     try {
       return await fetch(`${base}${path}`, { method, headers, redirect, body, signal });
     } catch (error) {
@@ -288,8 +271,9 @@ function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): Cal
   return isIdempotent ? 'idempotent' : 'once';
 }
 
-function isMovable(ask: Ask): boolean {
-  return ask.isForMaster === true && ask.base === undefined && effectOf(ask) !== 'once';
+function mobilityOf(ask: Ask): Mobility {
+  if (ask.base !== undefined || effectOf(ask) === 'once') return null;
+  return ask.isForMaster ? 'master' : 'current';
 }
 
 /** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */

@@ -1,0 +1,5 @@
+/** One attempt of a call. Aborting it closes its connection. */
+export class Attempt extends AbortController {
+  /** The nodes that its last request went to: the first, and those that it was redirected to. */
+  route: string[] = [];
+}

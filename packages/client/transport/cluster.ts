@@ -1,0 +1,174 @@
+/**
+ * The client's view of the cluster: what each node last said, and which node a request should go to.
+ * Every response feeds it. It is pure: times are arguments, in milliseconds of a monotonic clock.
+ *
+ * The nodes stand in a line, at first in the order of `urls`. Requests go to its front, or to the
+ * master if one is known. A node that fails goes to the end, so n failures in a row ask n nodes.
+ */
+import type { ResponseHeaders } from './transport';
+
+/** The `Rlog-*` headers of a response. Numbers that it lacks are infinite. */
+export interface NodeState {
+  /** Nodes up to 0.3.0 do not name their role. */
+  readonly role: string | null;
+  readonly stale: string | null;
+  readonly epoch: number;
+  readonly head: number;
+  readonly commit: number;
+}
+
+/** `life` is any response; `positions` is one with head and commit, which `/livez` does not tell. */
+export type Subject = 'life' | 'positions';
+
+/** A choice among the nodes that have told their positions to a request sent at `since` or later. */
+export interface Search {
+  readonly among: readonly string[];
+  readonly since: number;
+  /** Higher is better; null: the node does not qualify. */
+  rank(state: NodeState, url: string): number | null;
+}
+
+export type Need = 'any' | 'master' | Search;
+
+interface Answer {
+  /** Null: the request failed. */
+  readonly state: NodeState | null;
+  readonly askedAt: number;
+}
+
+/** A node that works answers a probe sooner. */
+export const DOUBT_MS = 50;
+const UNTOLD = Number.POSITIVE_INFINITY;
+const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };
+
+export function stateIn(headers: ResponseHeaders): NodeState {
+  const numberIn = (name: string): number => Number(headers.get(name) ?? UNTOLD);
+  const [role, stale] = [headers.get('Rlog-Role'), headers.get('Rlog-Stale')];
+  return { role, stale, epoch: numberIn('Rlog-Epoch'), head: numberIn('Rlog-Head'), commit: numberIn('Rlog-Commit') };
+}
+
+/** Whether a node takes itself for the master. Only a master says `no-quorum`. */
+export function isMaster({ role, stale }: NodeState): boolean {
+  return stale === 'no-quorum' || (role === 'master' && stale === null);
+}
+
+export class Cluster {
+  /** `urls`, and at most one other: a master that a node has named. */
+  private line: readonly string[];
+  private readonly rows = new Map<string, Partial<Record<Subject, Answer>>>();
+  /** When the first of the probes was sent that a node has left unanswered. */
+  private readonly silentSince = new Map<string, number>();
+
+  constructor(readonly urls: readonly string[]) {
+    this.line = urls;
+  }
+
+  get known(): readonly string[] {
+    return this.line;
+  }
+
+  /** Takes a response, or with null a failed probe. That of an earlier request does not replace a later one's. */
+  record(url: string, state: NodeState | null, askedAt: number): void {
+    const row = this.rows.get(url) ?? {};
+    this.rows.set(url, row);
+    if (state !== null) this.silentSince.delete(url);
+    const subjects: readonly Subject[] = state?.commit === UNTOLD ? ['life'] : ['life', 'positions'];
+    for (const subject of subjects)
+      if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
+  }
+
+  recordProbe(url: string, sentAt: number): void {
+    if (!this.silentSince.has(url)) this.silentSince.set(url, sentAt);
+  }
+
+  /** No answer to an earlier probe is awaited any more. */
+  forgetProbes(): void {
+    this.silentSince.clear();
+  }
+
+  /** A node has redirected or forwarded a request to this one. */
+  recordMaster(url: string, now: number): void {
+    this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
+    for (const [each, row] of this.rows)
+      if (!this.line.includes(each)) this.rows.delete(each);
+      else if (row.life?.state && isMaster(row.life.state)) delete row.life;
+    this.rows.set(url, { ...this.rows.get(url), life: { state: NAMED, askedAt: now } });
+  }
+
+  /** A request has failed at this node, for a cause that may pass. */
+  recordFailure(url: string): void {
+    this.rows.delete(url);
+    this.line = [...this.line.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
+  }
+
+  /** Moves a known node to the front of the line. */
+  prefer(url: string): void {
+    if (this.line.includes(url)) this.line = [url, ...this.line.filter((each) => each !== url)];
+  }
+
+  /** What the node has answered to a request sent at `since` or later; null: it failed; undefined: nothing. */
+  stateOf(url: string, subject: Subject, since: number = Number.NEGATIVE_INFINITY): NodeState | null | undefined {
+    const answer = this.rows.get(url)?.[subject];
+    return answer !== undefined && answer.askedAt >= since ? answer.state : undefined;
+  }
+
+  /** For how long the node has answered no probe. */
+  silentMs(url: string, now: number): number {
+    return now - (this.silentSince.get(url) ?? now);
+  }
+
+  /** A master without a quorum cannot learn that it was replaced, but another node is then current in another epoch. */
+  isReplaced(url: string, since?: number): boolean {
+    const own = this.stateOf(url, 'life', since);
+    if (own?.stale !== 'no-quorum') return false;
+    const others = this.known.map((other) => this.stateOf(other, 'life', since));
+    return others.some((other) => other?.stale === null && other.epoch !== UNTOLD && other.epoch !== own.epoch);
+  }
+
+  /** 2: the master, as far as is known; 1: it may be, but is silent or has no quorum; null: it is not. */
+  leadership(url: string, now: number, since?: number): 1 | 2 | null {
+    const state = this.stateOf(url, 'life', since);
+    if (!state || !isMaster(state) || this.isReplaced(url, since)) return null;
+    return state.stale === null && this.silentMs(url, now) < DOUBT_MS ? 2 : 1;
+  }
+
+  /** The best node for a need; of equal ones, the first in the line. Null if a search finds none. */
+  pick(need: 'any' | 'master', now: number): string;
+  pick(need: Need, now: number): string | null;
+  pick(need: Need, now: number): string | null {
+    let [best, bestRank]: [string | null, number] = [null, Number.NEGATIVE_INFINITY];
+    for (const url of this.line) {
+      const rank = this.rankOf(url, need, now);
+      if (rank !== null && rank > bestRank) [best, bestRank] = [url, rank];
+    }
+    return best;
+  }
+
+  private rankOf(url: string, need: Need, now: number): number | null {
+    if (need === 'any') return 0;
+    if (need === 'master') return this.leadership(url, now) ?? 0;
+    const state = need.among.includes(url) && this.stateOf(url, 'positions', need.since);
+    return state ? need.rank(state, url) : null;
+  }
+}
+
+/** A node that has said that it is stale. */
+interface Stale {
+  readonly base: string;
+  readonly stale: string;
+  /** Its answer. Given: another stale node qualifies if it holds more. */
+  readonly served?: NodeState | undefined;
+}
+
+/** The search for a node to read from instead. */
+export function currentNode(cluster: Cluster, { base, stale, served }: Stale, since: number): Search {
+  // Entries beyond the commit count a half: the master may have committed them without announcing it.
+  const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
+  // A client that lists only a lagging node has asked to see its lag.
+  const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== base);
+  const rank = (state: NodeState): number | null => {
+    if (state.stale === null) return Number.POSITIVE_INFINITY;
+    return served !== undefined && heldBy(state) > heldBy(served) ? heldBy(state) : null;
+  };
+  return { among, since, rank };
+}
