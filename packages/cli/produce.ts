@@ -5,8 +5,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import type { BulkReceipt, Receipt } from '#client/answers';
-import type { AppendOptions, NewEntry } from '#client/append/pending-append';
-import type { EachReceipt } from '#client/append/pending-lines';
+import type { AppendOptions, EachReceipt, NewEntry } from '#client/append/pending-append';
 import type { Writer } from '#client/append/writer';
 import { AbortedError, isRefusal, RefusedError, RlogError } from '#client/errors';
 import { isPassing } from '#client/transport/retries';

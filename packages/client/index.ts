@@ -11,8 +11,7 @@ export type {
   WriteConcern,
 } from './answers';
 export type { CheckLine } from './append/check-lines';
-export type { AppendOptions, BulkOptions, EntryFields, NewEntry } from './append/pending-append';
-export type { EachReceipt } from './append/pending-lines';
+export type { AppendOptions, BulkOptions, EachReceipt, EntryFields, NewEntry } from './append/pending-append';
 export type { EachOptions, Writer, WriterOptions } from './append/writer';
 export { type ClientOptions, RlogClient } from './client';
 export type { ConsumeOptions, Consumer } from './consume/consumer';

@@ -62,7 +62,7 @@ export class AppendRequest {
     order: OrderHeaders,
     tell: (append: PendingAppend, outcome: Outcome) => void,
   ): Promise<RlogError | null> {
-    for (const { call } of this.appends) call.sent();
+    for (const append of this.appends) append.sent();
     try {
       const reply = await nodes.exchange(this.ask(order), this.hangUp);
       this.head = heldOf(reply.headers.get('Rlog-Token') ?? '');

@@ -14,7 +14,6 @@
 import type { BulkReceipt, Receipt } from '../answers';
 import { AbortedError, abortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Position } from '../position';
-import type { Call } from '../transport/call';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
 import { isPassing } from '../transport/retries';
@@ -24,8 +23,13 @@ import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-
 import { Gathering } from './gathering';
 import { type Held, Holds, heldAt, heldOf, holdsHeader } from './holds';
 import type { OwnEntries } from './own-entries';
-import { type AppendContent, type AppendOptions, type NewEntry, PendingAppend } from './pending-append';
-import { type EachReceipt, PendingLines } from './pending-lines';
+import {
+  type AppendContent,
+  type AppendOptions,
+  type EachReceipt,
+  type NewEntry,
+  PendingAppend,
+} from './pending-append';
 
 /** Longer than an append to a busy log takes, shorter than a person notices. */
 const HOLD_MS = 100;
@@ -77,7 +81,7 @@ export class Appender {
     if (fault !== null) throw new TypeError(fault);
     const body = JSON.stringify(line);
     const content = { body, isBulk: false, count: 1, options: { ...options } };
-    return this.enqueue(PendingAppend, content, [id], id === options.id).receipt as Promise<Receipt>;
+    return this.enqueue(content, [id], id === options.id).receipt as Promise<Receipt>;
   }
 
   /** @param token a resume token: the entries are appended only to a log that holds it */
@@ -90,7 +94,7 @@ export class Appender {
     const { body, ids, hasGivenId } = this.encode(lines);
     const content = { body, isBulk: true, count: lines.length, options: { ...options }, holds };
     const checks = ids.length < lines.length ? lines : [];
-    return this.enqueue(PendingAppend, content, ids, hasGivenId).receipt.then(
+    return this.enqueue(content, ids, hasGivenId).receipt.then(
       (receipt) => ({ ...receipt, id: ids.at(-1) }) as BulkReceipt,
       (error: unknown) => {
         throw lacksChecks(error, checks) ? withUpgradeAdvice(error) : error;
@@ -103,7 +107,7 @@ export class Appender {
     if (entries.some(isCheck)) throw new TypeError('appendEach takes no check: it guards the entries of an appendMany');
     const { body, ids, hasGivenId } = this.encode(entries);
     const content = { body, isBulk: false, count: ids.length, options: { ...options } };
-    const lines = this.enqueue(PendingLines, content, ids, hasGivenId);
+    const lines = this.enqueue(content, ids, hasGivenId);
     return lines.receipt.then(() => lines.summary);
   }
 
@@ -138,18 +142,13 @@ export class Appender {
     return `${this.name}_${this.counts.ids}`;
   }
 
-  private enqueue<Pending extends PendingAppend>(
-    Kind: new (order: number, content: AppendContent, call: Call) => Pending,
-    content: AppendContent,
-    ids: readonly string[],
-    hasGivenId: boolean,
-  ): Pending {
+  private enqueue(content: AppendContent, ids: readonly string[], hasGivenId: boolean): PendingAppend {
     const { signal } = content.options;
     // Found later, it would reject a call that is queued.
     if (signal && typeof signal.addEventListener !== 'function') throw new TypeError('signal must be an AbortSignal');
     const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
     this.counts.calls += 1;
-    const append = new Kind(this.counts.calls, content, call);
+    const append = new PendingAppend(this.counts.calls, content, call);
     this.own.track(ids, append.receipt);
     this.queue.push(append);
     if (!append.waitsLike(this.latestW)) this.latestW = { w: content.options.w, since: append.order };

@@ -1,9 +1,10 @@
 /**
- * One call of `append` or `appendMany` that has not settled. Its ids stay the same over all attempts,
- * so that its entries are appended at most once.
+ * One call that appends and has not settled. It has one line in a request, or for `appendEach` one for each
+ * entry. Lines are acknowledged in order, and an attempt sends only those that remain. Their ids stay the
+ * same over all attempts, so that they are appended at most once.
  */
 import type { BulkReceipt, Receipt, WriteConcern } from '../answers';
-import type { RlogError } from '../errors';
+import { RlogError } from '../errors';
 import type { Call, CallOptions } from '../transport/call';
 import type { Held } from './holds';
 
@@ -46,10 +47,21 @@ export interface AppendContent {
   readonly holds?: Held | undefined;
 }
 
+/** The separate appends of one call, all done. */
+export interface EachReceipt {
+  readonly count: number;
+  /** Entries whose id was in the log already. */
+  readonly repeated: number;
+  /** The highest seq of the entries. */
+  readonly last: number;
+}
+
 export type Outcome = Receipt | BulkReceipt | RlogError;
 
 /** A bulk append shares the request of another whose deadline is at most so far from its own. */
 const DEADLINES_APART_MS_MAX = 50;
+/** How the receipt of a new entry ends. A cut answer cannot end so, because quotes in a text are escaped. */
+const CREATED = ',"status":201}';
 
 export class PendingAppend {
   readonly receipt: Promise<Receipt | BulkReceipt>;
@@ -57,6 +69,16 @@ export class PendingAppend {
   isSettled = false;
   /** It was refused for a token that may be another call's, so it shares a request only with its own. */
   isSuspect = false;
+  /** The part of the body that the next request carries, and its number of lines there. */
+  private offered: string;
+  lineCount: number;
+  private acknowledged = 0;
+  private repeated = 0;
+  /** Where the first line without a receipt begins in the body. */
+  private start = 0;
+  /** A string is a receipt that was not parsed yet. */
+  private highest: Receipt | string | null = null;
+  private attempt = { answers: 0, acknowledgedBefore: 0, error: null as RlogError | null };
   private resolve!: (receipt: Receipt | BulkReceipt) => void;
   private reject!: (error: RlogError) => void;
 
@@ -66,6 +88,8 @@ export class PendingAppend {
     readonly content: AppendContent,
     readonly call: Call,
   ) {
+    this.offered = content.body;
+    this.lineCount = this.linesLeft;
     this.receipt = new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
@@ -80,44 +104,72 @@ export class PendingAppend {
   /** The call as one line of a request. */
   get line(): string {
     const { body, isBulk, options } = this.content;
-    if (!isBulk) return body;
+    if (!isBulk) return this.offered;
     const condition = options.expectedSeq === undefined ? '' : `,"expectedSeq":${JSON.stringify(options.expectedSeq)}`;
     return `{"entries":[${body.replaceAll('\n', ',')}]${condition}}`;
   }
 
   /** Of the entries that the next request carries, in UTF-16 units. */
   get length(): number {
-    return this.content.body.length;
+    return this.offered.length;
   }
 
-  /** Number of lines that the call has in the next request. */
-  get lineCount(): number {
-    return 1;
-  }
-
-  /** Of a call that is acknowledged in parts: the receipt with the highest seq so far. */
+  /** Of separate appends: the receipt with the highest seq so far. */
   get newest(): Receipt | null {
-    return null;
+    if (typeof this.highest === 'string') this.highest = JSON.parse(this.highest) as Receipt;
+    return this.highest;
   }
 
   /** Whether the attempt under way has acknowledged a part of the call. */
   get hasAdvanced(): boolean {
-    return false;
+    return this.acknowledged > this.attempt.acknowledgedBefore;
+  }
+
+  get summary(): EachReceipt {
+    return { count: this.content.count, repeated: this.repeated, last: this.newest?.seq ?? 0 };
+  }
+
+  private get linesLeft(): number {
+    return (this.content.isBulk ? 1 : this.content.count) - this.acknowledged;
   }
 
   /** Prepares the next attempt. Returns false if it leaves a part of the call for a later request. */
-  fitInto(_lengthMax: number, _linesMax: number): boolean {
-    return true;
+  fitInto(lengthMax: number, linesMax: number): boolean {
+    const rest = this.content.body.slice(this.start);
+    [this.offered, this.lineCount] = [rest, this.linesLeft];
+    if (this.lineCount === 1 || (rest.length < lengthMax && this.lineCount <= linesMax)) return true;
+    let [end, count] = [rest.indexOf('\n'), 1];
+    for (let next = rest.indexOf('\n', end + 1); next >= 0 && next < lengthMax && count < linesMax; count += 1)
+      [end, next] = [next, rest.indexOf('\n', next + 1)];
+    [this.offered, this.lineCount] = [rest.slice(0, end), count];
+    return false;
   }
 
-  /** Returns true if it has taken the answer to a line without its being parsed. */
-  skims(_answer: string): boolean {
-    return false;
+  sent(): void {
+    this.attempt = { answers: 0, acknowledgedBefore: this.acknowledged, error: null };
+    this.call.sent();
+  }
+
+  /** Takes a receipt unparsed, unless it is the last one: parsing all would cost as much as sending the lines. */
+  skims(answer: string): boolean {
+    const { attempt } = this;
+    if (attempt.error !== null || attempt.answers + 1 >= this.lineCount || !answer.endsWith(CREATED)) return false;
+    attempt.answers += 1;
+    this.acknowledge(answer);
+    return true;
   }
 
   /** Takes the answer to a line. `more`: the request has more of them; `unfinished`: a later one has. */
   take(outcome: Outcome): Outcome | 'more' | 'unfinished' {
-    return outcome;
+    const { attempt } = this;
+    if (this.content.isBulk) return outcome;
+    attempt.answers += 1;
+    if (outcome instanceof RlogError) attempt.error ??= outcome;
+    else if (attempt.error === null) this.acknowledge(outcome as Receipt);
+    // A master of an earlier release continues after a refused line.
+    else if (!outcome.repeated) this.call.returned(null);
+    if (attempt.answers < this.lineCount) return 'more';
+    return attempt.error ?? (this.linesLeft > 0 ? 'unfinished' : outcome);
   }
 
   /**
@@ -143,11 +195,17 @@ export class PendingAppend {
 
   fail(error: RlogError): void {
     this.settle();
-    this.reject(this.errorFor(error));
+    const whole = this.call.errorFor(error);
+    this.reject(whole.withStored(whole.stored, whole.ids?.slice(this.acknowledged)));
   }
 
-  protected errorFor(error: RlogError): RlogError {
-    return this.call.errorFor(error);
+  private acknowledge(receipt: Receipt | string): void {
+    const isRepeated = typeof receipt !== 'string' && receipt.repeated;
+    if (!isRepeated || receipt.seq > (this.newest?.seq ?? 0)) this.highest = receipt;
+    if (isRepeated) this.repeated += 1;
+    this.acknowledged += 1;
+    if (this.linesLeft > 0) this.start = this.content.body.indexOf('\n', this.start) + 1;
+    this.call.retries.reset();
   }
 
   private settle(): void {

@@ -6,8 +6,7 @@ import { Appender } from './appender';
 import { APPEND, BULK, linesOf } from './arguments';
 import type { BulkLine } from './check-lines';
 import type { OwnEntries } from './own-entries';
-import type { AppendOptions, BulkOptions, NewEntry } from './pending-append';
-import type { EachReceipt } from './pending-lines';
+import type { AppendOptions, BulkOptions, EachReceipt, NewEntry } from './pending-append';
 
 /** Appends with fail-stop order: see `RlogClient.writer`. */
 export interface Writer {
