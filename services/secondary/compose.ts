@@ -26,6 +26,7 @@ import { SecondaryDriver } from './driver';
 import { FaultInjector } from './faults/injector';
 import { secondaryHealth, secondaryReadiness } from './health';
 import type { SecondaryPort } from './http/ports';
+import { LagWatch } from './lag-watch';
 import { secondaryReadings } from './metrics/readings';
 import { SecondaryLines } from './replication-lines';
 import { SecondaryReporter } from './report';
@@ -44,7 +45,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const { settings, logger } = context;
   const machine = createMachine(context);
   const { view } = machine;
-  const reader = createReader(view, context);
+  const lag = new LagWatch(view);
+  const reader = createReader(view, lag, context);
   const injector = new FaultInjector(settings.faults, Math.random);
   const catchUp = new CatchUpReport(view, logger);
   const tracing = SecondaryTracing.create(logger, topologyOf(settings.logName).entriesExchange);
@@ -79,6 +81,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     broker,
     injector,
     catchUp,
+    lag,
     tracing,
     lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
@@ -101,7 +104,11 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     stop: () => driver.stop(),
     health,
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format) }),
-    readiness: () => secondaryReadiness(view, broker.status().trouble),
+    readiness: () => {
+      // The exercise injects a delay to show the lag, so an orchestrator must leave that node alone.
+      const isDelayed = injector.settings.delayMs > 0 || injector.inHand > 0;
+      return secondaryReadiness(view, broker.status().trouble, lag.isLagging && !isDelayed);
+    },
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),
@@ -120,7 +127,8 @@ function createMachine({ settings, store }: NodeContext<SecondarySettings>): Sec
   return new SecondaryMachine(secondaryParts(machineSettings, { outline, lastPart, promised, checksum, baseIndex }));
 }
 
-function createReader(view: SecondaryView, { store, restart }: NodeContext<SecondarySettings>): StoreReader {
+function createReader(view: SecondaryView, lag: LagWatch, context: NodeContext<SecondarySettings>): StoreReader {
+  const { store, restart } = context;
   const position = () => {
     const { firstVisible: first, lastInput, applied: head, head: logHead, commit, epoch, outline, masterUrl } = view;
     return {
@@ -141,6 +149,7 @@ function createReader(view: SecondaryView, { store, restart }: NodeContext<Secon
     const { status } = view;
     if (status === 'removed' || status === 'differs') return status;
     if (view.leaderAt(performance.now()) === null) return 'no-master';
+    if (lag.isLagging) return 'lagging';
     return status === 'ok' ? null : 'catching-up';
   };
   return new StoreReader(store, view.outline, position, restart, foreign, staleness);

@@ -19,6 +19,7 @@ import type { SecondaryMachine } from './core/secondary';
 import { DeliveryHandles } from './delivery-handles';
 import type { FaultInjector } from './faults/injector';
 import type { FaultChange } from './faults/settings';
+import type { LagWatch } from './lag-watch';
 import type { SecondaryLines } from './replication-lines';
 
 interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffect> {
@@ -26,6 +27,7 @@ interface SecondaryDriverParts extends DriverParts<SecondaryEvent, SecondaryEffe
   readonly broker: SecondaryBroker;
   readonly injector: FaultInjector;
   readonly catchUp: Pick<CatchUpReport, 'tick'>;
+  readonly lag?: Pick<LagWatch, 'tick'>;
   readonly lines?: SecondaryLines | null;
 }
 
@@ -102,10 +104,11 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   protected override tick(): void {
-    const { machine, broker, injector, catchUp } = this.parts;
+    const { machine, broker, injector, catchUp, lag } = this.parts;
     this.dispatch({ type: 'tick', random: Math.random(), inHand: injector.inHand });
     if (machine.view.status === 'ok') broker.forgetWithdrawals();
     catchUp.tick(performance.now());
+    lag?.tick(performance.now());
   }
 
   protected override perform(effect: SecondaryEffect): void {

@@ -73,7 +73,9 @@ export function secondaryHealth({
  * The answer to `GET /readyz`, with the reason when the node is not ready.
  * @param trouble why the broker gives this node no session; null: it does
  */
-export function secondaryReadiness(view: SecondaryView, trouble: string | null): Readiness {
+export function secondaryReadiness(view: SecondaryView, trouble: string | null, isLagging = false): Readiness {
+  if (view.ready && isLagging)
+    return { ready: false, reason: `lagging: this node is ${view.head - view.applied} entries behind the master` };
   if (view.ready) return { ready: true };
   const reason = whyNotReady(view);
   return { ready: false, reason: trouble === null ? reason : `${reason}; no connection to the broker (${trouble})` };

@@ -101,6 +101,11 @@ export class SecondaryView {
     return this.parts.log.durableCommitIndex;
   }
 
+  /** The master's commit index as last announced; 0: no master is known. */
+  get masterCommitIndex(): number {
+    return this.parts.master.commitIndex;
+  }
+
   /** The epoch followed (Raft: currentTerm); 0: none yet. */
   get epoch(): number {
     return this.parts.ballot.epoch;

@@ -9,6 +9,7 @@ const REASONS = {
   differs: "this node's log differs from the master's",
   'no-master': 'this node follows no master',
   'no-quorum': 'this master does not reach a majority and may have been replaced',
+  lagging: 'this node has lacked committed entries for seconds, and is not gaining',
   'catching-up': 'this node is catching up with the master',
 } as const;
 
@@ -18,9 +19,9 @@ export type Staleness = keyof typeof REASONS;
 /** Interval at which waits and tails check for staleness: a master's silence raises no event. */
 export const STALE_CHECK_MS = 1_000;
 
-/** Whether new entries do not reach the node, so that waiting for them there may never end. */
-export function isDetached(stale: Staleness | null): stale is Exclude<Staleness, 'catching-up'> {
-  return stale !== null && stale !== 'catching-up';
+/** Whether the node follows no master that could send it new entries, so that a wait there may never end. */
+export function isDetached(stale: Staleness | null): stale is Exclude<Staleness, 'catching-up' | 'lagging'> {
+  return stale !== null && stale !== 'catching-up' && stale !== 'lagging';
 }
 
 /** The problem (503) for a reader that needs entries which do not reach this node. */

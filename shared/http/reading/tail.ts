@@ -211,7 +211,7 @@ export class EntryTails {
 
   private reportStaleness(): void {
     const stale = this.options.reader.staleness();
-    if (!isDetached(stale)) return;
+    if (stale !== 'lagging' && !isDetached(stale)) return;
     for (const tail of this.tails) {
       if (stale === 'removed' && tail.query.log === null) tail.cutOff(staleNode(stale));
       else tail.comment(staleComment(stale));

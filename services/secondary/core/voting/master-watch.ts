@@ -12,6 +12,7 @@ interface Announcement {
   readonly node: string;
   readonly head: number;
   readonly headIndex: number;
+  readonly commit: number;
   readonly httpUrl: string;
   readonly useReserve: boolean;
 }
@@ -52,6 +53,11 @@ export class MasterWatch {
   /** Index of the master's last record; 0 while no master is known. */
   get headIndex(): number {
     return this.last?.headIndex ?? 0;
+  }
+
+  /** The master's commit index; 0 while no master is known. */
+  get commitIndex(): number {
+    return this.last?.commit ?? 0;
   }
 
   /** The master's HTTP address; null while no master is known. */
@@ -96,8 +102,9 @@ export class MasterWatch {
   }
 
   /** An announcement in the epoch followed. */
-  record(at: number, { node, head, headIndex, httpUrl, removed, learners, useReserve }: MessageOf<'announce'>): void {
-    this.last = { at, node, head, headIndex, httpUrl, useReserve: useReserve === true };
+  record(at: number, message: MessageOf<'announce'>): void {
+    const { node, head, headIndex, commit, httpUrl, removed, learners, useReserve } = message;
+    this.last = { at, node, head, headIndex, commit, httpUrl, useReserve: useReserve === true };
     this.leader = node;
     this.removed = removed;
     this.learners = learners ?? null;
