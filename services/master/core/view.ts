@@ -3,6 +3,7 @@
  * concern several parts. What elections need of it is in election-view.ts.
  */
 
+import type { NewEntry } from '#protocol/entry';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
 import type { LogRecord } from '#protocol/record';
@@ -237,9 +238,9 @@ export class MasterView extends ElectionView implements GateFacts {
     return !this.state.hasRoom || this.state.membership.lacksRoom;
   }
 
-  /** As in `LogStore.append`: a candidate stores only entries that another master has accepted. */
+  /** As in `LogStore.append`: a candidate stores what another master has accepted, a full master only positions. */
   get mayUseReserve(): boolean {
-    return this.state.claiming !== null;
+    return this.state.claiming !== null || !this.state.hasRoom;
   }
 
   /**
@@ -395,8 +396,8 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   /** Why an append is refused now; null: it is accepted. */
-  refusal(now: number): Refused | null {
-    return refusalOf(this, now);
+  refusal(now: number, entries?: readonly NewEntry[]): Refused | null {
+    return refusalOf(this, now, entries);
   }
 
   /**

@@ -54,7 +54,7 @@ export interface Admitting extends LogEnd {
   /** The resolved write concern if it exceeds the number of nodes; null: it can be met. */
   unsatisfiable(writeConcern: WriteConcern): { readonly w: number; readonly nodes: number } | null;
   /** Why no append is accepted now; null: it is. */
-  refusal(now: number): Refused | null;
+  refusal(now: number, entries?: Append['entries']): Refused | null;
   situation(now: number): Situation;
 }
 
@@ -305,7 +305,9 @@ export class Admission {
     if (lines.length > 0 && event.separate === true) return { outcome: 'split' };
     if (lines.length > 0) return { outcome: 'too-large', lines, bytesMax: master.sizeLimit.bytesMax };
     if (hasTooManyStreams(event)) return { outcome: 'too-many-streams' };
-    return master.refusal(now) ?? historyRefusal(event, master, now) ?? this.orderRefusal(isInOrder, now);
+    return (
+      master.refusal(now, event.entries) ?? historyRefusal(event, master, now) ?? this.orderRefusal(isInOrder, now)
+    );
   }
 
   private orderRefusal(isInOrder: boolean, now: number): Refused | null {

@@ -3,6 +3,8 @@
  * operator wants to learn of them. Safety does not depend on them, only on the commit rule
  * (reign.ts).
  */
+import { isBookkeeping } from '#protocol/bookkeeping';
+import type { NewEntry } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
 import { nodeCount } from '#protocol/write-concern';
 import type { LockOwner } from '../broker-link';
@@ -56,8 +58,12 @@ export interface GateFacts {
   situation(now: number): Situation;
 }
 
-/** Why an append is refused now; null: it is accepted. */
-export function refusalOf(master: GateFacts, now: number): Refused | null {
+/**
+ * Why an append is refused now; null: it is accepted.
+ * @param entries of the append. Positions alone may use the reserve of full disks: otherwise no consumer
+ *   could work off its backlog before the trim that makes room.
+ */
+export function refusalOf(master: GateFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>
     refused(problem, detail, master.situation(now));
   const { phaseName, quorum } = master;
@@ -85,7 +91,7 @@ export function refusalOf(master: GateFacts, now: number): Refused | null {
   if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
   if (master.isUnheard)
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
-  if (master.isOutOfRoom) return refuse('storage', withoutRoom(master.fullNodes));
+  if (master.isOutOfRoom && !entries?.every(isBookkeeping)) return refuse('storage', withoutRoom(master.fullNodes));
   if (master.inFlightBytes >= master.inFlightBytesMax)
     return refuse('overloaded', `${master.inFlightBytes} bytes are in flight, which is the limit.`);
   if (master.waiting >= WAITERS_MAX)
