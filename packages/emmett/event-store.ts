@@ -21,6 +21,7 @@ import {
   type EventStore,
   type ExpectedStreamVersion,
   ExpectedVersionConflictError,
+  JSONParser,
   NO_CONCURRENCY_CHECK,
   type ReadEvent,
   type ReadEventMetadataWithGlobalPosition,
@@ -30,9 +31,8 @@ import {
   STREAM_EXISTS,
   upcastRecordedMessage,
 } from '@event-driven-io/emmett';
-import type { ConflictError, JsonEntry, JsonLog, NewJsonEntry, RlogClient } from '#client/index';
+import type { ConflictError, Entry, NewEntry, RlogClient } from '#client/index';
 import { checked } from '#client/options';
-import { jsonText } from '#client/values/json-text';
 
 type Metadata = ReadEventMetadataWithGlobalPosition;
 
@@ -60,18 +60,21 @@ const TIMEOUT_MS = 30_000;
 export function getRlogEventStore(client: RlogClient, options: RlogEventStoreOptions = {}): RlogEventStore {
   if (typeof client?.json !== 'function') throw new TypeError('getRlogEventStore takes an RlogClient');
   const { timeoutMs = TIMEOUT_MS } = checked('getRlogEventStore', options, { timeoutMs: true });
-  return new Store(client, timeoutMs);
+  const store = new Store(client, timeoutMs);
+  // Own members, because Emmett's wrappers spread a store.
+  return {
+    readStream: store.readStream.bind(store),
+    aggregateStream: store.aggregateStream.bind(store),
+    appendToStream: store.appendToStream.bind(store),
+    streamExists: store.streamExists.bind(store),
+  };
 }
 
 class Store implements RlogEventStore {
-  private readonly json: JsonLog<unknown>;
-
   constructor(
     private readonly client: RlogClient,
     private readonly timeoutMs: number,
-  ) {
-    this.json = client.json();
-  }
+  ) {}
 
   async readStream<Read extends Event, Stored extends Event = Read>(
     streamName: string,
@@ -112,10 +115,11 @@ class Store implements RlogEventStore {
       assertExpectedVersionMatchesCurrent(BigInt(version), expected, 0n);
       if (lines.length === 0) return appended({ version, seq }, false);
     }
-    const receipt = await this.json.appendMany(lines, { w: 'majority', timeoutMs }).catch((error: unknown) => {
-      const { kind, stored, version } = error as ConflictError;
-      // Emmett retries after its conflict error, which is safe only if nothing was stored.
-      if (kind !== 'wrong-expected-version' || stored !== false) throw error;
+    const receipt = await client.appendMany(lines, { w: 'majority', timeoutMs }).catch(async (error: unknown) => {
+      const { kind, stored, version, ids = [] } = error as ConflictError;
+      if (kind !== 'wrong-expected-version') throw error;
+      // Emmett retries after its conflict error, which is safe only if no earlier attempt is stored, or can be.
+      if (stored !== false && !(await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids))) throw error;
       throw new ExpectedVersionConflictError(BigInt(version), expected ?? NO_CONCURRENCY_CHECK);
     });
     const known = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;
@@ -148,10 +152,10 @@ class Store implements RlogEventStore {
       limit: Number.isSafeInteger(count) ? count : undefined,
     };
     const entries =
-      count > 0 ? this.json.read({ stream, ...range, linearizable: true, timeoutMs: this.timeoutMs }) : [];
+      count > 0 ? this.client.read({ stream, ...range, linearizable: true, timeoutMs: this.timeoutMs }) : [];
     let reached = first - 1;
     for await (const entry of entries) {
-      onEvent(upcastRecordedMessage(eventOf<Stored>(entry), schema?.versioning));
+      onEvent(upcastRecordedMessage(toEmmettEvent<Stored>(entry), schema?.versioning));
       reached += 1;
     }
     const received = reached - first + 1;
@@ -161,6 +165,13 @@ class Store implements RlogEventStore {
     const current = BigInt(received < count ? Math.min(latest, reached) : latest);
     assertExpectedVersionMatchesCurrent(current, expectedStreamVersion, 0n);
     return { current, reached: BigInt(Math.min(reached, latest)) };
+  }
+
+  /** Whether an entry with none of these ids is committed as this version. */
+  private async isTaken(stream: string, fromVersion: number, ids: readonly string[]): Promise<boolean> {
+    const options = { stream, fromVersion, limit: 1, linearizable: true, timeoutMs: this.timeoutMs };
+    for await (const { id } of this.client.read(options)) return !ids.includes(id);
+    return false;
   }
 
   private async versionOf(stream: string): Promise<number> {
@@ -187,16 +198,25 @@ function appended(
   };
 }
 
-function entryOf({ type, data, metadata }: Event & { readonly metadata?: object | undefined }): NewJsonEntry<unknown> {
+/** Emmett's own serializer decides, so that a `bigint` becomes a string as in its other stores. */
+function entryOf({ type, data, metadata }: Event & { readonly metadata?: object | undefined }): NewEntry {
+  if (typeof type !== 'string') throw new TypeError('an event needs a type');
   const own = Object.entries(metadata ?? {}).filter(([name]) => !RECORDED.includes(name));
-  const headers = own.length === 0 ? {} : { [METADATA_HEADER]: jsonText(Object.fromEntries(own)) };
-  return { type, value: data, headers };
+  const headers = own.length === 0 ? {} : { [METADATA_HEADER]: JSONParser.stringify(Object.fromEntries(own)) };
+  return { type, message: JSONParser.stringify(data), headers: { 'content-type': 'application/json', ...headers } };
 }
 
-function eventOf<Stored extends Event>(entry: JsonEntry<unknown>): ReadEvent<Stored, Metadata> {
-  const { id, seq, stream, version = 0, type, headers, value } = entry;
-  const own = JSON.parse(headers?.[METADATA_HEADER] ?? '{}') as object;
+/** The event that an entry holds, as `readStream` returns it: for the handler of a consumer or a subscription. */
+export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadEvent<Stored, Metadata> {
+  const { id, seq, stream, version = 0, type, headers, message } = entry;
   const recorded = { streamName: stream, streamPosition: BigInt(version), globalPosition: BigInt(seq) };
-  const event = { kind: 'Event', type, data: value, metadata: { messageId: id, ...own, ...recorded } };
-  return event as unknown as ReadEvent<Stored, Metadata>;
+  try {
+    const metadata = { messageId: id, ...(JSON.parse(headers?.[METADATA_HEADER] ?? '{}') as object), ...recorded };
+    return { kind: 'Event', type, data: JSON.parse(message) as unknown, metadata } as unknown as ReadEvent<
+      Stored,
+      Metadata
+    >;
+  } catch (cause) {
+    throw new Error(`entry ${seq} has no valid JSON value: ${String(cause)}`, { cause });
+  }
 }

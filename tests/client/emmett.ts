@@ -5,9 +5,11 @@ import {
   NO_CONCURRENCY_CHECK,
   STREAM_DOES_NOT_EXIST,
   STREAM_EXISTS,
+  WrapEventStore,
 } from '@event-driven-io/emmett';
-import { getRlogEventStore } from '#emmett/event-store';
-import { type Target, toolsFor } from '../support/client/target';
+import { RlogClient } from '#client/index';
+import { getRlogEventStore, toEmmettEvent } from '#emmett/event-store';
+import { all, type Target, toolsFor } from '../support/client/target';
 
 const added = (n: number) => ({ type: 'Added', data: { n } });
 const SUM = { initialState: () => 0, evolve: (sum: number, { data }) => sum + data.n };
@@ -25,6 +27,28 @@ export function emmett(target: Target) {
     const late = handle(store(), 'cart-1', () => added(9), { expectedStreamVersion: 2n });
     await expect(late).rejects.toBeInstanceOf(ExpectedVersionConflictError);
     expect(await stored('cart-1')).toEqual(['{"n":1}', '{"n":2}', '{"n":3}']);
+  });
+
+  it("takes a bigint, survives Emmett's test wrapper, and maps an entry as it reads it", async () => {
+    const wrapped = WrapEventStore(store());
+    await wrapped.appendToStream('cart-big', [{ type: 'Added', data: { n: 2n ** 70n }, metadata: { at: 1n } }]);
+    expect(await wrapped.streamExists('cart-big')).toBe(true);
+    const { events } = await wrapped.readStream('cart-big');
+    expect(events).toMatchObject([{ data: { n: String(2n ** 70n) }, metadata: { at: '1' } }]);
+    expect((await all(target.log.read({ stream: 'cart-big', linearizable: true }))).map(toEmmettEvent)).toEqual(events);
+  });
+
+  it('reports a conflict as its own, also after an attempt that got no answer', async () => {
+    let isLost = true;
+    const losing = async (url, init) => {
+      if (init?.method !== 'POST' || !isLost) return fetch(url, init);
+      isLost = false;
+      await store().appendToStream('cart-lost', [added(1)]);
+      return new Response('', { status: 502 });
+    };
+    const unlucky = getRlogEventStore(new RlogClient({ urls: target.urls, fetch: losing }));
+    const append = unlucky.appendToStream('cart-lost', [added(2)], { expectedStreamVersion: 0n });
+    await expect(append).rejects.toBeInstanceOf(ExpectedVersionConflictError);
   });
 
   it('a command that loses a race conflicts, or is retried', async () => {
@@ -106,7 +130,6 @@ export function emmett(target: Target) {
     const upcast = ({ type, data }) => ({ type, data: { n: BigInt(data.n) } });
     const options = { schema: { versioning: { downcast, upcast } } };
     const event = { type: 'Added', data: { n: 7n }, metadata: { user: 'Zoë' } };
-    await expect(store().appendToStream('cast', [event])).rejects.toThrow('JSON cannot represent a BigInt in "n"');
     const { lastEventGlobalPosition: globalPosition } = await store().appendToStream('cast', [event], options);
     const { events } = await store().readStream('cast', options);
     const metadata = {
