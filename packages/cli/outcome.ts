@@ -26,9 +26,9 @@ export function exitCodeOf(error: RlogError): number {
 /** What went wrong, as a person at the command line can mend it: a node speaks of headers. */
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
-  const { first, firstVersion } = error.problem;
+  const { firstVersion } = error.problem;
   if (error.kind === 'trimmed' && firstVersion !== undefined)
-    return `${error.message}. The retained entries are read with --from ${first}, oldest first.`;
+    return `${error.message}. To list them, use --prefix in place of --stream.`;
   if (error.kind !== 'unauthorized') return error.message;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }

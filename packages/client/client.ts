@@ -17,10 +17,10 @@ import type { BulkLine } from './append/check-lines';
 import { OwnEntries } from './append/own-entries';
 import type { AppendOptions, BulkOptions } from './append/pending-append';
 import { type Writer, type WriterOptions, writerOf } from './append/writer';
-import { type ConsumeArguments, Consumer } from './consume/consumer';
+import { type ConsumeArguments, type ConsumeOptions, Consumer } from './consume/consumer';
 import type { Handler } from './consume/handling';
 import { Lease } from './consume/lease';
-import { type SubscribeArguments, type Subscriber, Subscription } from './consume/subscription';
+import { type SubscribeArguments, type SubscribeOptions, type Subscriber, Subscription } from './consume/subscription';
 import { abortedError, isRefusal, RefusedError } from './errors';
 import { checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
@@ -38,6 +38,7 @@ import {
   tailOf,
   type UnfilteredTailOptions,
 } from './read/tail';
+import type { InStream, OfStreams } from './selected';
 import { type EventLog, type JsonLog, ValueLog, type ViewParts } from './streams/json-log';
 import type { StreamLog } from './streams/stream-log';
 import { StreamTurns } from './streams/stream-turns';
@@ -68,6 +69,11 @@ export interface ClientOptions {
   readonly retryMs?: number | undefined;
   /** Left out: the global `fetch`, or node:http where that would do the same. */
   readonly fetch?: typeof fetch | undefined;
+}
+
+export interface EventsOptions {
+  /** Rejects an entry whose type has no schema, instead of handing it over under a wrong type. */
+  readonly strict?: boolean | undefined;
 }
 
 const CLIENT: Names<ClientOptions> = { urls: true, token: true, retryMs: true, fetch: true };
@@ -139,6 +145,8 @@ export class RlogClient {
    * Yields the entries that are there, in order: all of them and from one history, or it throws. After
    * a lost connection it resumes at any node.
    */
+  read(options: ReadOptions & OfStreams): AsyncGenerator<Entry & InStream, void>;
+  read(options?: ReadOptions): AsyncGenerator<Entry, void>;
   read(options: ReadOptions = {}): AsyncGenerator<Entry, void> {
     return this.readHolding(options, []);
   }
@@ -167,7 +175,7 @@ export class RlogClient {
    * @throws ConflictError after `attempts` conflicts; whatever a callback throws
    */
   async update<State, const Streams extends readonly string[]>(
-    options: UpdateOptions<State, Streams>,
+    options: UpdateOptions<State, Streams, Entry & InStream>,
   ): Promise<UpdateResult<State, Streams[number]>> {
     return new Update(this.streamLog, options as unknown as UpdateOptions<State, readonly string[]>).run(this.turns);
   }
@@ -177,18 +185,22 @@ export class RlogClient {
    * that it returns are appended exactly once. An earlier instance with this name is stopped,
    * unless this one is a `standby`.
    */
-  consume(name: string, ...rest: ConsumeArguments<Handler>): Consumer {
+  consume(name: string, options: ConsumeOptions & OfStreams, handler: Handler<Entry & InStream>): Consumer;
+  consume(name: string, ...rest: ConsumeArguments<Handler>): Consumer;
+  consume(name: string, ...rest: ConsumeArguments<Handler<never>>): Consumer {
     const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
-    return new Consumer(this.streamLog, new Lease(this.nodes, name), name, options, handler);
+    return new Consumer(this.streamLog, new Lease(this.nodes, name), name, options, handler as Handler);
   }
 
   /**
    * Hands committed entries to `handler` in batches, each with the token that resumes behind it. It is
    * for a projection that keeps its position in its own database, and writes nothing to the log.
    */
-  subscribe(...rest: SubscribeArguments<Subscriber>): Subscription {
+  subscribe(options: SubscribeOptions & OfStreams, handler: Subscriber<Entry & InStream>): Subscription;
+  subscribe(...rest: SubscribeArguments<Subscriber>): Subscription;
+  subscribe(...rest: SubscribeArguments<Subscriber<never>>): Subscription {
     const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
-    return new Subscription(this.streamLog, options, handler);
+    return new Subscription(this.streamLog, options, handler as Subscriber);
   }
 
   /**
@@ -206,13 +218,13 @@ export class RlogClient {
   events<Events extends object = Record<string, unknown>>(): EventLog<Events>;
   events<Schemas extends Readonly<Record<string, Schema>>>(
     schemas: Schemas,
+    options?: EventsOptions,
   ): EventLog<{ [Type in keyof Schemas]: ValueOf<Schemas[Type]> }, { [Type in keyof Schemas]: InputOf<Schemas[Type]> }>;
-  events(schemas?: Readonly<Record<string, Schema>>): unknown {
-    return new ValueLog(
-      this,
-      this.viewParts,
-      new ValueCodec(schemas === undefined ? null : eventParserOf(schemas), true),
-    );
+  events(schemas?: Readonly<Record<string, Schema>>, options: EventsOptions = {}): unknown {
+    const { strict = false } = checked('events', options, { strict: true });
+    if (typeof strict !== 'boolean') throw new TypeError(`strict must be true or false, not ${String(strict)}`);
+    const parse = schemas === undefined && !strict ? null : eventParserOf(schemas ?? {});
+    return new ValueLog(this, this.viewParts, new ValueCodec(parse, true, strict ? Object.keys(schemas ?? {}) : null));
   }
 
   /**

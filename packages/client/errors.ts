@@ -206,7 +206,8 @@ export type ConsumerFailure =
   | 'too-large'
   | 'not-a-consumer'
   | 'other-input'
-  | 'stop-timeout';
+  | 'stop-timeout'
+  | 'handler-timeout';
 
 /** How a message names a consumer, or with '' a subscription. */
 export function subjectOf(consumer: string): string {

@@ -13,7 +13,7 @@ export type {
 export type { CheckLine } from './append/check-lines';
 export type { AppendOptions, BulkOptions, EachReceipt, EntryFields, NewEntry } from './append/pending-append';
 export type { EachOptions, Writer, WriterOptions } from './append/writer';
-export { type ClientOptions, RlogClient } from './client';
+export { type ClientOptions, type EventsOptions, RlogClient } from './client';
 export type { ConsumeOptions, Consumer } from './consume/consumer';
 export type { Handler, RetryOptions } from './consume/handling';
 export type { SubscribeOptions, Subscriber, Subscription } from './consume/subscription';
@@ -36,6 +36,7 @@ export type { ReadOptions } from './read/read';
 export type { Session } from './read/session';
 export type { StreamInfoOptions } from './read/stream-info';
 export type { FilteredTailOptions, TailEvent, TailOptions, TailProgress } from './read/tail';
+export type { InStream } from './selected';
 export type { EventEntry, EventLog, JsonLog, NewEvent } from './streams/json-log';
 export type { Snapshot } from './streams/snapshot';
 export type { UpdateOptions } from './streams/update';

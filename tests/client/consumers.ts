@@ -324,14 +324,14 @@ export function consumers(target: Target) {
     const start = (from?: number) => running(target.log.consume('late', { stream: 'trimmed', from }, copyTo('kept')));
     await expect(start().done).rejects.toMatchObject({
       reason: 'trimmed',
-      message: expect.stringContaining(`from: ${seq}`),
+      message: expect.stringContaining("startAt: 'oldest'"),
     });
     await start(seq).caughtUp();
     expect(await stored('kept')).toEqual(['b']);
     const rebuild = target.log.subscribe({ prefix: 'trimmed' }, () => undefined);
     await expect(rebuild.done).rejects.toMatchObject({
       reason: 'trimmed',
-      message: expect.stringMatching(`cannot be rebuilt.*after: ${seq - 1}`),
+      message: expect.stringMatching("cannot be rebuilt.*startAt: 'oldest'"),
     });
   });
 

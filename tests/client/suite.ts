@@ -3,11 +3,14 @@
  * (`unit/packages/client/suite.test.ts`), the system tests against a cluster (`integration/client-streams.test.ts`).
  */
 import type { Target } from '../support/client/target';
+import { badEntries } from './bad-entries';
 import { checks } from './checks';
 import { consumers } from './consumers';
+import { deployments } from './deployments';
 import { emmett } from './emmett';
 import { filters } from './filters';
 import { standbys } from './standbys';
+import { starts } from './starts';
 import { streams } from './streams';
 import { subscriptions } from './subscriptions';
 import { updates } from './updates';
@@ -24,5 +27,8 @@ export function clientSuite(target: Target) {
   describe('a standby', () => standbys(target));
   describe('a JSON view', () => values(target));
   describe('the Emmett store', () => emmett(target));
+  describe('in a deployment', () => deployments(target));
+  describe('a bad entry', () => badEntries(target));
   describe('a consumer', () => consumers(target));
+  describe('the start', () => starts(target));
 }

@@ -1,15 +1,21 @@
 /** `rlog consumer`: shows and rewinds the position of a consumer. */
 import { type Input, inputOfMessage } from '#client/consume/input';
 import { defineProgram, selector } from '#process/cli/program';
+import { isWord, wrong } from '#process/setting-fields';
+import { settingField } from '#process/settings';
 import { streamNameFault } from '#protocol/stream';
-import { type Context, defineCommand, numberField } from '../command';
+import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
-import { rewind, rewindable } from '../consumer/rewind';
+import { rewind, rewindable, type Target } from '../consumer/rewind';
 import { inputStart, lagOf, storedConsumer } from '../consumer/stored-consumer';
 import { EXIT, WrongUse } from '../outcome';
 import { Waits } from '../waits';
 
 const ACTIONS = ['show', 'rewind'];
+const TARGET = settingField<Target | null>((text) => {
+  if (isWord(text, 'oldest')) return { value: 'oldest' };
+  return /^\d{1,15}$/.test(text) ? { value: Number(text) } : wrong(text, 'must be a whole number, or oldest');
+}, null);
 
 export const CONSUMER = defineCommand(
   defineProgram({
@@ -19,7 +25,11 @@ export const CONSUMER = defineCommand(
       'rlog consumer rewind NAME [--to SEQ]  makes it process entries again; asks first',
     ],
     options: {
-      '--to': selector('SEQ', 'the new position: the entries after SEQ are processed again (0: all)', numberField(0)),
+      '--to': selector(
+        'SEQ',
+        'the new position: the entries after SEQ are processed again (0: all), or oldest',
+        TARGET,
+      ),
       '--yes': YES,
     },
     operands: { min: 1, max: 2, rule: 'the name of one consumer is needed' },
@@ -27,6 +37,7 @@ export const CONSUMER = defineCommand(
 
 A rewind fences a running instance. With "standby" it continues from the new position by itself;
 any other must be restarted. Output and effects of the repeated entries happen again.
+--to oldest also serves a consumer whose input was trimmed: it continues with the retained entries.
 
 Examples:
   rlog consumer mailer --json
@@ -74,14 +85,14 @@ function inputText({ stream, prefix, types = [] }: Input): string {
   return flags.filter(Boolean).join(' ') || 'the whole log';
 }
 
-async function rewindTo(to: number, name: string, isSure: boolean, context: Context): Promise<void> {
+async function rewindTo(target: Target, name: string, isSure: boolean, context: Context): Promise<void> {
   const { log, output } = context;
   if (!isSure) {
-    const { position } = await rewindable(log, name, to);
+    const { position, to } = await rewindable(log, name, target);
     const effect = `This rewinds ${name} from position ${position} to ${to}: its output and effects happen again.`;
     await confirmChange(effect, name, context);
   }
-  const previous = await new Waits(context).explained(rewind(log, name, to));
+  const { position: to, previous } = await new Waits(context).explained(rewind(log, name, target));
   const sentence = `${name} was rewound from position ${previous}, and continues with entry ${to + 1}.`;
   await output.row({ consumer: name, position: to, previous }, [name, to], sentence);
 }

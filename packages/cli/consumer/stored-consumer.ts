@@ -2,7 +2,8 @@
 import type { Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { type Input, isPlainStream } from '#client/consume/input';
-import { isRefusal, RlogError } from '#client/errors';
+import { isInputTrimmed } from '#client/consume/steps';
+import { type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
 
 /** Fences and foreign entries that may follow the last position entry. */
@@ -55,9 +56,8 @@ export async function inputStart(
     await firstEntry(log, stream, from);
     return { from, isLost: false };
   } catch (error) {
-    if (!isRefusal(error, 'trimmed')) throw error;
-    const first = Number(error.problem.first);
-    return { from: first, isLost: stream !== undefined || position < Number(error.problem.lastInput ?? first - 1) };
+    const isLost = isInputTrimmed(error, { stream }, position);
+    return { from: Number((error as RefusedError).problem.first), isLost };
   }
 }
 

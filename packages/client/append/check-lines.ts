@@ -25,8 +25,9 @@ export function lacksChecks(error: unknown, lines: readonly BulkLine[]): error i
   });
 }
 
+export const WITHOUT_CHECKS = 'the master runs a release without check lines; upgrade every node';
+
 /** The same refusal, with its cause and the remedy. */
 export function withUpgradeAdvice({ problem, stored, ids }: RefusedError): RefusedError {
-  const detail = 'the master runs a release without check lines; upgrade every node';
-  return new RefusedError({ ...problem, detail }).withStored(stored, ids);
+  return new RefusedError({ ...problem, detail: WITHOUT_CHECKS }).withStored(stored, ids);
 }

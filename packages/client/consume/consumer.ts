@@ -16,13 +16,13 @@ import { checkRetry, type Handler, Handling, type RetryOptions } from './handlin
 import { type Input, inputIn } from './input';
 import { Job } from './job';
 import { CLAIM_MS, type Lease } from './lease';
-import { Run, type RunOptions, type Signals, type Sink } from './run';
+import { Run, type Signals, type Sink } from './run';
+import { checkRunOptions, RUN } from './run-options';
 import { observe, standBy } from './standby';
+import type { StartOptions } from './start';
 import { explained } from './steps';
 
-export interface ConsumeOptions<Retry = RetryOptions> extends Input, RunOptions {
-  /** Skips unprocessed entries below this seq. It never moves the position back. */
-  readonly from?: number | undefined;
+export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
   /** How often to handle a batch whose output conflicts; 25 when left out. */
   readonly attempts?: number | undefined;
   /** Waits while another instance lives, instead of fencing it. */
@@ -35,18 +35,7 @@ export type ConsumeArguments<Handle, Retry = RetryOptions> =
   | [handler: Handle]
   | [options: ConsumeOptions<Retry>, handler: Handle];
 
-const CONSUME: Names<ConsumeOptions> = {
-  stream: true,
-  prefix: true,
-  types: true,
-  from: true,
-  batchSize: true,
-  attempts: true,
-  standby: true,
-  retry: true,
-  stopTimeoutMs: true,
-  signal: true,
-};
+const CONSUME: Names<ConsumeOptions> = { ...RUN, from: true, attempts: true, standby: true, retry: true };
 
 export class Consumer {
   /** Resolves after `stop`; rejects with the failure that ended the consumer. */
@@ -66,10 +55,11 @@ export class Consumer {
     private readonly options: ConsumeOptions,
     private readonly handler: Handler,
   ) {
-    const { from, batchSize, attempts, stopTimeoutMs, standby = false, retry } = checked('consume', options, CONSUME);
+    const { from, attempts, standby = false, retry } = checked('consume', options, CONSUME);
     checkStreamName(name);
     checkFunctions({ handler });
-    checkCounts({ from, batchSize, attempts, stopTimeoutMs });
+    checkCounts({ from, attempts });
+    checkRunOptions(options);
     if (typeof standby !== 'boolean') throw new TypeError(`standby must be true or false, not ${String(standby)}`);
     if (retry !== undefined) checkRetry(retry);
     const input = inputIn(options);
@@ -113,7 +103,7 @@ export class Consumer {
   }
 
   private newCheckpoint(): Checkpoint {
-    return new Checkpoint(this.log, this.name, this.input, this.options.from ?? 1);
+    return new Checkpoint(this.log, this.name, this.input, this.options);
   }
 
   private async work(): Promise<void> {
@@ -170,10 +160,11 @@ export class Consumer {
   private async start(signals: Signals): Promise<Sink> {
     const { name, input, handler, checkpoint } = this;
     const acquired = await checkpoint.acquire(signals.closed);
-    const handling = new Handling(checkpoint, { ...this.options, name, handler }, signals);
+    const handling = new Handling(this.log, checkpoint, { ...this.options, name, handler }, signals);
     this.job.token = acquired.anchor;
     return {
-      source: { name, input, after: String(checkpoint.position), anchor: acquired.anchor },
+      source: { name, input, after: String(checkpoint.position), anchor: acquired.anchor, isOldest: acquired.isOldest },
+      isFenced: true,
       handle: (batch) => {
         this.firstBatch ??= { at: performance.now(), position: checkpoint.position };
         return handling.handle(batch);

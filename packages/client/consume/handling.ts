@@ -3,14 +3,19 @@
  * position.
  */
 import type { Entry } from '../answers';
-import type { BulkLine, CheckLine } from '../append/check-lines';
+import { randomName } from '../append/appender';
+import { copyOf } from '../append/arguments';
+import { type BulkLine, type CheckLine, isCheck, WITHOUT_CHECKS } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
-import { ConsumerError, RefusedError } from '../errors';
+import { ConflictError, ConsumerError, RefusedError, RlogError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
-import { ATTEMPTS, backOff, linesIn, type Output, type WithoutId } from '../streams/stream-log';
+import { OwnConflicts } from '../streams/own-conflicts';
+import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { pause } from '../transport/retries';
 import type { Checkpoint } from './checkpoint';
+import { digestOf } from './input';
 import type { Batch, Handled, Signals } from './run';
+import { type RunOptions, watched } from './run-options';
 import type { Step } from './steps';
 
 /** What a handler returns. A list of nothing, as from `Promise.all` over effects, is no output. */
@@ -34,13 +39,13 @@ export interface RetryOptions<Read = Entry, Line = NewEntry> {
   /** The longest pause, in ms; 10,000 when left out. */
   readonly maxMs?: number | undefined;
   /**
-   * Gets an entry, or those of one atomic append, after their last attempt, and the handler's error. What it
-   * returns is committed in place of the handler's output. Left out: the consumer ends with the error.
+   * Gets an entry, or those of one atomic append, after their last attempt, and the handler's error, or
+   * the log's refusal of their output. What it returns is committed instead. Left out: the consumer ends with the error.
    */
   readonly park?: ((entries: readonly Read[], error: unknown) => HandlerOutput<Line | NewEntry>) | undefined;
 }
 
-export interface HandlingOptions {
+export interface HandlingOptions extends RunOptions {
   readonly name: string;
   readonly handler: Handler;
   readonly attempts?: number | undefined;
@@ -71,77 +76,132 @@ export function outputOf<Line>(
 
 export class Handling {
   constructor(
+    private readonly log: StreamLog,
     private readonly checkpoint: Checkpoint,
     private readonly options: HandlingOptions,
     private readonly signals: Signals,
   ) {}
 
+  /** A batch whose output the log refuses is halved, until the entry is found that causes it. */
   async handle(batch: Batch): Promise<Handled> {
+    const { entries, isDivisible, last } = batch;
+    const { name, retry, attempts = ATTEMPTS } = this.options;
+    const parks = retry?.park !== undefined;
+    let failure: unknown;
     try {
-      return await this.commit(batch.last, () => this.outputFor(batch));
+      return await this.commit(last, () => this.outputFor(batch), parks && isDivisible ? 1 : attempts);
     } catch (error) {
-      if (!(error instanceof TooLarge)) throw error;
-      if (batch.isDivisible) return 'halve';
-      const { message, cause } = error;
-      const detail = `the output for entry ${batch.entries.at(-1)?.seq} does not fit into one append. ${message}`;
-      throw new ConsumerError(this.options.name, 'too-large', detail, { cause });
+      if (!(error instanceof Unfit)) throw error;
+      failure = error.cause;
+      if (!parks && failure instanceof ConflictError) throw failure;
+      if (isDivisible) return 'halve';
+      if (!parks) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
     }
+    return this.commit(last, () => this.parked(entries, failure), attempts).catch((error: unknown) => {
+      throw error instanceof Unfit
+        ? error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`)
+        : error;
+    });
   }
 
   async save(step: Step): Promise<void> {
-    await this.commit(step, async () => []);
+    await this.commit(step, async () => [], this.options.attempts ?? ATTEMPTS);
   }
 
-  /** Produces the output again after each conflict. */
-  private async commit(step: Step, produce: () => Promise<readonly BulkLine[] | Handled>): Promise<Handled> {
+  /** Produces the output again after each conflict. @throws Unfit */
+  private async commit(step: Step, produce: () => Promise<Produced>, attempts: number): Promise<Handled> {
     const { failed } = this.signals;
+    const ownConflicts = new OwnConflicts(this.log);
     for (let attempt = 1; ; attempt += 1) {
       const output = await produce();
       failed.throwIfAborted();
       if (typeof output === 'string') return output;
+      const lasting = ownConflicts.repeatedBy(output);
+      if (lasting !== null) throw new Unfit(lasting);
       const conflict = await this.checkpoint.commit(output, step, failed).catch((error: unknown) => {
-        throw error instanceof RefusedError && error.status === 413
-          ? new TooLarge(error.message, { cause: error })
-          : error;
+        throw output.length > 0 && isAboutOutput(error) ? new Unfit(error) : error;
       });
       if (conflict === null) return 'saved';
-      if (attempt === (this.options.attempts ?? ATTEMPTS)) throw conflict;
+      const isOfOutput = output.some(({ stream }) => stream === conflict.stream);
+      if (isOfOutput && attempt >= attempts) throw new Unfit(conflict);
+      if (attempt >= (this.options.attempts ?? ATTEMPTS)) throw conflict;
       await backOff(attempt, failed);
+      if (isOfOutput) await ownConflicts.record(conflict, output, { signal: failed });
     }
   }
 
-  /**
-   * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries
-   * that fail.
-   */
-  private async outputFor({ entries, isDivisible }: Batch): Promise<readonly BulkLine[] | Handled> {
-    const { handler, retry } = this.options;
+  /** With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that fail. */
+  private async outputFor({ entries, isDivisible }: Batch): Promise<Produced> {
+    const { name, handler, retry } = this.options;
     const { attempts = 5, minMs = 100, maxMs = 10_000, park } = retry ?? { attempts: 1 };
     const { closed, failed } = this.signals;
+    const call = { name, seq: entries[0]?.seq, failed };
     for (let attempt = 1; ; attempt += 1) {
       failed.throwIfAborted();
       let output: Awaited<HandlerOutput<NewEntry>>;
       try {
-        output = await handler([...entries], { signal: failed });
+        output = await watched((signal) => handler([...entries], { signal }), call, this.options);
       } catch (error) {
         failed.throwIfAborted();
         if (attempt === attempts && park === undefined) throw error;
         if (closed.aborted) return 'abandoned';
-        if (park !== undefined && isDivisible) return 'halve';
-        if (park !== undefined && attempt === attempts)
-          return orUnsaved(outputOf<NewEntry>(await park(entries, error), 'park'));
+        if (park !== undefined && (isDivisible || attempt === attempts)) throw new Unfit(error);
         await pause(Math.min(minMs * 2 ** (attempt - 1), maxMs) * (1 - Math.random() / 4), closed);
         if (closed.aborted) return 'abandoned';
         continue;
       }
-      return orUnsaved(outputOf<NewEntry>(output, 'a handler'));
+      return this.linesOf(output, 'a handler');
     }
+  }
+
+  /**
+   * What `park` returns may be input too, and fail again. So its ids name the consumers that have
+   * parked the entry, and none of them parks it twice.
+   */
+  private async parked(entries: readonly Entry[], error: unknown): Promise<Produced> {
+    const { name, retry } = this.options;
+    const parkers = /^parked\.([\w.]+)-/.exec(entries[0]?.id ?? '')?.[1]?.split('.') ?? [];
+    if (parkers.includes(digestOf(name))) return 'unsaved';
+    const lines = this.linesOf(await retry?.park?.(entries, error), 'park');
+    if (typeof lines === 'string') return lines;
+    const prefix = `parked.${[...parkers, digestOf(name)].slice(-PARKERS_MAX).join('.')}-${randomName()}`;
+    return lines.map((line, at) => (isCheck(line) ? line : { ...copyOf(line), id: `${prefix}-${at}` }));
+  }
+
+  private linesOf(output: Awaited<HandlerOutput<NewEntry>>, callback: string): Produced {
+    const { name } = this.options;
+    const lines: readonly BulkLine[] = outputOf<NewEntry>(output, callback);
+    if (!lines.some((line) => line.stream === name || ('id' in line && line.id !== undefined)))
+      return lines.length === 0 ? 'unsaved' : lines;
+    throw new Unfit(
+      new TypeError(`the output of consumer "${name}" must have no id, and must not go to its own stream`),
+    );
   }
 }
 
-/** The master has refused an output for its size. A handler's own 413 is not one. */
-class TooLarge extends Error {}
+type Produced = readonly BulkLine[] | Handled;
 
-function orUnsaved(output: readonly BulkLine[]): readonly BulkLine[] | 'unsaved' {
-  return output.length === 0 ? 'unsaved' : output;
+/** So many fit into an id. */
+const PARKERS_MAX = 10;
+
+/** The entries of a batch have no output that the log takes, and no retry changes that. */
+class Unfit extends Error {
+  constructor(cause: unknown) {
+    super((Object(cause) as Partial<Error>).message, { cause });
+  }
+
+  /** The cause, with the input that has led to it. */
+  explained(name: string, subject: string): unknown {
+    const { cause, message } = this;
+    if (cause instanceof RefusedError && cause.status === 413)
+      return new ConsumerError(name, 'too-large', `${subject} does not fit into one append. ${message}`, { cause });
+    if (cause instanceof RlogError)
+      return Object.assign(cause.withStored(cause.stored, []), { message: `${subject} is refused. ${message}` });
+    return new TypeError(`${subject} is invalid: ${message}`, { cause });
+  }
+}
+
+function isAboutOutput(error: unknown): boolean {
+  if (!(error instanceof RefusedError)) return error instanceof TypeError;
+  return error.status === 413 || (error.kind === 'invalid-request' && error.problem.detail !== WITHOUT_CHECKS);
 }

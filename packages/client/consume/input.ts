@@ -62,8 +62,17 @@ export function covers(wide: Input, narrow: Input): boolean {
   );
 }
 
-/** A short name of the input, for tokens: FNV-1a of its JSON. */
-export function digestOf(input: Input): string {
+/** The message of a position entry after which a consumer starts at the oldest entry that is retained by then. */
+export function withOldestStart(input: Input): string {
+  return JSON.stringify({ ...input, startAt: 'oldest' });
+}
+
+export function hasOldestStart(message: string): boolean {
+  return message === withOldestStart(inputOfMessage(message));
+}
+
+/** A short name of an input or a consumer, for tokens and ids: FNV-1a of its JSON. */
+export function digestOf(input: Input | string): string {
   let hash = 0x811c9dc5;
   for (const byte of new TextEncoder().encode(JSON.stringify(input))) hash = Math.imul(hash ^ byte, 0x01000193);
   return (hash >>> 0).toString(36);

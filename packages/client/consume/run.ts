@@ -15,16 +15,8 @@ import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import { BatchBuffer } from './batch-buffer';
 import type { Job } from './job';
+import type { RunOptions } from './run-options';
 import { type Source, type Step, stepsOf } from './steps';
-
-export interface RunOptions {
-  /** Most entries in a batch, unless one atomic append has more; 500 when left out. */
-  readonly batchSize?: number | undefined;
-  /** How long the current batch may take after a stop or a failure, in ms; 10,000 when left out. */
-  readonly stopTimeoutMs?: number | undefined;
-  /** Acts like `stop()`. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 export interface Signals {
   /** Aborts at a stop or a failure. */
@@ -49,6 +41,8 @@ export interface Batch {
 export interface Sink {
   readonly source: Source;
   handle(batch: Batch): Promise<Handled>;
+  /** A position is stored only in place of the one that this run knows, so it can follow a failed batch. */
+  readonly isFenced: boolean;
   /** Stores the position after this step. */
   save(step: Step): Promise<void>;
   /** Runs beside the batches until `closed` aborts. Its failure is that of the run. */
@@ -136,8 +130,8 @@ export class Run {
       try {
         await this.process(steps, sink);
       } catch (error) {
-        // The batches before this one need not be repeated. If saving fails too, they are.
-        await this.save(sink).catch(() => undefined);
+        // The batches before this one need not be repeated. But the failed one may have stored a later position.
+        if (sink.isFenced) await this.save(sink).catch(() => undefined);
         throw error;
       }
       await this.saveIfDue(sink);

@@ -2,10 +2,11 @@
 import { isRefusal, RlogError, TimeoutError } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
 import { isPassing, pause } from '../transport/retries';
-import type { Checkpoint, Stored } from './checkpoint';
+import type { Checkpoint } from './checkpoint';
 import type { Input } from './input';
 import type { Job } from './job';
 import { CLAIM_MS, type Lease } from './lease';
+import type { Stored } from './start';
 
 /** A standby notices a restore that drops a position older than this. */
 const OBSERVE_MS = 5_000;

@@ -1,6 +1,7 @@
 /** Follows the committed input of a consumer or a subscription in steps, so that no batch divides a unit. */
 import type { Entry } from '../answers';
 import { ConsumerError, isRefusal, RlogError } from '../errors';
+import type { RangeRead } from '../read/read';
 import { isToken, type TailEvent, type TailProgress, type TailStart } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import { type Input, isInput, isPlainStream, isWholeLog } from './input';
@@ -22,6 +23,8 @@ export interface Source extends TailStart {
   readonly input: Input;
   /** A seq or a resume token. */
   readonly after: string;
+  /** It starts at the oldest entry, so a trim before its first step is no loss. */
+  readonly isOldest: boolean;
 }
 
 /**
@@ -66,6 +69,7 @@ type Advance = (TailEvent & { readonly type: 'entry' }) | TailProgress;
 async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): AsyncGenerator<Advance, void> {
   const { name, input, after } = source;
   let seq = Number.parseInt(after, 10);
+  let mayMiss = source.isOldest;
   // Otherwise a position entry that matches would hide the progress over the entries before it.
   const positions = isWholeLog(input) || isPlainStream(input) ? undefined : false;
   try {
@@ -74,9 +78,10 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
         throw new RlogError(`a node has sent entry ${event.entry.seq} after entry ${seq}`, false);
       if (event.type !== 'reset') {
         seq = event.type === 'entry' ? event.entry.seq : event.seq;
+        mayMiss &&= event.type !== 'entry';
         yield event;
       } else if (event.reason !== 'trimmed') throw otherHistory(name);
-      else if ((event.lastInput ?? event.from - 1) > seq) throw trimmed(name, seq, event.from);
+      else if (!mayMiss && (event.lastInput ?? event.from - 1) > seq) throw trimmed(name, name !== '' || seq > 0);
       else if (isToken(event.token)) yield { type: 'progress', seq: event.from - 1, input: 0, token: event.token };
     }
   } catch (error) {
@@ -94,12 +99,31 @@ export function otherHistory(name: string): ConsumerError {
   return new ConsumerError(name, 'other-history', detail);
 }
 
-function trimmed(name: string, position: number, first: number): ConsumerError {
-  const option = name === '' ? `after: ${first - 1}` : `from: ${first}`;
-  const loss =
-    name === '' && position === 0
-      ? `the entries below ${first} were trimmed, so a projection cannot be rebuilt from the log`
-      : 'entries after its position were trimmed';
-  const detail = `${loss}; to skip them, start it with { ${option} }`;
+/** Retention keeps trimming, so the advice names no seq. */
+export function trimmed(name: string, hasPosition: boolean): ConsumerError {
+  const start = `start it with { startAt: 'oldest' }`;
+  const remedy = name === '' ? `drop its token and ${start}` : `run "rlog consumer rewind ${name} --to oldest"`;
+  const rebuild = name === '' ? ', so a projection cannot be rebuilt from the log' : '';
+  const detail = hasPosition
+    ? `entries after its position were trimmed; to skip them, ${remedy}`
+    : `the first entries of its input were trimmed${rebuild}; to do without them, ${start}`;
   return new ConsumerError(name, 'trimmed', detail);
+}
+
+/** The log as it is now: its first seq, its last committed one, and the token of that. */
+export async function extentOf(
+  log: StreamLog,
+  signal: AbortSignal,
+): Promise<Pick<RangeRead, 'first' | 'end' | 'token'>> {
+  // Only a filtered read has a token without having an entry.
+  const nothing = log.range({ from: Number.MAX_SAFE_INTEGER, positions: false, linearizable: true, signal });
+  await nothing.batches().next();
+  return nothing;
+}
+
+/** Whether a read's error says that input after the position was trimmed. Bookkeeping is no loss. */
+export function isInputTrimmed(error: unknown, { stream }: Input, position: number): boolean {
+  if (!isRefusal(error, 'trimmed')) throw error;
+  const { first, lastInput = Number(first) - 1 } = error.problem;
+  return stream !== undefined || position < Number(lastInput);
 }

@@ -6,45 +6,39 @@
  */
 import type { Entry } from '../answers';
 import { ConsumerError } from '../errors';
-import { checkCounts, checked, checkFunctions, type Names } from '../options';
+import { checked, checkFunctions, type Names } from '../options';
 import { isToken, withoutInput } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { digestOf, type Input, inputIn, isWholeLog } from './input';
 import { Job } from './job';
-import { Run, type RunOptions, type Signals, type Sink } from './run';
+import { Run, type Signals, type Sink } from './run';
+import { checkRunOptions, RUN, type RunOptions, warn, watched } from './run-options';
+import { extentOf, type Step } from './steps';
 
-export interface SubscribeOptions extends Input, RunOptions {
-  /** The token of the last batch that was stored, or a seq. Left out or null: from the log's beginning. */
+export interface SubscribeOptions extends RunOptions {
+  /** The token of the last batch that was stored, or a seq. Left out or null: as `startAt` says. */
   readonly after?: string | number | null | undefined;
   /**
    * Gets a token to store, about once a second while only entries pass that do not match. Without it,
    * retention may overtake the token of a rare match. It never runs at the same time as the handler.
    */
-  readonly onProgress?: ((token: string) => unknown) | undefined;
+  readonly onProgress?: ((token: string, context: { readonly previous: string | null }) => unknown) | undefined;
 }
 
 /**
- * Gets one or more entries, and stores `token` in one transaction with their effects. `signal` aborts
- * when the subscription has failed.
+ * Gets one or more entries, and stores `token` in one transaction with their effects, provided that the
+ * stored token is still `previous`: the one last given to the handler or `onProgress`, and at first `after`
+ * or null. `signal` aborts when the subscription has failed.
  */
 export type Subscriber<Read = Entry> = (
   entries: readonly Read[],
-  context: { readonly token: string; readonly signal: AbortSignal },
+  context: { readonly token: string; readonly previous: string | null; readonly signal: AbortSignal },
 ) => unknown;
 
 export type SubscribeArguments<Handle> = [handler: Handle] | [options: SubscribeOptions, handler: Handle];
 
-const SUBSCRIBE: Names<SubscribeOptions> = {
-  after: true,
-  stream: true,
-  prefix: true,
-  types: true,
-  batchSize: true,
-  onProgress: true,
-  stopTimeoutMs: true,
-  signal: true,
-};
+const SUBSCRIBE: Names<SubscribeOptions> = { ...RUN, after: true, onProgress: true };
 
 export class Subscription {
   /** Resolves after `stop`; rejects with the failure that ended the subscription. */
@@ -61,21 +55,21 @@ export class Subscription {
     private readonly options: SubscribeOptions,
     private readonly handler: Subscriber,
   ) {
-    const { after, batchSize, stopTimeoutMs, onProgress, signal } = checked('subscribe', options, SUBSCRIBE);
+    const { after = null, startAt, onProgress, signal } = checked('subscribe', options, SUBSCRIBE);
     checkFunctions({ handler, ...(onProgress !== undefined && { onProgress }) });
-    checkCounts({ batchSize, stopTimeoutMs });
+    checkRunOptions(options);
     this.after = String(after ?? 0);
     const point = withoutInput(this.after);
-    if (!/^\d{1,15}$/.test(this.after) && !isToken(point))
+    if (!/^\d{1,15}$/.test(point) && !isToken(point))
       throw new TypeError(`after must be a token that a handler was given, or a seq, not "${this.after}"`);
     const input = inputIn(options);
     this.input = input;
     this.suffix = isWholeLog(input) ? '' : `@${digestOf(input)}`;
     const work = (job: Job): Promise<void> =>
-      new Run(log, job, { ...options, name: '' }).perform((signals) => this.start(point, signals));
+      new Run(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
     this.job = new Job({ log, name: '', input, signal, work });
     this.job.token = isToken(point) ? point : undefined;
-    this.job.reach(Number.parseInt(point, 10));
+    if (after !== null || startAt !== 'now') this.job.reach(Number.parseInt(point, 10));
     this.done = this.job.done;
   }
 
@@ -99,20 +93,38 @@ export class Subscription {
     return this.stop();
   }
 
-  private async start(after: string, { failed }: Signals): Promise<Sink> {
-    const { input, suffix, handler } = this;
-    const { onProgress } = this.options;
-    if (this.after !== after && this.after !== after + suffix) {
-      const detail = `its token is of another stream, prefix or types, so earlier entries of ${JSON.stringify(input)} may be missing; rebuild without a token, or pass the part before "@" to do without them`;
-      throw new ConsumerError('', 'other-input', detail);
+  private async start(log: StreamLog, point: string, { closed, failed }: Signals): Promise<Sink> {
+    const { input, suffix, handler, options } = this;
+    const { after = null, onProgress, allowWiderInput } = options;
+    const startAt = after === null ? options.startAt : undefined;
+    if (this.after !== point && this.after !== point + suffix) {
+      const missing = `its token is of another stream, prefix or types, so entries of ${JSON.stringify(input)} up to ${Number.parseInt(point, 10)} may be missing`;
+      const remedy =
+        'rebuild without a token, or do without them: set { allowWiderInput: true }, or pass the part before "@"';
+      if (!allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
+      warn('', options, `skips added input: ${missing}`);
     }
+    let previous = after === null ? null : this.after;
+    const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
+      if (onProgress === undefined) return;
+      await onProgress(token + suffix, { previous });
+      previous = token + suffix;
+    };
+    const now = startAt === 'now' ? await extentOf(log, closed) : null;
+    const start = now === null ? point : (now.token ?? String(now.end));
+    // Otherwise a restart before the first batch would skip what has arrived meanwhile.
+    if (now !== null) await save({ token: start });
     return {
-      source: { name: '', input, after },
+      source: { name: '', input, after: start, isOldest: startAt === 'oldest' },
+      isFenced: false,
       handle: async ({ entries, last }) => {
-        await handler(entries, { token: last.token + suffix, signal: failed });
+        const token = last.token + suffix;
+        const call = { name: '', seq: entries[0]?.seq, failed };
+        await watched((signal) => handler(entries, { token, previous, signal }), call, options);
+        previous = token;
         return 'saved';
       },
-      save: async ({ token }) => void (await onProgress?.(token + suffix)),
+      save,
     };
   }
 }

@@ -92,6 +92,8 @@ interface Progress {
 export class RangeRead {
   /** The last seq of the log that the read covers, whatever its filter; 0 until a node has answered. */
   end = 0;
+  /** The node's first retained seq. */
+  first = 1;
   /** The version of `stream` at `end`; null until a node has answered, and from a node of an earlier release. */
   version: number | null = null;
   /** Resume token of the first answer (`Rlog-Position`); null if it has none. */
@@ -262,6 +264,7 @@ export class RangeRead {
     if (version === null && fromVersion !== undefined) throw ignoredError(reply.base, ['fromVersion']);
     this.version = version === null ? null : Number(version);
     this.token = reply.headers.get('Rlog-Position');
+    this.first = Number(reply.headers.get('Rlog-First') ?? 1);
     this.end = numberIn(reply, this.committed || linearizable ? 'Rlog-Commit' : 'Rlog-Head');
     return this.end;
   }
@@ -269,12 +272,11 @@ export class RangeRead {
   private rangeOf(reply: Reply): Range {
     const { stream, limit = Number.POSITIVE_INFINITY } = this.options;
     const end = this.begin(reply);
-    const { token } = this;
+    const { token, first } = this;
     if (stream !== undefined) {
       const highest = token === null ? end : Number.parseInt(token, 10);
       return { count: numberIn(reply, 'Rlog-Count'), from: null, highest, token };
     }
-    const first = Number(reply.headers.get('Rlog-First') ?? 1);
     const isAscending = this.step === 1;
     const from = isAscending ? Number(this.options.from ?? first) : Math.min(this.options.from ?? end, end);
     const count = Math.max(0, Math.min(limit, (isAscending ? end - from : from - first) + 1));

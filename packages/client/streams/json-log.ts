@@ -9,6 +9,7 @@ import { checkFunctions } from '../options';
 import { onAbandon } from '../read/abandon';
 import type { ReadOptions } from '../read/read';
 import type { FilteredTailOptions, TailEvent, TailProgress, UnfilteredTailOptions } from '../read/tail';
+import type { InStream, OfStreams, OfTypes, Selected } from '../selected';
 import { isThenable, mapInOrder } from '../values/awaitable';
 import type { CallOrder } from '../values/call-order';
 import type { JsonEntry, NewJsonEntry, ValueCodec } from '../values/value-codec';
@@ -82,25 +83,52 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return this.parts.order.run(this.codec.encode(entries), options, send);
   }
 
+  /** Checks values as `append` does, and resolves with their entries, which any consumer's handler may return. */
+  async encode(entries: readonly (Line | CheckLine)[]): Promise<(NewEntry | CheckLine)[]> {
+    return this.codec.encode(entries);
+  }
+
+  read<const Type extends string = string>(
+    options: ReadOptions & OfStreams & OfTypes<Read, Type>,
+  ): AsyncGenerator<Selected<Read, Type> & InStream, void>;
+  read<const Type extends string = string>(
+    options?: ReadOptions & OfTypes<Read, Type>,
+  ): AsyncGenerator<Selected<Read, Type>, void>;
   read(options?: ReadOptions): AsyncGenerator<Read, void> {
     const entries = this.client.read(options);
     return onAbandon(this.valuesOf(entries), () => entries.return());
   }
 
   tail(options?: UnfilteredTailOptions): AsyncGenerator<TailEvent<Read>, void>;
-  tail(options: FilteredTailOptions): AsyncGenerator<TailEvent<Read> | TailProgress, void>;
+  tail<const Type extends string = string>(
+    options: FilteredTailOptions & OfTypes<Read, Type>,
+  ): AsyncGenerator<TailEvent<Selected<Read, Type>> | TailProgress, void>;
   tail(options?: FilteredTailOptions): AsyncGenerator<TailEvent<Read> | TailProgress, void> {
     const events = this.client.tail(options);
     return onAbandon(this.eventsOf(events), () => events.return());
   }
 
   async update<State, const Streams extends readonly string[]>(
-    options: UpdateOptions<State, Streams, Read, Line>,
+    options: UpdateOptions<State, Streams, Read & InStream, Line>,
   ): Promise<UpdateResult<State, Streams[number]>> {
     return this.parts.update(options as unknown as UpdateOptions<State, readonly string[]>, this.codec);
   }
 
-  consume(name: string, ...rest: ConsumeArguments<Handler<Read, Line>, RetryOptions<Read, Line>>): Consumer {
+  consume<const Type extends string = string>(
+    name: string,
+    options: ConsumeOptions<RetryOptions<Read & InStream, Line>> & OfStreams & OfTypes<Read, Type>,
+    handler: Handler<Selected<Read, Type> & InStream, Line | NewEntry>,
+  ): Consumer;
+  consume<const Type extends string = string>(
+    name: string,
+    options: ConsumeOptions<RetryOptions<Read, Line>> & OfTypes<Read, Type>,
+    handler: Handler<Selected<Read, Type>, Line | NewEntry>,
+  ): Consumer;
+  consume(name: string, ...rest: [handler: Handler<Read, Line | NewEntry>]): Consumer;
+  consume(
+    name: string,
+    ...rest: ConsumeArguments<Handler<never, Line | NewEntry>, RetryOptions<never, Line>>
+  ): Consumer {
     const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
     const given = options as ConsumeOptions;
@@ -110,30 +138,39 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return this.client.consume(name, mapped ?? given, this.onValues(handler, 'a handler'));
   }
 
-  subscribe(...rest: SubscribeArguments<Subscriber<Read>>): Subscription {
+  subscribe<const Type extends string = string>(
+    options: SubscribeOptions & OfStreams & OfTypes<Read, Type>,
+    handler: Subscriber<Selected<Read, Type> & InStream>,
+  ): Subscription;
+  subscribe<const Type extends string = string>(
+    options: SubscribeOptions & OfTypes<Read, Type>,
+    handler: Subscriber<Selected<Read, Type>>,
+  ): Subscription;
+  subscribe(handler: Subscriber<Read>): Subscription;
+  subscribe(...rest: SubscribeArguments<Subscriber<never>>): Subscription {
     const [options, handler] = rest.length === 1 ? [{}, rest[0]] : rest;
     checkFunctions({ handler });
     return this.client.subscribe(options, async (entries, context) => handler(await this.decoded(entries), context));
   }
 
   /**
-   * A callback on messages, from one on values.
-   * @param takesText a line may have a `message` instead, as for an entry without a valid value
+   * A callback on messages, from one on values. A line that it returns may have a `message` instead.
+   * @param takesUnknown it also gets entries of a type that a strict view rejects
    */
   private onValues<Context>(
-    callback: (entries: readonly Read[], context: Context) => HandlerOutput<Line | NewEntry>,
+    callback: (entries: readonly never[], context: Context) => HandlerOutput<Line | NewEntry>,
     name: string,
-    takesText = false,
+    takesUnknown = false,
   ): (entries: readonly Entry[], context: Context) => HandlerOutput<NewEntry> {
     return async (entries, context) =>
       this.codec.encode(
-        outputOf<Line | NewEntry>(await callback(await this.decoded(entries), context), name),
-        takesText,
+        outputOf<Line | NewEntry>(await callback(await this.decoded(entries, takesUnknown), context), name),
+        true,
       );
   }
 
   private async *valuesOf(entries: AsyncIterable<Entry>): AsyncGenerator<Read, void> {
-    for await (const entry of entries) yield this.codec.decode(entry) as unknown as Read;
+    for await (const entry of entries) if (this.codec.shows(entry)) yield this.codec.decode(entry) as unknown as Read;
   }
 
   private async *eventsOf(
@@ -141,14 +178,14 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
   ): AsyncGenerator<TailEvent<Read> | TailProgress, void> {
     for await (const event of events) {
       if (event.type !== 'entry') yield event;
-      else {
+      else if (this.codec.shows(event.entry)) {
         const entry = this.codec.decode(event.entry);
         yield { ...event, entry: (isThenable(entry) ? await entry : entry) as unknown as Read };
       }
     }
   }
 
-  private async decoded(entries: readonly Entry[]): Promise<Read[]> {
-    return (await mapInOrder(entries, (entry) => this.codec.decode(entry))) as unknown as Read[];
+  private async decoded(entries: readonly Entry[], takesUnknown = false): Promise<never[]> {
+    return (await mapInOrder(entries, (entry) => this.codec.decode(entry, takesUnknown))) as never[];
   }
 }

@@ -21,6 +21,7 @@ import { isPassing } from '../transport/retries';
 import { type Awaitable, isThenable } from '../values/awaitable';
 import { type Decision, decisionOf, isUpdateOf } from './decision';
 import { type Bounds, type Folding, Folds } from './folds';
+import { OwnConflicts } from './own-conflicts';
 import { type Start, snapshotsIn } from './snapshot';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from './stream-log';
 import type { StreamTurns, Turn } from './stream-turns';
@@ -82,6 +83,7 @@ export class Update<State> {
   private readonly startedAt = performance.now();
   private mayBeStored: boolean;
   private conflicts = 0;
+  private readonly ownConflicts: OwnConflicts;
   private turn: Turn | undefined;
   private readonly bounds: Bounds = {
     request: () => ({ timeoutMs: this.log.patienceMs, ...this.call }),
@@ -112,6 +114,7 @@ export class Update<State> {
     streams.forEach(checkStreamName);
     this.id = id ?? `u_${randomName()}`;
     this.mayBeStored = id !== undefined;
+    this.ownConflicts = new OwnConflicts(log);
     const snapshots = snapshotsIn(start ?? {}, streams);
     this.folding = {
       streams,
@@ -207,6 +210,8 @@ export class Update<State> {
   private async append({ lines, entries }: Decision): Promise<UpdateResult<State> | null> {
     const { conflicts, folds, bounds } = this;
     if (lines.length === 0) return resultOf({ receipt: null, repeated: false, conflicts }, folds);
+    const lasting = this.ownConflicts.repeatedBy(lines);
+    if (lasting !== null) throw lasting;
     try {
       const receipt = await this.log.appendMany(
         lines,
@@ -222,7 +227,7 @@ export class Update<State> {
       );
     } catch (error) {
       this.mayBeStored ||= error instanceof RlogError && error.stored !== false;
-      if (error instanceof ConflictError) await this.afterConflict(error);
+      if (error instanceof ConflictError) await this.afterConflict(error, lines);
       else if (ID_REFUSALS.some((kind) => isRefusal(error, kind))) await this.afterKnownId(error);
       else if (!isAboutLines(error) || !(await this.wasOutdated())) throw error;
       return null;
@@ -241,12 +246,13 @@ export class Update<State> {
   }
 
   /** A conflict that is due to a stale plain read does not count. */
-  private async afterConflict(error: ConflictError): Promise<void> {
-    const { attempts = ATTEMPTS, signal } = this.options;
+  private async afterConflict(error: ConflictError, lines: readonly BulkLine[]): Promise<void> {
+    const { attempts = ATTEMPTS, signal, streams } = this.options;
     const { folds } = this;
     const isLast = this.conflicts + 1 === attempts;
     if (isLast && folds.isConfirmed) throw error;
     if (!isLast) await backOff(this.conflicts, signal);
+    if (!streams.includes(error.stream)) await this.ownConflicts.record(error, lines, this.call);
     if ((await folds.confirm()).wasStale) return;
     if (isLast && !folds.hasOwnEntry) throw error;
     this.conflicts += 1;

@@ -2,6 +2,7 @@
  * Chooses the transport of each request. It is node:http while that does what `fetch` would: on Node,
  * unless the program has replaced `fetch` or its dispatcher, for mocks, proxies or certificates.
  */
+import { builtin } from './builtin';
 import { globalDispatch } from './dispatcher';
 import { networkFailureOf } from './network-failure';
 import { nodeTransport } from './node-transport';
@@ -14,7 +15,7 @@ let seen: { readonly fetch?: typeof fetch; readonly isNodes: boolean } = { isNod
 export function transportOf(given?: typeof fetch): Transport {
   // Next.js would otherwise answer from its cache.
   const byFetch: Transport = (url, request) => (given ?? fetch)(url, { ...request, cache: 'no-store' } as RequestInit);
-  if (given !== undefined || globalThis.process?.getBuiltinModule === undefined) return byFetch;
+  if (given !== undefined || builtin('timers') === undefined) return byFetch;
   const byNode = nodeTransport();
   return (url, request) => {
     if (!hasNodesFetch()) return byFetch(url, request);

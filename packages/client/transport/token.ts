@@ -1,5 +1,5 @@
 /** Authenticates requests with a token that may be rotated while the client runs. */
-import { RefusedError, RlogError } from '../errors';
+import { RefusedError, RlogError, UnreachableError } from '../errors';
 import { pause } from './retries';
 
 /** Returns the current bearer token. Called before every request. */
@@ -36,14 +36,16 @@ async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<stri
     stop = () => resolve('');
   });
   signal.addEventListener('abort', stop);
+  let token: unknown;
   try {
-    const token: unknown = await Promise.race([source(), aborted]);
-    if (typeof token === 'string' && /^[\t\x20-\x7e]*$/.test(token.trim())) return token.trim();
-    throw new TypeError('it must return one line of ASCII text');
+    token = await Promise.race([source(), aborted]);
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new RlogError(`the token function failed: ${reason}`, false, { cause });
+    // Its source may be back in a moment, like a node.
+    throw new UnreachableError(`the token function failed: ${reason}`, false, { cause });
   } finally {
     signal.removeEventListener('abort', stop);
   }
+  if (typeof token === 'string' && /^[\t\x20-\x7e]*$/.test(token.trim())) return token.trim();
+  throw new RlogError('the token function failed: it must return one line of ASCII text', false);
 }

@@ -6,6 +6,7 @@ import type { Entry } from '../answers';
 import { copyOf, membersFault } from '../append/arguments';
 import { type BulkLine, isCheck } from '../append/check-lines';
 import type { EntryFields, NewEntry } from '../append/pending-append';
+import { isInput } from '../consume/input';
 import { RlogError } from '../errors';
 import { type Awaitable, mapInOrder, settle } from './awaitable';
 import { jsonText } from './json-text';
@@ -25,9 +26,22 @@ export class ValueCodec {
     /** Null: every JSON value is valid. */
     private readonly parse: Parse | null,
     private readonly requiresType: boolean = false,
+    /** Of a strict view: the types that it knows. */
+    private readonly types: readonly string[] | null = null,
   ) {}
 
-  decode(entry: Entry): Awaitable<JsonEntry<unknown>> {
+  /** A strict view passes over the positions and fences of consumers, which are no events. */
+  shows(entry: Entry): boolean {
+    return this.types === null || isInput(entry);
+  }
+
+  /** @throws RlogError for a type that a strict view does not know, unless `takesUnknown` */
+  decode(entry: Entry, takesUnknown = false): Awaitable<JsonEntry<unknown>> {
+    const { seq, type } = entry;
+    if (!takesUnknown && this.types?.includes(type ?? '') === false) {
+      const has = type === undefined ? 'no type' : `the type ${JSON.stringify(type)}`;
+      throw new RlogError(`entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}`, false);
+    }
     return settle(
       () => (this.parse === null ? JSON.parse(entry.message) : this.parse(JSON.parse(entry.message), entry.type)),
       (value: unknown) => ({ ...entry, value }),

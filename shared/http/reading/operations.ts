@@ -9,7 +9,8 @@ import { LOG_QUERY, READING_QUERY, STREAM_PATH, STREAM_QUERY } from './query';
 
 const HEADERS = {
   ...READ_HEADERS,
-  'Rlog-Stale': 'Why this node may lack committed entries: removed, differs, no-master, no-quorum, lagging or catching-up.',
+  'Rlog-Stale':
+    'Why this node may lack committed entries: removed, differs, no-master, no-quorum, lagging or catching-up.',
 };
 
 const READ_PROBLEMS = [

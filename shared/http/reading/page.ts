@@ -35,8 +35,7 @@ export function streamPage(stream: string, request: PageRequest, window: ReadWin
 
 /** The error (410) for a read that needs a trimmed entry of its stream. */
 export function trimmedStream(stream: string, firstVersion: number, range: TrimmedRange): ProblemError {
-  const { first } = range;
-  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; an ascending read with from=${first} returns the retained entries, as does fromVersion=${firstVersion}`;
+  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; a read with prefix=${stream} in place of stream, and without from, returns the retained entries`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: { ...trimmedRange(range), firstVersion } });
 }
 

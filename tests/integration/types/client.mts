@@ -121,3 +121,28 @@ export async function emmett(): Promise<EventStore> {
   typeOf(result.lastEventGlobalPosition).is<bigint>(true);
   return store;
 }
+
+export async function selections(types: string[], stream: string | undefined): Promise<void> {
+  const typed = log.events({ paid: z.object({ amount: z.number() }), closed: z.string() }, { strict: true });
+  for await (const { value } of typed.read({ types: ['paid'] })) typeOf(value.amount).is<number>(true);
+  for await (const { type } of typed.read({ types })) typeOf(type).is<'paid' | 'closed'>(true);
+  for await (const { type } of log.json().read({ types: ['any'] })) typeOf(type).is<string | undefined>(true);
+  for await (const event of typed.tail({ types: ['closed'] }))
+    if (event.type === 'entry') typeOf(event.entry.value).is<string>(true);
+  // @ts-expect-error: misspelt
+  typed.read({ types: ['Paid'] });
+  // @ts-expect-error: misspelt
+  typed.subscribe({ prefix: 'order-', types: ['paid', 'close'] }, () => undefined);
+  // @ts-expect-error: misspelt
+  typed.consume('c', { types: ['Paid'] }, () => undefined);
+  for await (const entry of log.read({ stream: 's' })) typeOf(entry.stream).is<string>(true);
+  for await (const entry of typed.read({ stream })) typeOf(entry.stream).is<string | undefined>(true);
+  typed.subscribe({ prefix: 'order-', types: ['paid'] }, (entries, { previous }) => {
+    typeOf(previous).is<string | null>(true);
+    for (const { value, version } of entries) typeOf([value.amount, version]).is<number[]>(true);
+  });
+  const mails = log.events<{ mail: { to: string } }>();
+  typed.consume('c', { prefix: 'order-', types: ['closed'], startAt: 'now' }, (entries) =>
+    mails.encode(entries.map(({ stream: to }) => ({ type: 'mail', stream: 'mails', value: { to } }))),
+  );
+}

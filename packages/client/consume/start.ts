@@ -1,0 +1,113 @@
+/** Reads what the log stores of a consumer, and decides where a new instance starts. */
+import type { Entry, StreamInfo } from '../answers';
+import { ConsumerError, isRefusal } from '../errors';
+import type { Position } from '../position';
+import type { StreamLog } from '../streams/stream-log';
+import { covers, hasOldestStart, type Input, inputOfMessage, isInput, isWholeLog } from './input';
+import type { RunOptions } from './run-options';
+import { extentOf, isInputTrimmed, trimmed } from './steps';
+
+const STRAYS_MAX = 1_000;
+
+export interface StartOptions extends RunOptions {
+  /** Skips unprocessed entries below this seq. It never moves the position back. */
+  readonly from?: number | undefined;
+}
+
+interface Starting {
+  readonly log: StreamLog;
+  readonly name: string;
+  readonly input: Input;
+  readonly options: StartOptions;
+}
+
+/** What the log says of a consumer. */
+export interface Stored {
+  readonly info: StreamInfo;
+  /** The stored position, or what `from` makes of it. */
+  readonly position: number;
+  /** Resume token of the last entry of its stream, unless that was trimmed. */
+  readonly token: string | undefined;
+  /** It was rewound to the oldest entry. */
+  readonly isOldest: boolean;
+  /** The input of the position, as JSON, if this instance's has more entries. */
+  readonly narrower: string | undefined;
+}
+
+/** @throws ConsumerError if the stream holds no position, or not one of this input */
+export async function inspect({ log, name, input, options }: Starting, signal: AbortSignal): Promise<Stored> {
+  const { from = 1, allowWiderInput = false } = options;
+  const info = await log.streamInfo(name, { linearizable: true, signal });
+  const { version, seq } = info;
+  if (version > 0 && info.position === null)
+    throw new ConsumerError(name, 'not-a-consumer', 'an ordinary stream has this name; choose another one');
+  const position = info.position ?? 0;
+  const { entry: last, token } = version === 0 ? NONE : await readEntry(log, { seq }, signal);
+  const entry = last !== undefined && isInput(last) ? await lastPositionEntry(log, name, info, signal) : last;
+  const { message = '{}' } = entry ?? {};
+  const [stored, isOldest] = [inputOfMessage(message), hasOldestStart(message)];
+  const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
+  if (narrower !== undefined && !(allowWiderInput && covers(input, stored))) {
+    const remedy = covers(input, stored) ? 'start it with { allowWiderInput: true }' : 'choose another name';
+    const detail = `its position is of the input ${message}, so earlier entries of ${JSON.stringify(input)} would be skipped; ${remedy}, or stop all instances and rewind it`;
+    throw new ConsumerError(name, 'other-input', detail);
+  }
+  // Nodes of earlier releases cannot tell that a trimmed entry was only this position.
+  const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
+  return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower };
+}
+
+/**
+ * The position to start from. A new consumer whose input was trimmed fails here, before it stores a
+ * position, so that `startAt` still applies at its next start.
+ */
+export async function startOf(
+  { log, name, input, options }: Starting,
+  { info, position, isOldest }: Stored,
+  signal: AbortSignal,
+): Promise<Pick<Stored, 'position' | 'isOldest'>> {
+  const isNew = info.version === 0;
+  const startAt = isNew ? options.startAt : isOldest ? 'oldest' : undefined;
+  if (startAt !== undefined) {
+    const { first, end } = await extentOf(log, signal);
+    return { position: Math.max(position, startAt === 'now' ? end : first - 1), isOldest: startAt === 'oldest' };
+  }
+  try {
+    const next = log.range({ stream: input.stream, from: position + 1, limit: 1, linearizable: true, signal });
+    if (isNew) for await (const _ of next.batches()) break;
+  } catch (error) {
+    if (isInputTrimmed(error, input, position)) throw trimmed(name, false);
+  }
+  return { position, isOldest: false };
+}
+
+interface Found {
+  readonly entry?: Entry | undefined;
+  readonly token?: string | undefined;
+}
+
+const NONE: Found = {};
+
+/** A committed entry with its resume token; neither if it was trimmed. */
+export async function readEntry(log: StreamLog, minSeq: Position, signal: AbortSignal): Promise<Found> {
+  const range = log.range({ from: minSeq.seq, limit: 1, minSeq, linearizable: true, signal });
+  try {
+    for await (const [entry] of range.batches()) return { entry, token: range.token ?? undefined };
+  } catch (error) {
+    if (!isRefusal(error, 'trimmed')) throw error;
+  }
+  return NONE;
+}
+
+/** The newest position entry among the last retained entries of the stream, after others were appended to it. */
+async function lastPositionEntry(
+  log: StreamLog,
+  stream: string,
+  { version, firstVersion }: StreamInfo,
+  signal: AbortSignal,
+): Promise<Entry | undefined> {
+  const limit = Math.min(version - firstVersion + 1, STRAYS_MAX);
+  for await (const batch of log.range({ stream, order: 'desc', limit, linearizable: true, signal }).batches())
+    for (const entry of batch) if (entry.position !== undefined) return entry;
+  return undefined;
+}

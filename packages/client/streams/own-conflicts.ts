@@ -1,0 +1,44 @@
+/**
+ * Judges the conflicts of conditions that a callback has set itself. Such a callback may look a version
+ * up, so it runs again once its client shows the stream. If it then sets the same conditions, no retry
+ * can help.
+ */
+import type { BulkLine } from '../append/check-lines';
+import { type ConflictError, TimeoutError } from '../errors';
+import type { CallOptions } from '../transport/call';
+import type { StreamLog } from './stream-log';
+
+/** A failover may have dropped the entry that conflicts, so it is not awaited for long. */
+const SHOWN_MS_MAX = 1_000;
+
+export class OwnConflicts {
+  private last: { readonly error: ConflictError; readonly conditions: string } | null = null;
+
+  constructor(private readonly log: StreamLog) {}
+
+  async record(error: ConflictError, lines: readonly BulkLine[], { signal, timeoutMs }: CallOptions): Promise<void> {
+    const { stream, seq: minSeq } = error;
+    this.last = null;
+    if (stream === undefined) return;
+    try {
+      await this.log.streamInfo(stream, {
+        minSeq,
+        signal,
+        timeoutMs: Math.min(timeoutMs ?? SHOWN_MS_MAX, SHOWN_MS_MAX),
+      });
+      this.last = { error, conditions: conditionsOn(stream, lines) };
+    } catch (failure) {
+      if (!(failure instanceof TimeoutError)) throw failure;
+    }
+  }
+
+  /** The last conflict, if these lines would meet it again. */
+  repeatedBy(lines: readonly BulkLine[]): ConflictError | null {
+    const { last } = this;
+    return last !== null && conditionsOn(last.error.stream, lines) === last.conditions ? last.error : null;
+  }
+}
+
+function conditionsOn(name: string, lines: readonly BulkLine[]): string {
+  return JSON.stringify(lines.filter(({ stream }) => stream === name).map(({ expectedVersion }) => expectedVersion));
+}

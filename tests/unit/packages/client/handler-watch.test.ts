@@ -1,0 +1,15 @@
+import { watched } from '#client/consume/run-options';
+
+beforeEach(() => jest.useFakeTimers());
+afterEach(() => jest.useRealTimers());
+
+test.each([
+  [undefined, [['consumer "mailer" has been handling the batch from entry 7 for 60000 ms']]],
+  [Number.POSITIVE_INFINITY, []],
+])('with handlerTimeoutMs %s, a handler that never returns causes the warnings %j', async (handlerTimeoutMs, said) => {
+  const onWarning = jest.fn();
+  const call = { name: 'mailer', seq: 7, failed: new AbortController().signal };
+  void watched(() => new Promise(() => undefined), call, { handlerTimeoutMs, onWarning });
+  await jest.advanceTimersByTimeAsync(600_000);
+  expect(onWarning.mock.calls).toEqual(said);
+});
