@@ -29,6 +29,7 @@ import { longLog, start } from './rows/length';
 import { oneClient } from './rows/one-client';
 import { overload } from './rows/overload';
 import { catchUp, events, wholeLog } from './rows/reading';
+import { relay } from './rows/relay';
 import { retention } from './rows/retention';
 import { sizing } from './rows/sizing';
 import { slowFailover } from './rows/slow-failover';
@@ -69,6 +70,7 @@ const NAMED_ROWS: readonly Row[] = [
   consolePage,
   consoleMessages,
   amqpAppends,
+  relay,
   streamCost,
   longestTurn,
   filter,

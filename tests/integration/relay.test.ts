@@ -131,6 +131,47 @@ it('a queue that rejects messages gets them in order', async () => {
   await queue.has(seqs);
 });
 
+it('with many in flight, it keeps the order, and loses nothing at a queue that rejects or a cut link', async () => {
+  const [queue, proxy] = [await bind('many'), await proxied()];
+  await queue.listen();
+  const seqs = await fill('many', 1_500);
+  const relay = startRelay('many', { url: proxy.url, more: ['--in-flight', '100'] });
+  await says(relay, 'Publishing');
+  proxy.cut('RST');
+  await queue.has(seqs);
+  const small = await bind('many', { queue: { maxLength: 30, overflow: 'reject-publish' } });
+  const more = await fill('many', 200);
+  await says(relay, /a queue refuses entry/);
+  await small.listen();
+  await eventually('it has all', () => expect(seqsOf(small.messages)).toEqual(expect.arrayContaining(more)));
+});
+
+it('holds an entry until a queue is bound, and takes another separator and a wider input', async () => {
+  const write = async (type) => (await log.append('', { stream: 'held-cart:7:current', type, w: 'all' })).seq;
+  const [, seq] = [await write('b'), await write('a')];
+  const more = ['--wait-for-binding', '--in-flight', '10', '--category-separator', ':', '--type', 'a'];
+  const relay = startRelay('held', { more });
+  await says(relay, `entry ${seq} is unroutable: no queue is bound for held-cart.a`);
+  ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('held'))));
+  const queue = await bind('held', { exchange: { durable: true, autoDelete: false } });
+  await queue.listen();
+  await queue.has([seq]);
+  expect(await relay.end('SIGTERM')).toMatchObject({ code: 0 });
+  more.push('--type', 'b');
+  expect(await failure(startRelay('held', { more }))).toMatch(/start it with --allow-wider-input/);
+  await says(startRelay('held', { more: [...more, '--allow-wider-input'] }), /skips the entries up to \d+/);
+  await queue.has([seq, await write('b')]);
+});
+
+it('names all entries that it has dropped', async () => {
+  const seqs = await fill('lost', 20);
+  const relay = startRelay('lost');
+  ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchangeOf('lost'))));
+  await says(relay, `Entry ${seqs[0]} is unroutable`);
+  await relay.end('SIGTERM');
+  expect(relay.said.stderr).toMatch(`19 entries from ${seqs[1]} to ${seqs[19]} are unroutable`);
+});
+
 it('exits for wrong credentials, another exchange type and trimmed input', async () => {
   const url = Object.assign(new URL(brokerUrl()), { password: 'wrong-secret' }).href;
   const denied = await failure(startRelay('denied', { url }));
@@ -138,10 +179,16 @@ it('exits for wrong credentials, another exchange type and trimmed input', async
   expect(denied).not.toContain('wrong-secret');
   const typed = startRelay('typed', { more: ['--exchange', 'amq.fanout'] });
   expect(await failure(typed)).toMatch(/amq.fanout is not of type topic/);
-  await bind('late');
+  const queue = await bind('late');
   const [, kept] = await fill('late', 2);
   await log.call('POST', '/log/trim', { before: kept });
-  expect(await failure(startRelay('late'))).toMatch(new RegExp(`trimmed.*--from ${kept}`));
+  expect(await failure(startRelay('late'))).toMatch(/trimmed.*with --start-at oldest$/m);
+  const [, later] = await fill('late', 2);
+  await log.call('POST', '/log/trim', { before: later });
+  await queue.listen();
+  startRelay('late', { more: ['--start-at', 'oldest'] });
+  await queue.has([later]);
+  expect(await failure(startRelay('hasty', { more: ['--from', '99999'] }))).toMatch(/--from 99999 is beyond the end/);
 });
 
 /** The log is trimmed by now. */

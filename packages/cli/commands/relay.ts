@@ -3,13 +3,23 @@ import { BrokerAddresses } from '#amqp/addresses';
 import { Authorities } from '#amqp/authorities';
 import { isShortString } from '#master/broker/short-string';
 import { readCertificates } from '#process/certificate-files';
-import { defineProgram, option, selector } from '#process/cli/program';
-import { brokerUrlsField, brokerUrlsFileField, pathField, textField } from '#process/setting-fields';
+import { defineProgram, flag, option, selector } from '#process/cli/program';
+import {
+  brokerUrlsField,
+  brokerUrlsFileField,
+  pathField,
+  textField,
+  wholeNumberField,
+  wordField,
+} from '#process/setting-fields';
 import { streamNameFault } from '#protocol/stream';
 import { defineCommand, given, numberField } from '../command';
 import { FILTER_OPTIONS, filterIn } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
 import { RelayReport } from '../relay/report';
+
+const START_AT = ['oldest', 'now'] as const;
+const IN_FLIGHT_MAX = 1_000;
 
 export const RELAY = defineCommand(
   defineProgram({
@@ -19,6 +29,15 @@ export const RELAY = defineCommand(
       '--exchange': option('X', 'the topic exchange; declared durable if it is missing', textField(null)),
       ...FILTER_OPTIONS,
       '--from': selector('SEQ', 'skip unpublished entries below this seq, also after a rewind', numberField(1)),
+      '--start-at': option('WHERE', 'oldest or now; applies only without a stored position', wordField(START_AT, null)),
+      '--allow-wider-input': flag('keep the position after adding a type or shortening the prefix'),
+      '--in-flight': option(
+        'N',
+        'unconfirmed messages at a time; above 1, a refusal can change the order (1)',
+        wholeNumberField({ min: 1, max: IN_FLIGHT_MAX, fallback: 1 }),
+      ),
+      '--wait-for-binding': flag('hold an unroutable entry until a queue is bound for it'),
+      '--category-separator': option('TEXT', "what ends the category in a stream's name (-)", textField('-')),
       '--amqp': option('URL', 'broker URLs, comma-separated (AMQP_URL)', brokerUrlsField(''), { variable: 'AMQP_URL' }),
       '--amqp-file': option('FILE', 'read them from this file instead (AMQP_URL_FILE)', brokerUrlsFileField(), {
         variable: 'AMQP_URL_FILE',
@@ -29,8 +48,8 @@ export const RELAY = defineCommand(
     },
     operands: { min: 1, max: 1, rule: 'the name of the relay is needed; its position is stored under it' },
     notes: `Publishes in order and at least once, with the routing key CATEGORY.TYPE. The category is the stream's
-name up to its first "-", and "_" stands for a missing stream or type. A message that no queue is
-bound for is dropped and reported. Further relays with the same NAME wait as standbys.
+name up to the separator, and "_" stands for a missing stream or type. By default, a message that no
+queue is bound for is dropped and reported. Further relays with the same NAME are standbys.
 
 It retries through outages of the broker and the log. SIGTERM or Ctrl-C stops it with exit code 0.
 See docs/amqp.md.
@@ -41,7 +60,10 @@ Example:
   async ({ values, operands: [name = ''] }, context) => {
     const { '--exchange': exchange, '--amqp-file': urlsFile, '--amqp-ca': caFile } = values;
     const urls = urlsFile?.current() ?? values['--amqp'];
-    const input = { ...filterIn(values), ...given({ from: values['--from'] }) };
+    const start = given({ from: values['--from'], startAt: values['--start-at'] });
+    const input = { ...filterIn(values), ...start, allowWiderInput: values['--allow-wider-input'] };
+    const { '--in-flight': inFlight, '--wait-for-binding': waitsForBinding } = values;
+    const publishing = { inFlight, waitsForBinding, categorySeparator: values['--category-separator'] || '-' };
     const fault = streamNameFault(name);
     if (fault !== null) throw new WrongUse(`the name of a relay ${fault}`);
     if (input.stream === name) throw new WrongUse('the relay needs another name than the stream that it reads');
@@ -53,7 +75,8 @@ Example:
     await context.host.interruptible(async (signal) => {
       // Most commands have no use for AMQP, and it takes time to load.
       const { Relay } = await import('#cli/relay/relay');
-      await new Relay({ name, exchange, input, ...broker }, context, report, signal).run();
+      const relay = new Relay({ name, exchange, input, ...publishing, ...broker }, context, report, signal);
+      await relay.run().finally(() => report.sayDropped());
     });
     const { published, unroutable, last } = report.counts;
     const cells = [`${published} published`, `${unroutable} unroutable`, `up to ${last}`];

@@ -40,7 +40,8 @@ export class ExchangeLink {
   private readonly unblocked = new AbortController();
   private connection: AmqpConnection | null = null;
   private channel: AmqpChannel | null = null;
-  private returns = 0;
+  /** Seqs of the messages that were returned, until their confirms arrive. */
+  private readonly returned = new Set<unknown>();
 
   constructor(private readonly options: LinkOptions) {}
 
@@ -59,16 +60,14 @@ export class ExchangeLink {
     } finally {
       unwatch();
     }
-    this.channel.onReturn(() => {
-      this.returns += 1;
-    });
+    this.channel.onReturn(({ properties }) => this.returned.add(properties.headers?.['rlog-seq']));
     void this.channel.ended.then((error) => this.breaker.abort(error));
   }
 
-  /** Publishes one message; call it again only after it has settled. @throws AmqpError once broken */
-  async publish({ routingKey, body, properties }: Publication): Promise<Published> {
+  /** Publishes a message whose seq is not in flight. @throws AmqpError once broken */
+  async publish({ seq, routingKey, body, properties }: Publication): Promise<Published> {
     this.broken.throwIfAborted();
-    const { channel, returns } = this;
+    const { channel } = this;
     if (channel === null) throw new Error('the link is used before it is open');
     const overdue = setTimeout(() => this.break(`sent no confirm within ${CONFIRM_MS} ms`), CONFIRM_MS);
     let unwatch = (): void => undefined;
@@ -77,7 +76,8 @@ export class ExchangeLink {
         unwatch = whenAborted(this.broken, () => reject(this.broken.reason as AmqpError));
         channel.publishConfirmed({ exchange: this.options.exchange, routingKey }, body, properties, (error) => {
           // The broker returns a message before it confirms it.
-          if (error === null) resolve(this.returns === returns ? 'routed' : 'unroutable');
+          const isReturned = this.returned.delete(seq);
+          if (error === null) resolve(isReturned ? 'unroutable' : 'routed');
           else if (error.code === 'nacked') resolve('nacked');
           else reject(error);
         });

@@ -20,8 +20,13 @@ export function fatalError(error: unknown, name: string): unknown {
     const remedy = `check the queues against it, then start the relay again; see rlog consumer ${name}`;
     return new RlogError(`the log was replaced, restored or forced: ${remedy}`, false, { cause: error });
   }
-  if (!(error instanceof AmqpError || error instanceof ConsumerError)) return error;
-  return new RlogError(error.message.replace(/\{ from: (\d+) \}/, '--from $1'), false, { cause: error });
+  if (!(error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead')))
+    return error;
+  const message = error.message
+    .replace(/\{ from: (\d+) \}/, '--from $1')
+    .replace(/\{ startAt: '(\w+)' \}/, '--start-at $1')
+    .replace('{ allowWiderInput: true }', '--allow-wider-input');
+  return new RlogError(message, false, { cause: error });
 }
 
 /** The error for a publish that failed: permanent if the broker will never take this entry. */

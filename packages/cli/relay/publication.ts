@@ -1,45 +1,51 @@
 /** Turns an entry into an AMQP message. Every valid entry has one, so that none can stop a relay. */
 import type { Options } from 'amqplib';
+import { long } from '#amqp/long';
 import type { Entry } from '#client/answers';
 import { isIdProperty } from '#master/broker/id-properties';
 import { isShortString } from '#master/broker/short-string';
 
 /** Stands for a missing category or type. No stream's name begins with it. */
 const ABSENT = '_';
+/** With this `type`, RabbitMQ decodes the body as AMQP 1.0, and closes the connection if that fails. */
+const ENCODED_BODY = 'amqp-1.0';
 const KEY_BYTES_MAX = 255;
 /** Header names that belong to the relay or to the broker. */
 const RESERVED = /^(?:rlog-|x-|b?cc$)/i;
 
 export interface Publication {
+  readonly seq: number;
   readonly routingKey: string;
   readonly body: Buffer;
   readonly properties: Options.Publish;
 }
 
-export function publicationOf(entry: Entry): Publication {
-  const { id, type, ts, message, headers = {} } = entry;
+/** @param separator ends the category in a stream's name */
+export function publicationOf(entry: Entry, separator = '-'): Publication {
+  const { seq, id, type, ts, message, headers = {} } = entry;
   const contentType = headers['content-type'];
   const properties = {
     persistent: true,
     mandatory: true,
     timestamp: Math.floor(Date.parse(ts) / 1_000),
     ...(isIdProperty(id) && { messageId: id }),
-    ...(isShortString(type) && { type }),
+    ...(isShortString(type) && type !== ENCODED_BODY && { type }),
     ...(isShortString(contentType) && { contentType }),
     headers: headersOf(entry),
   };
-  return { routingKey: routingKeyOf(entry), body: Buffer.from(message), properties };
+  return { seq, routingKey: routingKeyOf(entry, separator), body: Buffer.from(message), properties };
 }
 
 /** A key that is too long is cut between two characters. */
-function routingKeyOf({ stream = ABSENT, type = ABSENT }: Entry): string {
-  const key = `${stream.split('-', 1)[0]}.${type}`;
+function routingKeyOf({ stream = ABSENT, type = ABSENT }: Entry, separator: string): string {
+  const key = `${stream.split(separator, 1)[0]}.${type}`;
   return key.slice(0, new TextEncoder().encodeInto(key, new Uint8Array(KEY_BYTES_MAX)).read);
 }
 
 /** The entry's own headers are also at the top level, where tracers look for `traceparent`. */
 function headersOf({ id, seq, stream, version, type, headers }: Entry): Record<string, unknown> {
   const own = Object.entries(headers ?? {}).filter(([name]) => !RESERVED.test(name));
-  const fields = Object.entries({ id, seq, stream, version, type, headers }).filter(([, value]) => value !== undefined);
+  const numbers = { seq: long(seq), version: version && long(version) };
+  const fields = Object.entries({ id, ...numbers, stream, type, headers }).filter(([, value]) => value !== undefined);
   return Object.fromEntries([...own, ...fields.map(([name, value]) => [`rlog-${name}`, value] as const)]);
 }

@@ -8,7 +8,10 @@ const REPEAT_MS = 10_000;
 export class RelayReport {
   /** Confirmed messages, those among them that reached no queue, and the last one's seq (0: none). */
   readonly counts = { published: 0, unroutable: 0, last: 0 };
-  private readonly saidAt = { outage: Number.NEGATIVE_INFINITY, unroutable: Number.NEGATIVE_INFINITY };
+  /** The unroutable entries that no notice has named yet, with the key of the last. */
+  private dropped: { first: number; last: number; count: number; key: string } | null = null;
+  private dropTimer: NodeJS.Timeout | undefined;
+  private outageSaidAt = 0;
   /** The cause of the present outage; null: there is none. */
   private cause: string | null = null;
   private isPublishing = false;
@@ -29,9 +32,9 @@ export class RelayReport {
 
   outage(cause: string): void {
     this.isPublishing = false;
-    if (cause !== this.cause) this.saidAt.outage = Number.NEGATIVE_INFINITY;
-    this.cause = cause;
-    if (this.isDue('outage')) this.say(`Retrying: ${cause}`);
+    if (cause === this.cause && performance.now() - this.outageSaidAt < REPEAT_MS) return;
+    [this.cause, this.outageSaidAt] = [cause, performance.now()];
+    this.say(`Retrying: ${cause}`);
   }
 
   /** @param unroutableKey the routing key, if no queue was bound for it */
@@ -44,16 +47,25 @@ export class RelayReport {
     this.local.host.progress(`${counts.published} published, ${counts.unroutable} unroutable, up to entry ${seq}`);
     if (unroutableKey === null) return;
     counts.unroutable += 1;
-    if (this.isDue('unroutable'))
-      this.say(
-        `Entry ${seq} is unroutable and was dropped (${counts.unroutable} so far): no queue is bound for ${unroutableKey}. To publish it again, use rlog consumer rewind.`,
-      );
+    const { first = seq, count = 0 } = this.dropped ?? {};
+    this.dropped = { first, last: seq, count: count + 1, key: unroutableKey };
+    if (this.dropTimer === undefined) this.sayDropped();
   }
 
-  private isDue(kind: keyof RelayReport['saidAt']): boolean {
-    const now = performance.now();
-    if (now - this.saidAt[kind] < REPEAT_MS) return false;
-    this.saidAt[kind] = now;
-    return true;
+  /** Names the entries that were dropped since the last such notice, and schedules the next one. */
+  sayDropped(): void {
+    const { dropped } = this;
+    clearTimeout(this.dropTimer);
+    this.dropTimer = undefined;
+    if (dropped === null) return;
+    const { first, last, count, key } = dropped;
+    const which =
+      count === 1
+        ? `Entry ${first} is unroutable and was`
+        : `${count} entries from ${first} to ${last} are unroutable and were`;
+    const remedy = 'To publish again, use rlog consumer rewind; to hold such entries, --wait-for-binding.';
+    this.say(`${which} dropped (${this.counts.unroutable} so far): no queue is bound for ${key}. ${remedy}`);
+    this.dropped = null;
+    this.dropTimer = setTimeout(() => this.sayDropped(), REPEAT_MS).unref();
   }
 }
