@@ -9,11 +9,11 @@ const UPSERT = 'INSERT INTO orders VALUES ($1, $2, $3) ON CONFLICT (stream) DO U
 const storedToken = async () => (await db.query('SELECT token FROM projection')).rows[0].token;
 
 /** Stores the rows and the token together. False: another replica or a restore has changed the token. */
-async function apply(entries, { after, token }) {
+async function apply(entries, { previous, token }) {
   const client = await db.connect();
   try {
     await client.query('BEGIN');
-    const isNext = (await client.query(ADVANCE, [after, token])).rowCount === 1;
+    const isNext = (await client.query(ADVANCE, [previous, token])).rowCount === 1;
     for (const entry of isNext ? entries : []) {
       const { rows } = await client.query('SELECT state FROM orders WHERE stream = $1', [entry.stream]);
       await client.query(UPSERT, [entry.stream, entry.version, evolve(rows[0]?.state ?? initial(), entry)]);
@@ -31,12 +31,13 @@ async function apply(entries, { after, token }) {
 async function follow() {
   let after = await storedToken();
   const outdated = new AbortController();
-  const save = async (entries, { token }) => {
-    if (await apply(entries, { after, token })) after = token;
+  const save = async (entries, { previous, token }) => {
+    if (await apply(entries, { previous, token })) after = token;
     else outdated.abort();
   };
   // Progress keeps the token ahead of retention while only other streams are written.
-  const options = { after, prefix: 'order-', onProgress: (token) => save([], { token }), signal: outdated.signal };
+  const onProgress = (token, { previous }) => save([], { previous, token });
+  const options = { after, prefix: 'order-', onProgress, signal: outdated.signal };
   // While no entries arrive, only this check notices a restored dump.
   const check = async () => (await storedToken()) === after || outdated.abort();
   const timer = setInterval(() => check().catch(() => outdated.abort()), 1_000);
