@@ -16,6 +16,7 @@
 import type { Channel, ConfirmChannel, ConsumeMessage, Message, Options, Replies } from 'amqplib/callback_api';
 import { type AmqpConnection, closedHere } from './connection';
 import { AmqpError, amqpErrorOf } from './error';
+import { withLongs } from './longs';
 import { Settlements } from './settlements';
 
 /**
@@ -209,7 +210,7 @@ export class AmqpChannel {
    * drained. Throws an `AmqpError` when the channel has ended or the message cannot be encoded.
    */
   publish(exchange: string, routingKey: string, body: Buffer, options: Options.Publish): boolean {
-    return this.attempt('publish', () => this.raw().publish(exchange, routingKey, body, options));
+    return this.attempt('publish', () => this.raw().publish(exchange, routingKey, body, withLongs(options)));
   }
 
   /**
@@ -227,7 +228,7 @@ export class AmqpChannel {
       else settled(this.refusalOf(error));
     };
     return this.attempt('publish', () =>
-      (this.raw() as ConfirmChannel).publish(exchange, routingKey, body, options, confirmed),
+      (this.raw() as ConfirmChannel).publish(exchange, routingKey, body, withLongs(options), confirmed),
     );
   }
 

@@ -1,6 +1,5 @@
 /** Turns an entry into an AMQP message. Every valid entry has one, so that none can stop a relay. */
 import type { Options } from 'amqplib';
-import { long } from '#amqp/long';
 import type { Entry } from '#client/answers';
 import { isIdProperty } from '#master/broker/id-properties';
 import { isShortString } from '#master/broker/short-string';
@@ -45,7 +44,6 @@ function routingKeyOf({ stream = ABSENT, type = ABSENT }: Entry, separator: stri
 /** The entry's own headers are also at the top level, where tracers look for `traceparent`. */
 function headersOf({ id, seq, stream, version, type, headers }: Entry): Record<string, unknown> {
   const own = Object.entries(headers ?? {}).filter(([name]) => !RESERVED.test(name));
-  const numbers = { seq: long(seq), version: version && long(version) };
-  const fields = Object.entries({ id, ...numbers, stream, type, headers }).filter(([, value]) => value !== undefined);
+  const fields = Object.entries({ id, seq, stream, version, type, headers }).filter(([, value]) => value !== undefined);
   return Object.fromEntries([...own, ...fields.map(([name, value]) => [`rlog-${name}`, value] as const)]);
 }

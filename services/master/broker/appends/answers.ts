@@ -7,7 +7,6 @@
  * client has left. A rejected message is kept.
  */
 import { AmqpError } from '#amqp/error';
-import { long } from '#amqp/long';
 import { replyToOf } from '#amqp/wire';
 import { PROBLEM_MEDIA_TYPE, type Problem, problemBody } from '#http/problem';
 import { HEADERS_BYTES_MAX } from '#protocol/stream';
@@ -45,11 +44,7 @@ export async function answerTo(
   const ids = idsOf({ correlationId: properties.correlationId });
   const contentType = status < 300 ? 'application/json' : PROBLEM_MEDIA_TYPE;
   try {
-    await publisher.publish(replyTo, Buffer.from(text), {
-      ...ids,
-      contentType,
-      headers: { ...ids.headers, status: long(status) },
-    });
+    await publisher.publish(replyTo, Buffer.from(text), { ...ids, contentType, headers: { ...ids.headers, status } });
   } catch (error) {
     if (!(error instanceof AmqpError) || error.code !== 'nacked') throw error;
   }
@@ -99,7 +94,7 @@ export function moveTo(
 ): Promise<void> {
   const { messageId, correlationId, contentType } = properties;
   const reason = {
-    status: long(problem.kind.status),
+    status: problem.kind.status,
     problem: problem.kind.name,
     detail: problem.detail.slice(0, COPIED.lengthMax),
   };

@@ -6,7 +6,6 @@
  * `log` is the whole identity, with its branches: epochs are comparable within one branch only.
  */
 import type { Options } from 'amqplib/callback_api';
-import { long } from '#amqp/long';
 import type { LogReader } from '#http/reading/log-reader';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { type ReignRun, reignRunAt, tokenRest } from '#protocol/resume-token';
@@ -39,7 +38,7 @@ export function streamMessages(
       if (run === null) return [];
       rest = tokenRest({ ...run, commit, log });
     }
-    const headers = { seq: long(seq), epoch: long(run.epoch), log, eventId: `${seq}${rest}` };
+    const headers = { seq, epoch: run.epoch, log, eventId: `${seq}${rest}` };
     messages.push(messageOf(bytes, headers));
   }
   return messages;

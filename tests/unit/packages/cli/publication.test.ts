@@ -22,3 +22,8 @@ it.each(['€'.repeat(128), `urn:uuid:${'z'.repeat(36)}`])('the id %s travels on
   const { messageId, headers } = of({ id }).properties;
   expect([messageId, headers['rlog-id']]).toEqual([undefined, id]);
 });
+
+it('the type amqp-1.0 travels only as a header', () => {
+  const { properties } = of({ type: 'amqp-1.0' });
+  expect([properties.type, properties.headers['rlog-type']]).toEqual([undefined, 'amqp-1.0']);
+});

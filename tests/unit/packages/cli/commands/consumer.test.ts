@@ -110,7 +110,7 @@ it('refuses what is no rewind, and stores nothing', async () => {
   expect(await log.health()).toMatchObject({ head: 3 });
 });
 
-it('says when the input is trimmed, and names the earliest position that works', async () => {
+it('says when the input is trimmed, and advises no position that retention may overtake', async () => {
   const { rlog, fill, commit, consumed, shown } = await startLog({ store: await trimmableStore() });
   await fill('a');
   await commit('gone', 1, {});
@@ -122,7 +122,7 @@ it('says when the input is trimmed, and names the earliest position that works',
   expect(await shown('late')).toMatchObject({ position: 0, lag: null, trimmed: true });
   expect(await shown('gone')).toMatchObject({ position: 1, input: null, lag: null });
   expect(await rlog('consumer rewind gone --yes')).toMatchObject(refusal(/trimmed/));
-  expect(await rlog('consumer rewind whole --yes')).toMatchObject(refusal(/trimmed.*--to 3/));
+  expect(await rlog('consumer rewind whole --yes')).toMatchObject(refusal(/trimmed.*--to oldest/));
   expect(await rlog('consumer rewind whole --to 3 --yes')).toMatchObject({ code: 0 });
   expect(await consumed('whole')).toEqual(['b']);
   expect(await rlog('consumer rewind spared --yes')).toMatchObject({ code: 0 });
