@@ -225,6 +225,7 @@ export class MasterMachine {
       step.out.push({ do: 'halt', why: event.what });
       return;
     }
+    this.state.storeFailedAt = step.now;
     this.state.log.dropUnstored();
     this.state.pendingIds.clear();
     this.state.membership.followConfiguration();

@@ -56,6 +56,8 @@ export class MasterState {
   isStopping = false;
   /** Whether the store takes entries. */
   hasRoom = true;
+  /** When the store last refused a write. */
+  storeFailedAt = Number.NEGATIVE_INFINITY;
   /** Syncs that the store had completed at the last tick. */
   syncs = 0;
   /** Another node leads, or has a better claim: this one is to become a secondary (rivals.ts). */

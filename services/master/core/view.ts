@@ -234,6 +234,10 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.members.filter((node) => membership.table.purgedSeqOf(node) < log.recordedPurgeSeq);
   }
 
+  get storeFailedAt(): number {
+    return this.state.storeFailedAt;
+  }
+
   get isOutOfRoom(): boolean {
     return !this.state.hasRoom || this.state.membership.lacksRoom;
   }

@@ -21,6 +21,8 @@ import {
 
 /** Clients that may wait at once. Each costs some hundred bytes here and a socket at the edge. */
 const WAITERS_MAX = 100_000;
+/** After a failed write the reserve may be spent. A position would then fail a trim that is written with it. */
+const RESERVE_PAUSE_MS = 3_000;
 
 /** The facts about a master that the gates need. */
 export interface GateFacts {
@@ -49,6 +51,8 @@ export interface GateFacts {
   readonly lostVoters: LostVoters;
   /** Full disks keep new entries from being stored or committed. */
   readonly isOutOfRoom: boolean;
+  /** When the own store last refused a write. */
+  readonly storeFailedAt: number;
   /** The nodes whose disks are full. */
   readonly fullNodes: readonly string[];
   readonly inFlightBytes: number;
@@ -91,7 +95,9 @@ export function refusalOf(master: GateFacts, now: number, entries?: readonly New
   if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
   if (master.isUnheard)
     return refuse('recovering', 'A majority of the voters is silent, and another node may be elected meanwhile.');
-  if (master.isOutOfRoom && !entries?.every(isBookkeeping)) return refuse('storage', withoutRoom(master.fullNodes));
+  const mayUseReserve = (): boolean =>
+    now >= master.storeFailedAt + RESERVE_PAUSE_MS && entries?.every(isBookkeeping) === true;
+  if (master.isOutOfRoom && !mayUseReserve()) return refuse('storage', withoutRoom(master.fullNodes));
   if (master.inFlightBytes >= master.inFlightBytesMax)
     return refuse('overloaded', `${master.inFlightBytes} bytes are in flight, which is the limit.`);
   if (master.waiting >= WAITERS_MAX)

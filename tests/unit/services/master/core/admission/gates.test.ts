@@ -119,3 +119,12 @@ test.each([
   const standing = { ...OPEN, phaseName: 'recovering' as const, isBeginning: () => isBeginning, quorum };
   expect(refusalOf({ ...standing, situation: () => ({ quorum, missing: MISSING }) }, 0)?.problem).toBe(problem);
 });
+
+test.each([
+  ['a position', [{ position: 1 }], 3_000, null],
+  ['a position with output', [{}, { position: 1 }], 3_000, 'storage'],
+  ['a position soon after a failed write', [{ position: 1 }], 2_999, 'storage'],
+])('on a full disk, %s', (_, entries, now, problem) => {
+  const full = { ...OPEN, isOutOfRoom: true, fullNodes: ['master'], storeFailedAt: 0 };
+  expect(refusalOf(full, now, entries)?.problem ?? null).toBe(problem);
+});
