@@ -38,7 +38,8 @@ export const relay: Row = {
         env,
         stdio: 'ignore',
       });
-      return () => Promise.all([once(child, 'exit'), child.kill()]);
+      const exited = once(child, 'exit');
+      return () => (child.kill() ? exited : Promise.reject(new Error('the relay has exited')));
     };
     const rounds: [number, number][] = [];
     for (let round = 0; round < ROUNDS; round += 1)

@@ -49,7 +49,7 @@ export function badEntries(target: Target) {
     };
     const retry = { attempts: 1, park: copyTo('whole-parked') };
     const runOnce = async (name) => {
-      const consumer = running(target.log.consume(name, { from, retry }, handler));
+      const consumer = running(target.log.consume(name, { from, retry, onWarning: () => undefined }, handler));
       await consumer.caughtUp();
       await consumer.stop();
       return (await stored('whole-parked')).length;
@@ -58,6 +58,27 @@ export function badEntries(target: Target) {
     for (const name of 'aababab') counts.push(await runOnce(`whole-${name}`));
     expect(counts).toEqual([1, 1, 3, 4, 4, 4, 4]);
   });
+
+  it.each([
+    ['counts', (message) => (message.length < 3 ? [{ message: `${message}!` }] : []), 2, 0],
+    ['copies', (message) => [{ message }], 1, 1],
+    ['wraps', (message) => [{ message: `(${message})` }], 10, 1],
+  ])(
+    'that returns under the prefix is parked a bounded number of times by a park that %s',
+    async (name, next, ...ends) => {
+      const [prefix, onWarning, seen] = [`again-${name}`, jest.fn(), []];
+      await fill(prefix, '!');
+      const park = ([{ message }]) => next(message).map((line) => ({ ...line, stream: `${prefix}-retry` }));
+      const consumer = running(
+        target.log.consume(`of-${prefix}`, { prefix, onWarning, retry: { attempts: 1, park } }, ([entry]) => {
+          seen.push(entry);
+          throw new Error('poison');
+        }),
+      );
+      for (let count = -1; count < seen.length; await consumer.caughtUp()) count = seen.length;
+      expect([(await stored(`${prefix}-retry`)).length, onWarning.mock.calls.length]).toEqual(ends);
+    },
+  );
 
   it('is parked if its handler outlasts handlerTimeoutMs, and ends a reader that cannot park', async () => {
     await fill('hangs', '!');

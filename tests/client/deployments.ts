@@ -103,6 +103,16 @@ export function deployments(target: Target) {
     expect(warnings).toEqual([old, oldAgain].map(({ position }) => expect.stringContaining(`up to ${position} `)));
   });
 
+  it('a wider input is reported also after the fence that displaces a busy instance', async () => {
+    await write('fenced-kinds', 'a');
+    const start = (more) => running(target.log.consume('fencer', { stream: 'fenced-kinds', ...more }, () => undefined));
+    await start({ types: ['a'] }).caughtUp();
+    await write('fencer', 'rlog.fence', '{"stream":"fenced-kinds"}');
+    const onWarning = jest.fn();
+    await start({ allowWiderInput: true, onWarning }).caughtUp();
+    expect(onWarning).toHaveBeenCalledTimes(1);
+  });
+
   it('a subscription with a wider input continues at its token, with a warning', async () => {
     await write('grows', 'a');
     const [calls, onWarning] = [[], jest.fn()];

@@ -71,6 +71,22 @@ export function starts(target: Target) {
     await eventually('it has an entry', () => expect(seen).toEqual(['third']));
   });
 
+  it.each(['stream', 'prefix'])('at the oldest entry of a %s excuses no later trim', async (kind) => {
+    const stream = `rare-${kind}`;
+    const [cut, tails] = [new AbortController(), []];
+    const interrupted = async (url, init) => {
+      if (init.headers?.Accept !== 'text/event-stream') return fetch(url, init);
+      if (tails.length === 1) await keepOnly(stream, 'kept');
+      tails.push(await fetch(url, tails.length === 0 ? { ...init, signal: cut.signal } : init));
+      return tails.at(-1);
+    };
+    const client = new RlogClient({ urls: target.urls, fetch: interrupted });
+    const { done } = running(client.subscribe({ [kind]: stream, startAt: 'oldest' }, () => undefined));
+    await eventually('it follows the log', () => expect(tails).toHaveLength(1));
+    cut.abort();
+    await expect(done).rejects.toMatchObject({ reason: 'trimmed' });
+  });
+
   it('of a consumer that retention has overtaken moves by a rewind, which works after more trims', async () => {
     const start = () => target.log.consume('slept', { prefix: 'sleep-', startAt: 'oldest' }, copyTo('woken'));
     await runOnce(start());

@@ -46,6 +46,6 @@ export async function rewind(
     } catch (error) {
       if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw error;
     }
-    await log.append(JSON.stringify(inputOfMessage(message)), { ...options, type: FENCE_TYPE });
+    await log.append(message, { ...options, type: FENCE_TYPE });
   }
 }

@@ -50,6 +50,7 @@ export class Publisher {
     const publishedSeq = batch[0]?.seq === this.unfinished ? (this.last?.seq ?? 0) : 0;
     const entries = batch.filter(({ seq }) => seq > publishedSeq);
     const flights: Flight[] = [];
+    let hasDropped = false;
     for (let done = 0, window = settings.inFlight; done < entries.length; ) {
       abandoned.throwIfAborted();
       const end = done + ((entries[done] as Entry).seq > this.suspectSeq ? window : 1);
@@ -58,7 +59,9 @@ export class Publisher {
       const outcome = await this.first(flights);
       if (outcome === 'routed' || (outcome === 'unroutable' && !settings.waitsForBinding)) {
         const { seq, epoch, id } = entry;
-        [this.last, this.unfinished, this.failures] = [{ seq, epoch, id }, batch[0]?.seq, 0];
+        // A rewind may ask for a dropped entry again.
+        hasDropped ||= outcome === 'unroutable';
+        [this.last, this.unfinished, this.failures] = [{ seq, epoch, id }, hasDropped ? undefined : batch[0]?.seq, 0];
         [done, window] = [done + 1, Math.min(window + 1, settings.inFlight)];
         report.published(seq, outcome === 'unroutable' ? routingKey : null);
         continue;

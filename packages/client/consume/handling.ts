@@ -13,9 +13,9 @@ import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { pause } from '../transport/retries';
 import type { Checkpoint } from './checkpoint';
-import { digestOf } from './input';
+import { digestOf, isWholeLog } from './input';
 import type { Batch, Handled, Signals } from './run';
-import { type RunOptions, watched } from './run-options';
+import { type RunOptions, warn, watched } from './run-options';
 import type { Step } from './steps';
 
 /** What a handler returns. A list of nothing, as from `Promise.all` over effects, is no output. */
@@ -155,15 +155,20 @@ export class Handling {
   }
 
   /**
-   * What `park` returns may be input too, and fail again. So its ids name the consumers that have
-   * parked the entry, and none of them parks it twice.
+   * What `park` returns may be input too, and fail again, so its ids name the consumers that have parked
+   * the entry. One that selects its input may mean that as a retry, if it changes the entry each time.
    */
   private async parked(entries: readonly Entry[], error: unknown): Promise<Produced> {
     const { name, retry } = this.options;
     const parkers = /^parked\.([\w.]+)-/.exec(entries[0]?.id ?? '')?.[1]?.split('.') ?? [];
-    if (parkers.includes(digestOf(name))) return 'unsaved';
-    const lines = this.linesOf(await retry?.park?.(entries, error), 'park');
+    const isAgain = parkers.includes(digestOf(name));
+    const isFinal = isAgain && (isWholeLog(this.options) || parkers.length === PARKERS_MAX);
+    const lines = isFinal ? null : this.linesOf(await retry?.park?.(entries, error), 'park');
     if (typeof lines === 'string') return lines;
+    if (lines === null || (isAgain && contentOf(lines) === contentOf(entries))) {
+      warn(name, this.options, `passes over entry ${entries[0]?.seq}, which it has parked and which has failed again`);
+      return 'unsaved';
+    }
     const prefix = `parked.${[...parkers, digestOf(name)].slice(-PARKERS_MAX).join('.')}-${randomName()}`;
     return lines.map((line, at) => (isCheck(line) ? line : { ...copyOf(line), id: `${prefix}-${at}` }));
   }
@@ -199,6 +204,10 @@ class Unfit extends Error {
       return Object.assign(cause.withStored(cause.stored, []), { message: `${subject} is refused. ${message}` });
     return new TypeError(`${subject} is invalid: ${message}`, { cause });
   }
+}
+
+function contentOf(lines: readonly Partial<NewEntry>[]): string {
+  return JSON.stringify(lines.map(({ stream, type, message, headers = {} }) => [stream, type, message, headers]));
 }
 
 function isAboutOutput(error: unknown): boolean {

@@ -3,7 +3,7 @@ import type { Entry, StreamInfo } from '../answers';
 import { ConsumerError, isRefusal } from '../errors';
 import type { Position } from '../position';
 import type { StreamLog } from '../streams/stream-log';
-import { covers, hasOldestStart, type Input, inputOfMessage, isInput, isWholeLog } from './input';
+import { covers, hasOldestStart, type Input, inputOfMessage, isWholeLog } from './input';
 import type { RunOptions } from './run-options';
 import { extentOf, isInputTrimmed, trimmed } from './steps';
 
@@ -43,7 +43,8 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
     throw new ConsumerError(name, 'not-a-consumer', 'an ordinary stream has this name; choose another one');
   const position = info.position ?? 0;
   const { entry: last, token } = version === 0 ? NONE : await readEntry(log, { seq }, signal);
-  const entry = last !== undefined && isInput(last) ? await lastPositionEntry(log, name, info, signal) : last;
+  const entry =
+    last !== undefined && last.position === undefined ? await lastPositionEntry(log, name, info, signal) : last;
   const { message = '{}' } = entry ?? {};
   const [stored, isOldest] = [inputOfMessage(message), hasOldestStart(message)];
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;

@@ -23,7 +23,7 @@ export interface Source extends TailStart {
   readonly input: Input;
   /** A seq or a resume token. */
   readonly after: string;
-  /** It starts at the oldest entry, so a trim before its first step is no loss. */
+  /** It starts at the oldest entry, so a trim that overtakes its first request is no loss. */
   readonly isOldest: boolean;
 }
 
@@ -70,15 +70,21 @@ async function* eventsOf(log: StreamLog, source: Source, signal: AbortSignal): A
   const { name, input, after } = source;
   let seq = Number.parseInt(after, 10);
   let mayMiss = source.isOldest;
+  const onResume = (): void => {
+    mayMiss = false;
+  };
   // Otherwise a position entry that matches would hide the progress over the entries before it.
   const positions = isWholeLog(input) || isPlainStream(input) ? undefined : false;
   try {
-    for await (const event of log.tail({ ...input, positions, after, committed: true, signal }, source)) {
+    for await (const event of log.tail(
+      { ...input, positions, after, committed: true, signal },
+      { ...source, onResume },
+    )) {
       if (event.type === 'entry' && event.entry.seq <= seq)
         throw new RlogError(`a node has sent entry ${event.entry.seq} after entry ${seq}`, false);
       if (event.type !== 'reset') {
         seq = event.type === 'entry' ? event.entry.seq : event.seq;
-        mayMiss &&= event.type !== 'entry';
+        mayMiss = false;
         yield event;
       } else if (event.reason !== 'trimmed') throw otherHistory(name);
       else if (!mayMiss && (event.lastInput ?? event.from - 1) > seq) throw trimmed(name, name !== '' || seq > 0);

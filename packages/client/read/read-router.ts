@@ -3,8 +3,8 @@
  * stale, the others are probed, and reads move to one that is not. If there is none, a stale node
  * serves what it holds.
  */
-import { isRefusal, TimeoutError } from '../errors';
-import { currentNode, type NodeState, stateIn } from '../transport/cluster';
+import { isRefusal, RefusedError, TimeoutError } from '../errors';
+import { currentNode, DOUBT_MS, type NodeState, stateIn } from '../transport/cluster';
 import type { Exchange, Nodes } from '../transport/nodes';
 import { PROBE_MS_MAX } from '../transport/prober';
 import type { Reply } from '../transport/reply';
@@ -13,6 +13,8 @@ import { readOwnWrites } from './own-writes';
 
 /** Between the attempts of a read that waits while no node follows a master. */
 const OUTAGE_PAUSE_MS = 200;
+/** For so long, a node that has left a probe unanswered holds up a read only briefly. */
+const FAILED_MS = 30_000;
 
 interface Leaving {
   readonly signal?: AbortSignal | undefined;
@@ -42,8 +44,11 @@ export class ReadRouter {
       try {
         reply = await send(ask, hangUp);
       } catch (error) {
+        const stale = error instanceof RefusedError || error instanceof TimeoutError ? error.problem?.stale : null;
+        const hasLeft = typeof stale === 'string' && (await this.leave(hangUp.route[0] ?? '', stale, search));
+        // After a wait in vain, only the next read moves.
         if (!isRefusal(error, 'stale-node')) throw error;
-        if (await this.leave(hangUp.route[0] ?? '', String(error.problem.stale), search)) return send(ask, hangUp);
+        if (hasLeft) return send(ask, hangUp);
         const leftMs = ask.query?.timeoutMs;
         if (typeof leftMs !== 'number') throw error;
         // A read with a deadline tries the nodes in turn until then, and ends as any wait does.
@@ -66,12 +71,16 @@ export class ReadRouter {
     const { cluster, prober } = this.nodes;
     const since = performance.now();
     const search = currentNode(cluster, { base, stale, served }, since);
+    const hasFailed = (url: string): boolean => cluster.stateOf(url, 'positions', since - FAILED_MS) === null;
     await prober.until((now) => {
-      const states = search.among.map((url) => cluster.stateOf(url, 'positions', since));
-      const isFound = states.some((state) => state?.stale === null);
-      if (isFound || !states.includes(undefined) || now >= since + withinMs) return null;
-      for (const url of search.among) prober.ask(url, 'positions', { since, everyMs: withinMs });
-      return since + withinMs - now;
+      const open = search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
+      if (open.length === 0 || search.among.some((url) => cluster.stateOf(url, 'positions', since)?.stale === null))
+        return null;
+      const leftMs = since + (open.every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs) - now;
+      for (const url of open)
+        if (leftMs > 0) prober.ask(url, 'positions', { since, everyMs: withinMs });
+        else if (!hasFailed(url)) cluster.record(url, null, since);
+      return leftMs > 0 ? leftMs : null;
     }, signal);
     const better = cluster.pick(search, performance.now());
     if (better !== null) cluster.prefer(better);

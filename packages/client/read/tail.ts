@@ -65,6 +65,8 @@ export interface TailStart {
   readonly anchor?: string | undefined;
   /** Gets the token of the start, if the node sends one. */
   readonly onStart?: ((token: string) => void) | undefined;
+  /** Called when the tail continues on another connection. */
+  readonly onResume?: (() => void) | undefined;
 }
 
 const TAIL: Names<FilteredTailOptions> = {
@@ -105,7 +107,7 @@ export function tailOf(
 async function* follow(
   router: ReadRouter,
   options: FilteredTailOptions,
-  { anchor, onStart }: TailStart,
+  { anchor, onStart, onResume }: TailStart,
   iteration: Iteration,
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const { from, fromVersion, after, stream, prefix, signal } = checked('tail', options, TAIL);
@@ -135,6 +137,7 @@ async function* follow(
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;
+    if (base !== '') onResume?.();
     base = reply.base;
     return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }));
   };

@@ -1,7 +1,7 @@
 /**
- * Judges the conflicts of conditions that a callback has set itself. Such a callback may look a version
- * up, so it runs again once its client shows the stream. If it then sets the same conditions, no retry
- * can help.
+ * Judges the conflict of a callback that claims a stream with `expectedVersion: 0`. It may have looked that
+ * version up, so it runs again once its client shows the stream. If it then makes the same claim, no retry
+ * can help. Other versions may come from a projection that lags, and get all attempts.
  */
 import type { BulkLine } from '../append/check-lines';
 import { type ConflictError, TimeoutError } from '../errors';
@@ -19,7 +19,7 @@ export class OwnConflicts {
   async record(error: ConflictError, lines: readonly BulkLine[], { signal, timeoutMs }: CallOptions): Promise<void> {
     const { stream, seq: minSeq } = error;
     this.last = null;
-    if (stream === undefined) return;
+    if (lines[(error.line ?? 0) - 1]?.expectedVersion !== 0) return;
     try {
       await this.log.streamInfo(stream, {
         minSeq,

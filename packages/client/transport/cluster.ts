@@ -9,7 +9,7 @@ import type { ResponseHeaders } from './transport';
 
 /** The `Rlog-*` headers of a response. Numbers that it lacks are infinite. */
 export interface NodeState {
-  /** Nodes up to 0.3.0 do not name their role. */
+  /** Not every route names it, and nodes up to 0.3.0 never do. The table then keeps the one that it knows. */
   readonly role: string | null;
   readonly stale: string | null;
   readonly epoch: number;
@@ -68,8 +68,9 @@ export class Cluster {
   }
 
   /** Takes a response, or with null a failed probe. That of an earlier request does not replace a later one's. */
-  record(url: string, state: NodeState | null, askedAt: number): void {
+  record(url: string, said: NodeState | null, askedAt: number): void {
     const row = this.rows.get(url) ?? {};
+    const state = said?.role === null ? { ...said, role: row.life?.state?.role ?? null } : said;
     this.rows.set(url, row);
     if (state !== null) this.silentSince.delete(url);
     const subjects: readonly Subject[] = state?.commit === UNTOLD ? ['life'] : ['life', 'positions'];

@@ -79,7 +79,7 @@ const MEMBERS: { readonly [Key in keyof typeof PROBLEM_KINDS]?: z.ZodRawShape } 
   foreignLog: { log: z.string(), lastSeq: WHOLE },
   otherHistory: { seq: WHOLE.optional().describe('Seq of the position that the log does not hold.') },
   staleNode: { stale: z.string().describe('The reason, as in Rlog-Stale.') },
-  notYetVisible: POSITION,
+  notYetVisible: { ...POSITION, stale: z.string().optional().describe('As in Rlog-Stale, if the node is stale.') },
   notMaster: { master: z.string().describe('URL of the master.') },
 };
 

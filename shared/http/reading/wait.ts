@@ -56,5 +56,7 @@ function notShown(minSeq: number, committed: boolean, { reader, stopping }: Wait
   const seen = committed
     ? `is not known to be committed here yet: the commit index is ${commit}`
     : `is not visible here yet: the head is ${head}`;
-  return { kind: PROBLEM_KINDS.notYetVisible, detail: `entry ${minSeq} ${seen}`, members };
+  const stale = reader.staleness();
+  const detail = `entry ${minSeq} ${seen}`;
+  return { kind: PROBLEM_KINDS.notYetVisible, detail, members: { ...members, ...(stale !== null && { stale }) } };
 }

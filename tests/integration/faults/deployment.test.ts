@@ -75,7 +75,10 @@ function pod(urls, types, database) {
         evolve: (n) => n + 1,
         decide: ([n]) => [{ type, value: n }],
       }),
-    stop: () => Promise.all([stopper.abort(), notifier.stop(), projecting]),
+    stop() {
+      stopper.abort();
+      return Promise.all([notifier.stop(), projecting]);
+    },
   };
   workers.push(self);
   return self;
@@ -136,11 +139,14 @@ it(
   'an injected delay makes a node stale but not unready, and a read there waits unless it can move',
   withSmall([], async (cluster) => {
     const slow = cluster.node('secondary-1');
-    await slow.setFaults({ delayMs: 8_000 });
+    await slow.setFaults({ delayMs: 12_000 });
     const minSeq = await new RlogClient({ urls: [cluster.master.url] }).append('late');
     const read = (...urls) => all(new RlogClient({ urls, retryMs: 0 }).read({ minSeq })).then(messagesOf);
     const [pinned, moving] = [read(slow.url), read(slow.url, cluster.master.url)];
     expect([await moving, await stateOf(slow)]).toEqual([['late'], ['lagging', 200]]);
+    const hasty = new RlogClient({ urls: [slow.url, cluster.master.url] });
+    await expect(all(hasty.read({ minSeq, timeoutMs: 400 }))).rejects.toMatchObject({ problem: { stale: 'lagging' } });
+    expect(await all(hasty.read({ minSeq, timeoutMs: 400 }))).toHaveLength(1);
     expect(await pinned).toEqual(['late']);
     await eventually('it is current', async () => expect(await stateOf(slow)).toEqual([null, 200]));
   }),

@@ -83,3 +83,10 @@ test('a lagging node is left only for a listed one whose last word is recent and
     const picked = cluster.pick(currentNode(cluster, { base, stale: 'lagging' }, since), now);
     expect(current.length === 0 ? [null] : current).toContain(picked);
   }));
+
+test('a response that names no role leaves the master its role', () =>
+  after((cluster, now, _, master) => {
+    cluster.recordMaster(master, now);
+    cluster.record(master, { ...MASTER, role: null }, now);
+    expect(cluster.leadership(master, now)).toBe(2);
+  }));

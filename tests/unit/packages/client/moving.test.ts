@@ -20,7 +20,7 @@ function waiting(nodes, { call = append, delayMs = 1, urls = ['a', 'b', 'c'] } =
     const isProbe = url.endsWith('/livez') || url.endsWith(`from=${Number.MAX_SAFE_INTEGER}`);
     (isProbe ? probed : sent).push(host);
     return new Promise((resolve, reject) => {
-      signal.addEventListener('abort', () => reject(signal.reason));
+      signal.addEventListener('abort', () => reject(new Error('aborted')));
       if (isProbe && nodes[host]) setTimeout(() => resolve(Response.json([], { headers: nodes[host] })), delayMs);
     });
   };
@@ -95,4 +95,19 @@ test('a read keeps waiting where all listed nodes lag', async () => {
   const { sent } = waiting({ a: LAGGING, b: LAGGING, c: SECONDARY }, { call: read, urls: ['a', 'b'] });
   await jest.advanceTimersByTimeAsync(20_000);
   expect(sent).toEqual(['a']);
+});
+
+test('a node that hangs holds up only the first read at a lagging one', async () => {
+  const fetch = async (url, { signal }) => {
+    if (url.startsWith('http://a')) return Response.json({}, { headers: LAGGING });
+    return new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('aborted'))));
+  };
+  const log = new RlogClient({ urls: ['a', 'b'], fetch });
+  const times = [];
+  for (const _ of 'abc') {
+    const since = performance.now();
+    void log.streamInfo('s').then(() => times.push(performance.now() - since));
+    await jest.advanceTimersByTimeAsync(3_000);
+  }
+  expect(times).toEqual([2_000, 50, 50]);
 });
