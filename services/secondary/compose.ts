@@ -86,11 +86,14 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     lines: settings.logsReplication ? new SecondaryLines(view, new ReplicationLog(logger)) : null,
   });
 
+  // The exercise injects a delay to show the lag, so an orchestrator must leave that node alone.
+  const isUnfit = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
   const health = () => {
     const { shortage, losses } = context.store;
     const { warnings } = broker;
     const edge = { broker: broker.status(), warnings, now: performance.now() };
-    return secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
+    const body = secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
+    return isUnfit() ? { ...body, lagging: true as const } : body;
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);
@@ -104,11 +107,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     stop: () => driver.stop(),
     health,
     report: () => ({ ...reporter.read(), ...facts.read(view.outline.format) }),
-    readiness: () => {
-      // The exercise injects a delay to show the lag, so an orchestrator must leave that node alone.
-      const isDelayed = injector.settings.delayMs > 0 || injector.inHand > 0;
-      return secondaryReadiness(view, broker.status().trouble, lag.isLagging && !isDelayed);
-    },
+    readiness: () => secondaryReadiness(view, broker.status().trouble, isUnfit()),
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),

@@ -20,6 +20,7 @@ interface Details extends Health {
   readonly waitingFor?: string;
   readonly reason?: string;
   readonly warning?: string;
+  readonly lagging?: true;
   readonly unsurvivable?: { readonly detail: string };
   readonly foreign?: unknown;
   readonly storage?: unknown;
@@ -105,6 +106,8 @@ function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<S
   if (masterOf(nodes) === null && silent === 0) yield ['fault', 'No node is the master: nothing can be appended.'];
   if (masterOf(nodes) === null && silent > 0)
     yield ['fault', 'No reachable node is the master; an unreachable one may be.'];
+  for (const { name, health } of nodes)
+    if (health.lagging) yield ['warning', `${name} is lagging: it lacks committed entries, so readers leave it.`];
   for (const { name, health } of masters) {
     const { status, waitingFor, unsurvivable, secondaries = [] } = health;
     const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';

@@ -38,6 +38,10 @@ const HEALTH = z
       .strictObject({ master: z.string(), log: z.string().nullable() })
       .exactOptional()
       .describe('The current master, if it holds a different log.'),
+    lagging: z
+      .literal(true)
+      .exactOptional()
+      .describe('It fails `/readyz`, because it lacks committed entries and is not gaining.'),
     differsAt: WHOLE.exactOptional().describe('Seq of its first divergent entry; 0: not located yet.'),
     epoch: WHOLE,
     first: WHOLE.describe('The first entry that is kept.'),

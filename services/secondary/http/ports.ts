@@ -29,6 +29,8 @@ export interface SecondaryHealth {
    * While it `differs`: seq of its first entry that is not the master's, 0 while it is searched.
    */
   readonly differsAt?: number;
+  /** It fails `/readyz` for its lag. */
+  readonly lagging?: true;
   /** The epoch that it follows; 0: none yet. */
   readonly epoch: number;
   /** First entry that is kept. */

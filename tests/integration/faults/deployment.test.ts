@@ -4,6 +4,7 @@ import { all, messagesOf } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
+import { runRlog } from '#tests/support/run-rlog';
 
 jest.setTimeout(120_000);
 
@@ -100,6 +101,7 @@ onSmallDisk(
     await Promise.all([flood(cluster), old[0].stop()]);
     await sell([old[1], ...next], 'Held');
     await eventually('the node says so', async () => expect(await stateOf(full)).toEqual(['lagging', 503]));
+    expect((await runRlog(['doctor', '--url', urls.join()], {})).out).toContain('secondary-1 is lagging');
     next.push(pod(urls, ['Held', 'Sold'], database));
     await sell([old[1], ...next], 'Held');
     await old[1].stop();
