@@ -54,6 +54,17 @@ const typesField = settingField<readonly string[] | null>((text) => {
 }, null);
 
 /** What selects a consumer's input. The options can be combined. */
+/** Retention moves the start of the log, so it can be named by a word. */
+export function numberOrOldest(min: number): ReturnType<typeof settingField<number | 'oldest' | null>> {
+  return settingField<number | 'oldest' | null>((text) => {
+    if (text === 'oldest') return { value: text };
+    const isNumber = /^\d{1,15}$/.test(text) && Number(text) >= min;
+    return isNumber ? { value: Number(text) } : wrong(text, `must be a whole number from ${min} on, or oldest`);
+  }, null);
+}
+
+export const FROM_VERSION = selector('N', 'with --stream: start at this version, or the oldest', numberOrOldest(1));
+
 export const FILTER_OPTIONS = {
   '--stream': STREAM_FILTER,
   '--prefix': selector('TEXT', 'only the streams whose name begins with this text', checkedField(streamNameFault)),

@@ -26,9 +26,11 @@ export function exitCodeOf(error: RlogError): number {
 /** What went wrong, as a person at the command line can mend it: a node speaks of headers. */
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
-  const { firstVersion } = error.problem;
-  if (error.kind === 'trimmed' && firstVersion !== undefined)
-    return `${error.message}. To list them, use --prefix in place of --stream.`;
+  if (error.kind === 'trimmed' && error.problem.firstVersion !== undefined)
+    return error.message.replace(
+      /; (to read the rest|an ascending read).*/,
+      '; to read the rest, use --from-version oldest',
+    );
   if (error.kind !== 'unauthorized') return error.message;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }

@@ -4,12 +4,12 @@ import { isRefusal } from '#client/errors';
 import { isFiltering } from '#client/read/filter';
 import { flag, selector } from '#process/cli/program';
 import { given, numberField } from './command';
-import { FILTER_OPTIONS, type Filter, type FilterValues, filterIn } from './entry-options';
+import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn } from './entry-options';
 import { WrongUse } from './outcome';
 
 export const SELECTION_OPTIONS = {
   '--from': selector('SEQ', 'start at this entry', numberField(1)),
-  '--from-version': selector('N', 'with --stream: start at this version', numberField(1)),
+  '--from-version': FROM_VERSION,
   ...FILTER_OPTIONS,
   '--no-positions': flag('omit the positions and fences of consumers'),
   '--committed': flag('only committed entries, which survive any failover'),
@@ -17,16 +17,26 @@ export const SELECTION_OPTIONS = {
 
 interface SelectionValues extends FilterValues {
   readonly '--from': number | null;
-  readonly '--from-version': number | null;
+  readonly '--from-version': number | 'oldest' | null;
   readonly '--no-positions': boolean;
   readonly '--committed': boolean;
 }
 
 interface Selection extends Filter {
   readonly from?: number;
-  readonly fromVersion?: number;
+  readonly fromVersion?: number | 'oldest';
   readonly positions?: false;
   readonly committed: boolean;
+}
+
+/** @throws WrongUse */
+export function startIn(
+  values: Pick<SelectionValues, '--from' | '--from-version' | '--stream'>,
+): Pick<Selection, 'from' | 'fromVersion'> {
+  const { '--from': from, '--from-version': fromVersion, '--stream': stream } = values;
+  if (fromVersion !== null && stream === null) throw new WrongUse('--from-version needs --stream');
+  if (fromVersion !== null && from !== null) throw new WrongUse('--from and --from-version are mutually exclusive');
+  return given({ from, fromVersion });
 }
 
 /**
@@ -34,14 +44,11 @@ interface Selection extends Filter {
  * @throws WrongUse
  */
 export function selectionIn(values: SelectionValues): Selection {
-  const { '--from': from, '--from-version': fromVersion, '--stream': stream } = values;
-  if (fromVersion !== null && stream === null) throw new WrongUse('--from-version needs --stream');
-  if (fromVersion !== null && from !== null) throw new WrongUse('--from and --from-version are mutually exclusive');
   return {
     ...filterIn(values),
-    ...given({ from, fromVersion }),
+    ...startIn(values),
     ...(values['--no-positions'] && { positions: false }),
-    committed: values['--committed'] || stream !== null,
+    committed: values['--committed'] || values['--stream'] !== null,
   };
 }
 

@@ -27,7 +27,8 @@ import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
 import { findId } from './read/find-id';
 import { holding } from './read/holding';
-import { RangeRead, READ, type ReadOptions, type Suffices } from './read/read';
+import { fromOldest } from './read/oldest';
+import { type RangeOptions, RangeRead, READ, type ReadOptions, type Suffices } from './read/read';
 import { ReadRouter } from './read/read-router';
 import { Session } from './read/session';
 import { explainMissingRoute, STREAM_INFO, type StreamInfoOptions, streamInfoOf } from './read/stream-info';
@@ -323,11 +324,11 @@ export class RlogClient {
   }
 
   private readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {
-    return Iteration.of((iteration) => this.entriesOf(options, required, iteration));
+    return Iteration.of((iteration) => fromOldest(options, (range) => this.entriesOf(range, required, iteration)));
   }
 
   private async *entriesOf(
-    options: ReadOptions,
+    options: RangeOptions,
     required: readonly Position[],
     iteration: Iteration,
   ): AsyncGenerator<Entry, void> {
@@ -344,7 +345,7 @@ export class RlogClient {
   }
 
   private rangeOf(
-    options: ReadOptions,
+    options: RangeOptions,
     required: readonly Position[],
     suffices?: Suffices,
     holds?: readonly string[],

@@ -119,12 +119,26 @@ export function deployments(target: Target) {
     const handler = (entries, context) => void calls.push({ types: entries.map(({ type }) => type), ...context });
     const narrow = running(target.log.subscribe({ stream: 'grows', types: ['a'] }, handler));
     await narrow.caughtUp();
+    await narrow.stop();
     await write('grows', 'b');
     const after = calls[0].token;
-    await running(
-      target.log.subscribe({ stream: 'grows', after, allowWiderInput: true, onWarning }, handler),
-    ).caughtUp();
+    const wide = running(target.log.subscribe({ stream: 'grows', after, allowWiderInput: true, onWarning }, handler));
+    await wide.caughtUp();
+    await wide.stop();
     expect([calls[1], onWarning.mock.calls.length]).toMatchObject([{ types: ['b'], previous: after }, 1]);
+    // The old release continues from the new one's token, and the new one warns again only after that.
+    for (const [types, warnings] of [
+      [undefined, 1],
+      [['a'], 1],
+      [undefined, 2],
+    ]) {
+      await write('grows', 'a');
+      const options = { stream: 'grows', types, after: calls.at(-1).token, allowWiderInput: !types, onWarning };
+      const turn = running(target.log.subscribe(options, handler));
+      await turn.caughtUp();
+      await turn.stop();
+      expect(onWarning).toHaveBeenCalledTimes(warnings);
+    }
   });
 
   it('a standby outlasts a token function that fails for a while', async () => {

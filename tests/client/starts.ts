@@ -1,6 +1,6 @@
 /** Where readers start, in a log that is trimmed again and again. */
 import { RlogClient } from '#client/index';
-import { copyTo, messagesOf, type Target, toolsFor } from '../support/client/target';
+import { all, copyTo, messagesOf, type Target, toolsFor } from '../support/client/target';
 import { eventually } from '../support/eventually';
 import { runRlog } from '../support/run-rlog';
 
@@ -47,6 +47,20 @@ export function starts(target: Target) {
       expect(seen).toEqual(['while it is down']);
     },
   );
+
+  it('that a read of a trimmed stream advises works after more trims, for that stream alone', async () => {
+    const rlog = (...args) => runRlog([...args, '--stream', 'aged-1', '--url', target.urls.join()], {});
+    await keepOnly('aged-1', 'first');
+    for (const command of ['list', 'export'])
+      expect((await rlog(command)).complaints).toContain('to read the rest, use --from-version oldest');
+    await keepOnly('aged-1', 'second');
+    await write('aged-10', 'another stream');
+    expect(messagesOf(await all(target.log.read({ stream: 'aged-1', fromVersion: 'oldest' })))).toEqual(['second']);
+    const tail = target.log.tail({ stream: 'aged-1', fromVersion: 'oldest' });
+    expect((await tail.next().finally(() => tail.return())).value).toMatchObject({ entry: { message: 'second' } });
+    for (const command of [['list', '--json'], ['export']])
+      expect(JSON.parse((await rlog(...command, '--from-version', 'oldest')).out)).toMatchObject({ version: 4 });
+  });
 
   it('names a from that is beyond the log', async () => {
     const { done } = target.log.consume('hasty', { from: 1e9 }, () => undefined);

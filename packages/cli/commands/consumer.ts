@@ -1,21 +1,16 @@
 /** `rlog consumer`: shows and rewinds the position of a consumer. */
 import { type Input, inputOfMessage } from '#client/consume/input';
 import { defineProgram, selector } from '#process/cli/program';
-import { isWord, wrong } from '#process/setting-fields';
-import { settingField } from '#process/settings';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
 import { rewind, rewindable, type Target } from '../consumer/rewind';
 import { inputStart, lagOf, storedConsumer } from '../consumer/stored-consumer';
+import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
 import { Waits } from '../waits';
 
 const ACTIONS = ['show', 'rewind'];
-const TARGET = settingField<Target | null>((text) => {
-  if (isWord(text, 'oldest')) return { value: 'oldest' };
-  return /^\d{1,15}$/.test(text) ? { value: Number(text) } : wrong(text, 'must be a whole number, or oldest');
-}, null);
 
 export const CONSUMER = defineCommand(
   defineProgram({
@@ -28,7 +23,7 @@ export const CONSUMER = defineCommand(
       '--to': selector(
         'SEQ',
         'the new position: the entries after SEQ are processed again (0: all), or oldest',
-        TARGET,
+        numberOrOldest(0),
       ),
       '--yes': YES,
     },

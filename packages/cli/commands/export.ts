@@ -1,15 +1,17 @@
 /** `rlog export`: the committed entries as NDJSON, for other programs and other logs. */
 import type { Entry } from '#client/answers';
+import type { ReadOptions } from '#client/read/read';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { explained } from '../backup/explained';
 import { ALLOW_STALE, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { writeNewFile } from '../backup/new-file';
 import { CONFIRM_MS } from '../backup/remote';
 import { type Context, defineCommand, given, numberField } from '../command';
-import { STREAM_FILTER } from '../entry-options';
+import { FROM_VERSION, STREAM_FILTER } from '../entry-options';
 import { isSink, writeThrough } from '../files/sink';
 import { EXIT } from '../outcome';
 import { entryCount } from '../output';
+import { startIn } from '../selection';
 
 /** Characters that are written at once. */
 const WRITE_LENGTH = 256 * 1024;
@@ -20,6 +22,7 @@ export const EXPORT = defineCommand(
     synopsis: ['rlog export [FILE] [options]'],
     options: {
       '--from': selector('SEQ', 'start at this entry', numberField(1)),
+      '--from-version': FROM_VERSION,
       '--stream': STREAM_FILTER,
       '--overwrite': flag('replace FILE if it exists'),
       '--allow-stale': ALLOW_STALE,
@@ -35,8 +38,9 @@ Example:
   async ({ values, operands: [path = '-'] }, context) => {
     const { '--from': from, '--stream': stream, '--overwrite': overwrite, '--allow-stale': allowStale } = values;
     const { host } = context;
+    const selection = { ...startIn(values), ...given({ stream }) };
     const copy = async (write: (text: string) => Promise<void>): Promise<void> => {
-      const entries = await entriesFrom(given({ from, stream }), allowStale, context);
+      const entries = await entriesFrom(selection, allowStale, context);
       for await (const text of linesOf(entries, from === null && stream === null, context)) await write(text);
     };
     const written = (await isSink(path))
@@ -48,7 +52,7 @@ Example:
 );
 
 async function entriesFrom(
-  selection: { readonly from?: number; readonly stream?: string },
+  selection: Pick<ReadOptions, 'from' | 'fromVersion' | 'stream'>,
   allowStale: boolean,
   context: Context,
 ): Promise<AsyncIterable<Entry>> {

@@ -72,7 +72,9 @@ export async function watched<Result>(
   let timer: ReturnType<typeof setTimeout> | undefined;
   const overdue = new Promise<never>((_, reject) => {
     const expire = (): void => {
-      const error = new ConsumerError(name, 'handler-timeout', `it ${late(limitMs ?? 0)} (handlerTimeoutMs)`);
+      const error = new ConsumerError(name, 'handler-timeout', '');
+      // With `retry`, the consumer has not stopped.
+      error.message = `${subjectOf(name)} ${late(limitMs ?? 0)} (handlerTimeoutMs)`;
       reject(error);
       own?.abort(error);
     };

@@ -2,7 +2,8 @@
 /**
  * Runs a handler over committed entries, for a projection that keeps its position in its own database.
  * It writes nothing to the log. Its tokens are resume tokens, followed by `@` and a digest of the input
- * unless that is the whole log.
+ * unless that is the whole log. The digests of narrower inputs that it has replaced follow after `_`, so that
+ * their release can still continue from its tokens.
  */
 import type { Entry } from '../answers';
 import { ConsumerError } from '../errors';
@@ -40,12 +41,12 @@ export type SubscribeArguments<Handle> = [handler: Handle] | [options: Subscribe
 
 const SUBSCRIBE: Names<SubscribeOptions> = { ...RUN, after: true, onProgress: true };
 
+const DIGESTS_MAX = 4;
+
 export class Subscription {
   /** Resolves after `stop`; rejects with the failure that ended the subscription. */
   readonly done: Promise<void>;
   private readonly input: Input;
-  /** Ends each token. */
-  private readonly suffix: string;
   private readonly after: string;
   private readonly job: Job;
 
@@ -64,7 +65,6 @@ export class Subscription {
       throw new TypeError(`after must be a token that a handler was given, or a seq, not "${this.after}"`);
     const input = inputIn(options);
     this.input = input;
-    this.suffix = isWholeLog(input) ? '' : `@${digestOf(input)}`;
     const work = (job: Job): Promise<void> =>
       new Run(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
     this.job = new Job({ log, name: '', input, signal, work });
@@ -93,17 +93,27 @@ export class Subscription {
     return this.stop();
   }
 
-  private async start(log: StreamLog, point: string, { closed, failed }: Signals): Promise<Sink> {
-    const { input, suffix, handler, options } = this;
-    const { after = null, onProgress, allowWiderInput } = options;
-    const startAt = after === null ? options.startAt : undefined;
-    if (this.after !== point && this.after !== point + suffix) {
+  /** What ends each token. @throws ConsumerError if `after` is of an input that lacks entries of this one */
+  private suffixAfter(point: string): string {
+    const { input, options, after } = this;
+    const own = digestOf(input);
+    const digests = after === point ? [own] : after.slice(point.length + 1).split('_');
+    if (!digests.includes(own)) {
       const missing = `its token is of another stream, prefix or types, so entries of ${JSON.stringify(input)} up to ${Number.parseInt(point, 10)} may be missing`;
       const remedy =
         'rebuild without a token, or do without them: set { allowWiderInput: true }, or pass the part before "@"';
-      if (!allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
+      if (!options.allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
       warn('', options, `skips added input: ${missing}`);
+      digests.unshift(own);
     }
+    return isWholeLog(input) ? '' : `@${digests.slice(digests.indexOf(own)).slice(0, DIGESTS_MAX).join('_')}`;
+  }
+
+  private async start(log: StreamLog, point: string, { closed, failed }: Signals): Promise<Sink> {
+    const { input, handler, options } = this;
+    const { after = null, onProgress } = options;
+    const suffix = this.suffixAfter(point);
+    const startAt = after === null ? options.startAt : undefined;
     let previous = after === null ? null : this.after;
     const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
       if (onProgress === undefined) return;

@@ -24,6 +24,7 @@ import {
 } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
 import { holding } from './holding';
+import type { Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
 
 export interface ReadOptions extends CallOptions, Filter {
@@ -33,8 +34,8 @@ export interface ReadOptions extends CallOptions, Filter {
   readonly order?: 'asc' | 'desc' | undefined;
   /** The seq to begin at. Left out: the first one that is kept; 1 with `stream`; the last with `desc`. */
   readonly from?: number | undefined;
-  /** With `stream`, in place of `from`: the version to begin at. */
-  readonly fromVersion?: number | undefined;
+  /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
+  readonly fromVersion?: number | 'oldest' | undefined;
   /** Maximum number of entries. */
   readonly limit?: number | undefined;
   /** Only entries that are known to be committed. The default is true with `stream` or `prefix`. */
@@ -60,6 +61,8 @@ export const READ: Names<ReadOptions> = {
   order: true,
   ...FILTER,
 };
+
+export type RangeOptions = Resolved<ReadOptions>;
 
 /** Whether a plain answer with these headers will do in place of a linearizable one. */
 export type Suffices = (headers: ResponseHeaders) => boolean;
@@ -103,7 +106,7 @@ export class RangeRead {
 
   constructor(
     private readonly router: ReadRouter,
-    private readonly options: Omit<ReadOptions, 'minSeq'>,
+    private readonly options: Omit<RangeOptions, 'minSeq'>,
     /** The entries that the node must show. */
     private readonly required: readonly Position[],
     /** Given: a linearizable read of a stream tries a plain one first. */

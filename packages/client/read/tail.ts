@@ -14,6 +14,7 @@ import type { Ask } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import { Iteration } from './abandon';
 import { checkFromVersion, explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
+import { fromOldest, type Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
 
 /** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
@@ -42,8 +43,8 @@ export interface TailProgress {
 export interface TailOptions {
   /** First seq; the first one that is kept, when left out. */
   readonly from?: number | undefined;
-  /** With `stream`, in place of `from`: the version to begin at. */
-  readonly fromVersion?: number | undefined;
+  /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
+  readonly fromVersion?: number | 'oldest' | undefined;
   /** Token of the last event that was seen, or a seq; takes precedence over `from`. */
   readonly after?: string | number | undefined;
   /** Only the entries of this stream. `from` then defaults to 1. */
@@ -101,12 +102,12 @@ export function tailOf(
   options: FilteredTailOptions,
   start: TailStart = {},
 ): AsyncGenerator<TailEvent | TailProgress, void> {
-  return Iteration.of((iteration) => follow(router, options, start, iteration));
+  return Iteration.of((iteration) => fromOldest(options, (tail) => follow(router, tail, start, iteration)));
 }
 
 async function* follow(
   router: ReadRouter,
-  options: FilteredTailOptions,
+  options: Resolved<FilteredTailOptions>,
   { anchor, onStart, onResume }: TailStart,
   iteration: Iteration,
 ): AsyncGenerator<TailEvent | TailProgress, void> {

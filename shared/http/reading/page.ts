@@ -35,7 +35,7 @@ export function streamPage(stream: string, request: PageRequest, window: ReadWin
 
 /** The error (410) for a read that needs a trimmed entry of its stream. */
 export function trimmedStream(stream: string, firstVersion: number, range: TrimmedRange): ProblemError {
-  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; a read with prefix=${stream} in place of stream, and without from, returns the retained entries`;
+  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; to read the rest, set fromVersion to the firstVersion of the latest such answer, or in the client to 'oldest'`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: { ...trimmedRange(range), firstVersion } });
 }
 
