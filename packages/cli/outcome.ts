@@ -27,10 +27,7 @@ export function exitCodeOf(error: RlogError): number {
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
   if (error.kind === 'trimmed' && error.problem.firstVersion !== undefined)
-    return error.message.replace(
-      /; (to read the rest|an ascending read).*/,
-      '; to read the rest, use --from-version oldest',
-    );
+    return `${error.message.replace(/; (to read the rest|an ascending read).*/, '')} (410). To read the rest, use --from-version oldest.`;
   if (error.kind !== 'unauthorized') return error.message;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }

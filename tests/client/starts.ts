@@ -52,7 +52,7 @@ export function starts(target: Target) {
     const rlog = (...args) => runRlog([...args, '--stream', 'aged-1', '--url', target.urls.join()], {});
     await keepOnly('aged-1', 'first');
     for (const command of ['list', 'export'])
-      expect((await rlog(command)).complaints).toContain('to read the rest, use --from-version oldest');
+      expect((await rlog(command)).complaints).toContain('To read the rest, use --from-version oldest');
     await keepOnly('aged-1', 'second');
     await write('aged-10', 'another stream');
     expect(messagesOf(await all(target.log.read({ stream: 'aged-1', fromVersion: 'oldest' })))).toEqual(['second']);

@@ -69,7 +69,7 @@ async function copyTrimmedStream(source, target) {
   await linesOf(source, 'append --stream b --bulk', ['b1', 'b2', 'b3']);
   await linesOf(source, 'trim 1510 --yes');
   for (const command of ['list', 'export'])
-    expect(await run(source, `${command} --stream b`)).toMatchObject(refusal(/\(410\).*--from 1510/));
+    expect(await run(source, `${command} --stream b`)).toMatchObject(refusal(/\(410\).*--from-version oldest/));
   expect(await linesOf(source, 'tail --stream b')).toHaveLength(2);
   expect(await linesOf(source, 'tail --stream a')).toEqual([]);
   const lines = await linesOf(source, 'export --stream b --from 1510');
