@@ -119,7 +119,9 @@ class Store implements RlogEventStore {
       const { kind, stored, version, ids = [] } = error as ConflictError;
       if (kind !== 'wrong-expected-version') throw error;
       // Emmett retries after its conflict error, which is safe only if no earlier attempt is stored, or can be.
-      if (stored !== false && !(await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids))) throw error;
+      const isLost =
+        stored === false || (await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids).catch(() => false));
+      if (!isLost) throw error;
       throw new ExpectedVersionConflictError(BigInt(version), expected ?? NO_CONCURRENCY_CHECK);
     });
     const known = expectedVersion === undefined ? receipt.versions?.[stream] : expectedVersion + lines.length;

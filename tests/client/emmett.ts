@@ -51,6 +51,16 @@ export function emmett(target: Target) {
     await expect(append).rejects.toBeInstanceOf(ExpectedVersionConflictError);
   });
 
+  it('leaves the fate of an append unknown if it cannot look up who has won', async () => {
+    const answers = [502, 409, 403].map((status) =>
+      Response.json({ type: status === 409 ? '/problems/wrong-expected-version' : undefined }, { status }),
+    );
+    const blind = getRlogEventStore(new RlogClient({ urls: target.urls, fetch: async () => answers.shift() }));
+    const append = blind.appendToStream('cart-blind', [added(1)], { expectedStreamVersion: 0n });
+    await expect(append).rejects.toMatchObject({ stored: 'unknown' });
+    expect(answers).toEqual([]);
+  });
+
   it('a command that loses a race conflicts, or is retried', async () => {
     const racing = (stream: string) => async (sum: number) => {
       if (sum === 0) await store().appendToStream(stream, [added(5)]);
