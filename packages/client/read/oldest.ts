@@ -1,6 +1,9 @@
 /** Resolves `fromVersion: 'oldest'`. Retention may move that version, so it is taken from each refusal. */
 import { isRefusal } from '../errors';
 
+/** Only a stream that is trimmed within every round trip needs more. */
+const ATTEMPTS_MAX = 10;
+
 type Start = { readonly fromVersion?: number | 'oldest' | undefined };
 
 export type Resolved<Options> = Options & { readonly fromVersion?: number | undefined };
@@ -11,22 +14,21 @@ export function fromOldest<Options extends Start, Item>(
   open: (options: Resolved<Options>) => AsyncGenerator<Item, void>,
 ): AsyncGenerator<Item, void> {
   if (options?.fromVersion !== 'oldest') return open(options as Resolved<Options>);
-  return from(1, (fromVersion) => open({ ...options, fromVersion }));
+  return whileOvertaken((fromVersion) => open({ ...options, fromVersion }));
 }
 
-async function* from<Item>(
-  version: number,
-  open: (version: number) => AsyncIterable<Item>,
-): AsyncGenerator<Item, void> {
+async function* whileOvertaken<Item>(open: (version: number) => AsyncIterable<Item>): AsyncGenerator<Item, void> {
   let hasBegun = false;
-  try {
-    for await (const item of open(version)) {
-      hasBegun = true;
-      yield item;
+  for (let attempt = 1, version = 1; ; attempt += 1)
+    try {
+      for await (const item of open(version)) {
+        hasBegun = true;
+        yield item;
+      }
+      return;
+    } catch (error) {
+      const retained = !hasBegun && isRefusal(error, 'trimmed') ? Number(error.problem.firstVersion) : 0;
+      if (attempt === ATTEMPTS_MAX || !(retained > version)) throw error;
+      version = retained;
     }
-  } catch (error) {
-    const retained = !hasBegun && isRefusal(error, 'trimmed') ? Number(error.problem.firstVersion) : 0;
-    if (!(retained > version)) throw error;
-    yield* from(retained, open);
-  }
 }
