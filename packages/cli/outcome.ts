@@ -26,8 +26,9 @@ export function exitCodeOf(error: RlogError): number {
 /** What went wrong, as a person at the command line can mend it: a node speaks of headers. */
 export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
-  if (error.kind === 'trimmed' && error.problem.firstVersion !== undefined)
-    return `${error.message.replace(/; (to read the rest|an ascending read).*/, '')} (410). To read the rest, use --from-version oldest.`;
+  const { firstVersion } = error.problem;
+  if (error.kind === 'trimmed' && typeof firstVersion === 'number')
+    return `The stream was trimmed below version ${firstVersion} (410). To read the rest, use --from-version oldest.`;
   if (error.kind !== 'unauthorized') return error.message;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }
