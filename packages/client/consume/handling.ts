@@ -13,9 +13,10 @@ import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { pause } from '../transport/retries';
 import type { Checkpoint } from './checkpoint';
+import { watched } from './handler-watch';
 import { digestOf, isWholeLog } from './input';
 import type { Batch, Handled, Signals } from './run';
-import { type RunOptions, warn, watched } from './run-options';
+import { type RunOptions, warn } from './run-options';
 import type { Step } from './steps';
 
 /** What a handler returns. A list of nothing, as from `Promise.all` over effects, is no output. */

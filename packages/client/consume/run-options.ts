@@ -1,8 +1,7 @@
-/** The options that consumers and subscriptions share, and the watch over their handlers. */
-import { ConsumerError, subjectOf } from '../errors';
+/** The options that consumers and subscriptions share. */
+import { subjectOf } from '../errors';
 import { checkCounts, checkFunctions, type Names } from '../options';
 import { TIMER_MS_MAX } from '../transport/retries';
-import { whenAborted } from '../transport/shared-aborts';
 import type { Input } from './input';
 
 export interface RunOptions extends Input {
@@ -35,8 +34,6 @@ export const RUN: Names<RunOptions> = {
   signal: true,
 };
 
-const SLOW_MS = 60_000;
-
 /** @throws TypeError */
 export function checkRunOptions(options: RunOptions): void {
   const { startAt = 'oldest', allowWiderInput = false, batchSize, stopTimeoutMs, onWarning } = options;
@@ -51,44 +48,4 @@ export function checkRunOptions(options: RunOptions): void {
 /** @param name of the consumer; '' for a subscription */
 export function warn(name: string, { onWarning = console.warn }: RunOptions, text: string): void {
   onWarning(`${subjectOf(name)} ${text}`);
-}
-
-/** One call of a handler: its consumer, the seq of its first entry, and the signal of a failure. */
-interface HandlerCall {
-  readonly name: string;
-  readonly seq: number | undefined;
-  readonly failed: AbortSignal;
-}
-
-/** Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. */
-export async function watched<Result>(
-  handle: (signal: AbortSignal) => Result,
-  { name, seq, failed }: HandlerCall,
-  options: RunOptions,
-): Promise<Awaited<Result>> {
-  const { handlerTimeoutMs: limitMs } = options;
-  const own = limitMs === undefined || limitMs >= TIMER_MS_MAX ? null : new AbortController();
-  const late = (ms: number): string => `has been handling the batch from entry ${seq} for ${ms} ms`;
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const overdue = new Promise<never>((_, reject) => {
-    const expire = (): void => {
-      const error = new ConsumerError(name, 'handler-timeout', '');
-      // With `retry`, the consumer has not stopped.
-      error.message = `${subjectOf(name)} ${late(limitMs ?? 0)} (handlerTimeoutMs)`;
-      reject(error);
-      own?.abort(error);
-    };
-    if (own !== null) timer = setTimeout(expire, limitMs);
-    else if (limitMs === undefined) timer = setTimeout(() => warn(name, options, late(SLOW_MS)), SLOW_MS);
-  });
-  const unwatch = whenAborted(failed, () => {
-    clearTimeout(timer);
-    own?.abort(failed.reason);
-  });
-  try {
-    return await Promise.race([handle(own?.signal ?? failed), overdue]);
-  } finally {
-    clearTimeout(timer);
-    unwatch();
-  }
 }

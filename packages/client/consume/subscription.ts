@@ -11,10 +11,11 @@ import { checked, checkFunctions, type Names } from '../options';
 import { isToken, withoutInput } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
+import { watched } from './handler-watch';
 import { digestOf, type Input, inputIn, isWholeLog } from './input';
 import { Job } from './job';
 import { Run, type Signals, type Sink } from './run';
-import { checkRunOptions, RUN, type RunOptions, warn, watched } from './run-options';
+import { checkRunOptions, RUN, type RunOptions, warn } from './run-options';
 import { extentOf, type Step } from './steps';
 
 export interface SubscribeOptions extends RunOptions {

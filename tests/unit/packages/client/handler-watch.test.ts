@@ -1,4 +1,4 @@
-import { watched } from '#client/consume/run-options';
+import { watched } from '#client/consume/handler-watch';
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());

@@ -1,0 +1,47 @@
+/** Warns of a handler that takes long, or fails it after `handlerTimeoutMs`. */
+import { ConsumerError, subjectOf } from '../errors';
+import { TIMER_MS_MAX } from '../transport/retries';
+import { whenAborted } from '../transport/shared-aborts';
+import { type RunOptions, warn } from './run-options';
+
+const SLOW_MS = 60_000;
+
+/** One call of a handler: its consumer, the seq of its first entry, and the signal of a failure. */
+interface HandlerCall {
+  readonly name: string;
+  readonly seq: number | undefined;
+  readonly failed: AbortSignal;
+}
+
+/** Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. */
+export async function watched<Result>(
+  handle: (signal: AbortSignal) => Result,
+  { name, seq, failed }: HandlerCall,
+  options: RunOptions,
+): Promise<Awaited<Result>> {
+  const { handlerTimeoutMs: limitMs } = options;
+  const own = limitMs === undefined || limitMs >= TIMER_MS_MAX ? null : new AbortController();
+  const late = (ms: number): string => `has been handling the batch from entry ${seq} for ${ms} ms`;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const overdue = new Promise<never>((_, reject) => {
+    const expire = (): void => {
+      const error = new ConsumerError(name, 'handler-timeout', '');
+      // With `retry`, the consumer has not stopped.
+      error.message = `${subjectOf(name)} ${late(limitMs ?? 0)} (handlerTimeoutMs)`;
+      reject(error);
+      own?.abort(error);
+    };
+    if (own !== null) timer = setTimeout(expire, limitMs);
+    else if (limitMs === undefined) timer = setTimeout(() => warn(name, options, late(SLOW_MS)), SLOW_MS);
+  });
+  const unwatch = whenAborted(failed, () => {
+    clearTimeout(timer);
+    own?.abort(failed.reason);
+  });
+  try {
+    return await Promise.race([handle(own?.signal ?? failed), overdue]);
+  } finally {
+    clearTimeout(timer);
+    unwatch();
+  }
+}
