@@ -3,7 +3,7 @@ import { RlogClient } from '#client/index';
 import { all, copyTo, messagesOf, SUM, type Target, toolsFor } from '../support/client/target';
 import { eventually } from '../support/eventually';
 
-const any = (value) => value;
+const asIs = (value) => value;
 
 export function deployments(target: Target) {
   const { fill, stored, running } = toolsFor(target);
@@ -12,14 +12,14 @@ export function deployments(target: Target) {
   it('a strict view rejects an unknown type wherever it reads, and others behave as before', async () => {
     await write('seat', 'Held');
     const { seq } = await write('seat', 'Sold');
-    const [strict, lax] = [true, false].map((strict) => target.log.events({ Held: any }, { strict }));
+    const [strict, lax] = [true, false].map((strict) => target.log.events({ Held: asIs }, { strict }));
     const evolve = jest.fn((count) => count + 1);
     const update = (view) => view.update({ streams: ['seat'], initial: () => 0, evolve, decide: () => [] });
     const unknown = `entry ${seq} has the type "Sold"`;
     await expect(update(strict)).rejects.toThrow(unknown);
     expect(evolve.mock.calls.map(([, { type }]) => type)).toEqual(['Held']);
     await expect(all(strict.read({ stream: 'seat', linearizable: true }))).rejects.toThrow(unknown);
-    await expect(strict.subscribe({ stream: 'seat' }, any).done).rejects.toThrow(unknown);
+    await expect(strict.subscribe({ stream: 'seat' }, asIs).done).rejects.toThrow(unknown);
     expect((await update(lax)).states).toEqual({ seat: 2 });
     const retry = { attempts: 1, park: copyTo('seat-parked') };
     await running(strict.consume('seater', { stream: 'seat', retry }, () => undefined)).caughtUp();
@@ -31,7 +31,7 @@ export function deployments(target: Target) {
     await write('sale', 'Sold');
     const mails = target.log.events({ Mail: String });
     const handler = () => mails.encode([{ stream: 'sale-mails', type: 'Mail', value: 'sold' }]);
-    await running(target.log.events({ Sold: any }).consume('seller', { stream: 'sale' }, handler)).caughtUp();
+    await running(target.log.events({ Sold: asIs }).consume('seller', { stream: 'sale' }, handler)).caughtUp();
     expect(await stored('sale-mails')).toEqual(['"sold"']);
   });
 

@@ -61,8 +61,11 @@ export class Publisher {
         const { seq, epoch, id } = entry;
         // A rewind may ask for a dropped entry again.
         hasDropped ||= outcome === 'unroutable';
-        [this.last, this.unfinished, this.failures] = [{ seq, epoch, id }, hasDropped ? undefined : batch[0]?.seq, 0];
-        [done, window] = [done + 1, Math.min(window + 1, settings.inFlight)];
+        this.unfinished = hasDropped ? undefined : batch[0]?.seq;
+        this.last = { seq, epoch, id };
+        this.failures = 0;
+        done += 1;
+        window = Math.min(window + 1, settings.inFlight);
         report.published(seq, outcome === 'unroutable' ? routingKey : null);
         continue;
       }

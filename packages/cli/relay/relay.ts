@@ -105,7 +105,8 @@ export class Relay {
 
   /** Waits for a master. A new consumer would accept a log that was replaced during an outage. */
   private async checkLog(): Promise<void> {
-    const [{ last }, signal] = [this.publisher, this.interrupt];
+    const { last } = this.publisher;
+    const signal = this.interrupt;
     const from = last?.seq ?? Number.MAX_SAFE_INTEGER;
     try {
       for await (const { epoch, id } of this.context.log.read({ from, limit: 1, linearizable: true, signal }))

@@ -33,7 +33,8 @@ export class RelayReport {
   outage(cause: string): void {
     this.isPublishing = false;
     if (cause === this.cause && performance.now() - this.outageSaidAt < REPEAT_MS) return;
-    [this.cause, this.outageSaidAt] = [cause, performance.now()];
+    this.cause = cause;
+    this.outageSaidAt = performance.now();
     this.say(`Retrying: ${cause}`);
   }
 

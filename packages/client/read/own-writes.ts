@@ -36,7 +36,7 @@ interface Ways {
 }
 
 /** What a node's state means for a read that should show the write. */
-interface Standing extends NodeState {
+interface Coverage extends NodeState {
   readonly shows: boolean;
   /** The last seq that the read would cover. */
   readonly end: number;
@@ -62,7 +62,7 @@ export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, way
       ? await ways.routed({ ...ask, query }, hangUp).catch((error: unknown) => nullIfForWait(error, write))
       : null;
   const reply = waited ?? (await ways.routed(ask, hangUp));
-  const judge = (state: NodeState, url: string): Standing => standingOf(state, url, write, committed === true);
+  const judge = (state: NodeState, url: string): Coverage => coverageOf(state, url, write, committed === true);
   const served = judge(stateIn(reply.headers), reply.base);
   if (served.commit >= write.seq) write.state = 'committed';
   // A client of one secondary has asked to see its lag.
@@ -74,7 +74,7 @@ export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, way
   return ways.direct({ ...ask, base: better }, hangUp);
 }
 
-function standingOf(state: NodeState, url: string, write: Write, committed: boolean): Standing {
+function coverageOf(state: NodeState, url: string, write: Write, committed: boolean): Coverage {
   const { head, commit, epoch, stale } = state;
   // A node of an earlier epoch may have another entry with the seq.
   const isOfItsEpoch = epoch >= write.epoch || url === write.base;
@@ -86,8 +86,8 @@ function standingOf(state: NodeState, url: string, write: Write, committed: bool
 
 interface Miss {
   readonly write: Write;
-  readonly judge: (state: NodeState, url: string) => Standing;
-  readonly served: Standing;
+  readonly judge: (state: NodeState, url: string) => Coverage;
+  readonly served: Coverage;
   /** When the read began to wait, and for how long it may, whatever the nodes say. */
   readonly since: number;
   readonly withinMs: number;
@@ -99,7 +99,7 @@ async function betterNode({ cluster, prober }: Nodes, miss: Miss, signal: AbortS
   const { urls } = cluster;
   const beganAt = performance.now();
   // A stale node is the last resort: a new master may have dropped what it shows.
-  const decides = ({ hasLost, shows, stale }: Standing): boolean => hasLost || (shows && stale === null);
+  const decides = ({ hasLost, shows, stale }: Coverage): boolean => hasLost || (shows && stale === null);
   const rank: Search['rank'] = (state, url) => {
     const node = judge(state, url);
     if (decides(node)) return Number.POSITIVE_INFINITY;
@@ -124,7 +124,7 @@ async function betterNode({ cluster, prober }: Nodes, miss: Miss, signal: AbortS
   return cluster.pick({ among: urls, since: beganAt, rank }, performance.now());
 }
 
-function waitMsFor(seen: readonly Standing[], listed: number): number {
+function waitMsFor(seen: readonly Coverage[], listed: number): number {
   if (seen.some(({ leads }) => leads)) return WAIT_MS.master;
   if (seen.length === listed && seen.every(({ stale }) => stale !== 'no-master')) return 0;
   return 2 * seen.length >= listed && seen.some(({ isHeld }) => isHeld) ? WAIT_MS.failover : WAIT_MS.master;
