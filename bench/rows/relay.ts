@@ -1,4 +1,7 @@
-/** The relay's rate a few milliseconds from its broker, beside plain amqplib with as many confirms outstanding. */
+/**
+ * The relay's rate a few milliseconds from its broker, beside plain amqplib with as many confirms
+ * outstanding.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

@@ -118,7 +118,8 @@ class Store implements RlogEventStore {
     const receipt = await client.appendMany(lines, { w: 'majority', timeoutMs }).catch(async (error: unknown) => {
       const { kind, stored, version, ids = [] } = error as ConflictError;
       if (kind !== 'wrong-expected-version') throw error;
-      // Emmett retries after its conflict error, which is safe only if no earlier attempt is stored, or can be.
+      // Emmett retries after its conflict error, which is safe only if no earlier attempt is stored, or
+      // can be.
       const isLost =
         stored === false || (await this.isTaken(stream, (expectedVersion ?? 0) + 1, ids).catch(() => false));
       if (!isLost) throw error;
@@ -208,7 +209,10 @@ function entryOf({ type, data, metadata }: Event & { readonly metadata?: object 
   return { type, message: JSONParser.stringify(data), headers: { 'content-type': 'application/json', ...headers } };
 }
 
-/** The event that an entry holds, as `readStream` returns it: for the handler of a consumer or a subscription. */
+/**
+ * The event that an entry holds, as `readStream` returns it: for the handler of a consumer or a
+ * subscription.
+ */
 export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadEvent<Stored, Metadata> {
   const { id, seq, stream, version = 0, type, headers, message } = entry;
   const recorded = { streamName: stream, streamPosition: BigInt(version), globalPosition: BigInt(seq) };

@@ -1,6 +1,7 @@
 /**
  * Gives every whole number in a message's headers the type `long`. amqplib otherwise picks the smallest
- * type that fits, so a header would change its type as it grows, and py-amqp reads the 16-bit one as a string.
+ * type that fits, so a header would change its type as it grows, and py-amqp reads the 16-bit one as a
+ * string.
  */
 import type { Options } from 'amqplib/callback_api';
 

@@ -44,7 +44,10 @@ export class Publisher {
     private readonly interrupt: AbortSignal,
   ) {}
 
-  /** A refusal comes from a queue, which would refuse a standby too. So this instance stays active and retries. */
+  /**
+   * A refusal comes from a queue, which would refuse a standby too. So this instance stays active and
+   * retries.
+   */
   async publish(batch: readonly Entry[], link: ExchangeLink, abandoned: AbortSignal): Promise<void> {
     const { settings, report } = this;
     const publishedSeq = batch[0]?.seq === this.unfinished ? (this.last?.seq ?? 0) : 0;

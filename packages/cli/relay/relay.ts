@@ -18,7 +18,10 @@ import { fatalError, isOutage } from './faults';
 import { Publisher, type PublisherSettings, RETRY_MS } from './publisher';
 import type { RelayReport } from './report';
 
-/** A standby repeats the unfinished batch, so batches are small. But each one ends with no message in flight. */
+/**
+ * A standby repeats the unfinished batch, so batches are small. But each one ends with no message in
+ * flight.
+ */
 const BATCH = { sizeMin: 100, windows: 10 };
 /** For the current batch and its position, after a signal or an outage. */
 const STOP_MS = 5_000;

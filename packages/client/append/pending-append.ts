@@ -150,7 +150,10 @@ export class PendingAppend {
     this.call.sent();
   }
 
-  /** Takes a receipt unparsed, unless it is the last one: parsing all would cost as much as sending the lines. */
+  /**
+   * Takes a receipt unparsed, unless it is the last one: parsing all would cost as much as sending the
+   * lines.
+   */
   skims(answer: string): boolean {
     const { attempt } = this;
     if (attempt.error !== null || attempt.answers + 1 >= this.lineCount || !answer.endsWith(CREATED)) return false;

@@ -41,7 +41,8 @@ export interface RetryOptions<Read = Entry, Line = NewEntry> {
   readonly maxMs?: number | undefined;
   /**
    * Gets an entry, or those of one atomic append, after their last attempt, and the handler's error, or
-   * the log's refusal of their output. What it returns is committed instead. Left out: the consumer ends with the error.
+   * the log's refusal of their output. What it returns is committed instead. Left out: the consumer
+   * ends with the error.
    */
   readonly park?: ((entries: readonly Read[], error: unknown) => HandlerOutput<Line | NewEntry>) | undefined;
 }
@@ -131,7 +132,10 @@ export class Handling {
     }
   }
 
-  /** With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that fail. */
+  /**
+   * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that
+   * fail.
+   */
   private async outputFor({ entries, isDivisible }: Batch): Promise<Produced> {
     const { name, handler, retry } = this.options;
     const { attempts = 5, minMs = 100, maxMs = 10_000, park } = retry ?? { attempts: 1 };

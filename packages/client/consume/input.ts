@@ -62,7 +62,10 @@ export function covers(wide: Input, narrow: Input): boolean {
   );
 }
 
-/** The message of a position entry after which a consumer starts at the oldest entry that is retained by then. */
+/**
+ * The message of a position entry after which a consumer starts at the oldest entry that is retained by
+ * then.
+ */
 export function withOldestStart(input: Input): string {
   return JSON.stringify({ ...input, startAt: 'oldest' });
 }

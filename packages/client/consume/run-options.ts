@@ -5,13 +5,19 @@ import { TIMER_MS_MAX } from '../transport/retries';
 import type { Input } from './input';
 
 export interface RunOptions extends Input {
-  /** Where to begin if there is no stored position or `after`. Left out: at seq 1, which must not be trimmed. */
+  /**
+   * Where to begin if there is no stored position or `after`. Left out: at seq 1, which must not be
+   * trimmed.
+   */
   readonly startAt?: 'oldest' | 'now' | undefined;
   /** Continues from the position of a narrower input. Added input below it is skipped, with a warning. */
   readonly allowWiderInput?: boolean | undefined;
   /** Most entries in a batch, unless one atomic append has more; 500 when left out. */
   readonly batchSize?: number | undefined;
-  /** A handler that takes longer counts as failed, in ms. Left out: there is only a warning, after a minute. */
+  /**
+   * A handler that takes longer counts as failed, in ms. Left out: there is only a warning, after a
+   * minute.
+   */
   readonly handlerTimeoutMs?: number | undefined;
   /** How long the current batch may take after a stop or a failure, in ms; 10,000 when left out. */
   readonly stopTimeoutMs?: number | undefined;

@@ -130,7 +130,8 @@ export class Run {
       try {
         await this.process(steps, sink);
       } catch (error) {
-        // The batches before this one need not be repeated. But the failed one may have stored a later position.
+        // The batches before this one need not be repeated. But the failed one may have stored a later
+        // position.
         if (sink.isFenced) await this.save(sink).catch(() => undefined);
         throw error;
       }

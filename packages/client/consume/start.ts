@@ -100,7 +100,10 @@ export async function readEntry(log: StreamLog, minSeq: Position, signal: AbortS
   return NONE;
 }
 
-/** The newest position entry among the last retained entries of the stream, after others were appended to it. */
+/**
+ * The newest position entry among the last retained entries of the stream, after others were appended
+ * to it.
+ */
 async function lastPositionEntry(
   log: StreamLog,
   stream: string,

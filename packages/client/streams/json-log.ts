@@ -83,7 +83,10 @@ export class ValueLog<Read extends Entry, Line extends object, Appended extends 
     return this.parts.order.run(this.codec.encode(entries), options, send);
   }
 
-  /** Checks values as `append` does, and resolves with their entries, which any consumer's handler may return. */
+  /**
+   * Checks values as `append` does, and resolves with their entries, which any consumer's handler may
+   * return.
+   */
   async encode(entries: readonly (Line | CheckLine)[]): Promise<(NewEntry | CheckLine)[]> {
     return this.codec.encode(entries);
   }

@@ -67,7 +67,10 @@ export class Cluster {
     return this.line;
   }
 
-  /** Takes a response, or with null a failed probe. That of an earlier request does not replace a later one's. */
+  /**
+   * Takes a response, or with null a failed probe. That of an earlier request does not replace a later
+   * one's.
+   */
   record(url: string, said: NodeState | null, askedAt: number): void {
     const row = this.rows.get(url) ?? {};
     const state = said?.role === null ? { ...said, role: row.life?.state?.role ?? null } : said;
@@ -107,7 +110,10 @@ export class Cluster {
     if (this.line.includes(url)) this.line = [url, ...this.line.filter((each) => each !== url)];
   }
 
-  /** What the node has answered to a request sent at `since` or later; null: it failed; undefined: nothing. */
+  /**
+   * What the node has answered to a request sent at `since` or later; null: it failed; undefined:
+   * nothing.
+   */
   stateOf(url: string, subject: Subject, since: number = Number.NEGATIVE_INFINITY): NodeState | null | undefined {
     const answer = this.rows.get(url)?.[subject];
     return answer !== undefined && answer.askedAt >= since ? answer.state : undefined;
@@ -118,7 +124,10 @@ export class Cluster {
     return now - (this.silentSince.get(url) ?? now);
   }
 
-  /** A master without a quorum cannot learn that it was replaced, but another node is then current in another epoch. */
+  /**
+   * A master without a quorum cannot learn that it was replaced, but another node is then current in
+   * another epoch.
+   */
   isReplaced(url: string, since?: number): boolean {
     const own = this.stateOf(url, 'life', since);
     if (own?.stale !== 'no-quorum') return false;

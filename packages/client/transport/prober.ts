@@ -51,7 +51,10 @@ export class Prober {
     }
   }
 
-  /** Probes a node, unless a probe is in flight, or was sent at `since` or later and ended within `everyMs`. */
+  /**
+   * Probes a node, unless a probe is in flight, or was sent at `since` or later and ended within
+   * `everyMs`.
+   */
   ask(url: string, subject: Subject, { since, everyMs }: { readonly since: number; readonly everyMs: number }): void {
     const [key, now] = [`${subject} ${url}`, performance.now()];
     const last = this.probes.get(key);

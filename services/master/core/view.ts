@@ -242,7 +242,10 @@ export class MasterView extends ElectionView implements GateFacts {
     return !this.state.hasRoom || this.state.membership.lacksRoom;
   }
 
-  /** As in `LogStore.append`: a candidate stores what another master has accepted, a full master only positions. */
+  /**
+   * As in `LogStore.append`: a candidate stores what another master has accepted, a full master only
+   * positions.
+   */
   get mayUseReserve(): boolean {
     return this.state.claiming !== null || !this.state.hasRoom;
   }

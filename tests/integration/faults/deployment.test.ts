@@ -47,7 +47,10 @@ async function stateOf(node) {
   return [headers.get('Rlog-Stale'), status];
 }
 
-/** A pod of a ticket service. It knows these event types, keeps a read model, and writes a notice for each event. */
+/**
+ * A pod of a ticket service. It knows these event types, keeps a read model, and writes a notice for
+ * each event.
+ */
 function pod(urls, types, database) {
   const schemas = Object.fromEntries(types.map((type) => [type, Number]));
   const seats = new RlogClient({ urls }).events(schemas, { strict: true });

@@ -21,7 +21,10 @@ import {
 
 /** Clients that may wait at once. Each costs some hundred bytes here and a socket at the edge. */
 const WAITERS_MAX = 100_000;
-/** After a failed write the reserve may be spent. A position would then fail a trim that is written with it. */
+/**
+ * After a failed write the reserve may be spent. A position would then fail a trim that is written with
+ * it.
+ */
 const RESERVE_PAUSE_MS = 3_000;
 
 /** The facts about a master that the gates need. */

@@ -12,7 +12,10 @@ afterEach(() => jest.useRealTimers());
 const append = (log, signal) => log.append('a', { signal });
 const read = (log, signal) => log.read({ minSeq: 5, signal }).next();
 
-/** Only probes are answered, and only by nodes with headers. `sent` has the nodes that got the request itself. */
+/**
+ * Only probes are answered, and only by nodes with headers. `sent` has the nodes that got the request
+ * itself.
+ */
 function waiting(nodes, { call = append, delayMs = 1, urls = ['a', 'b', 'c'] } = {}) {
   const [probed, sent] = [[], []];
   const fetch = (url, { signal }) => {

@@ -1,6 +1,9 @@
 import { LagWatch } from '#secondary/lag-watch';
 
-/** The seconds, of ten, at whose end the node is lagging. Both positions are functions of the time in seconds. */
+/**
+ * The seconds, of ten, at whose end the node is lagging. Both positions are functions of the time in
+ * seconds.
+ */
 function laggingAt(commitAt, appliedAt) {
   const view = {};
   const watch = new LagWatch(view);
