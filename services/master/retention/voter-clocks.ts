@@ -20,8 +20,8 @@ const RESOLUTION_MS = 1_000;
 export class VoterClocks {
   /** By how much the clock of each node was ahead of the monotonic one when it was last heard. */
   private readonly offsets = new Map<string, number>();
-  /** That of the majority, when the time was last told. */
-  private told: number | null = null;
+  /** The offsets when the time was last told. A clock that is heard later has made no step. */
+  private told: ReadonlyMap<string, number> = new Map();
   private step = 0;
 
   /** The node's clock showed `time`. */
@@ -60,11 +60,12 @@ export class VoterClocks {
 
   /** Null: the clocks of a majority were not heard yet, or have made a step. */
   time(voters: readonly Voter[], now: number): number | null {
-    const offset = majorityIndex(voters, ({ node }) => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY);
+    const offsetOf = ({ node }: Voter): number => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY;
+    const offset = majorityIndex(voters, offsetOf);
     if (!Number.isFinite(offset)) return null;
-    this.step = offset - (this.told ?? offset);
+    this.step = offset - majorityIndex(voters, (voter) => this.told.get(voter.node) ?? offsetOf(voter));
     if (this.stepMs !== null) return null;
-    this.told = offset;
+    this.told = new Map(this.offsets);
     return now + offset;
   }
 

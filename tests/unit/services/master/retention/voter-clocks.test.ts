@@ -64,3 +64,10 @@ test('readings in whole seconds do not move corrected timestamps back', () => {
   clocks.record('a', 1_000_000, 900);
   expect(clocks.stamp({ own: 0, now: 900 }, ['a'], 'later')).toBe(1_000_900);
 });
+
+test('a clock that is heard for the first time makes no step', () => {
+  const clocks = clocksOf(0, -5 * MINUTE);
+  expect(clocks.time(voters(3), 0)).toBe(1_000_000 - 5 * MINUTE);
+  clocks.record('b', 1_000_000, 0);
+  expect([clocks.time(voters(3), 0), clocks.stepMs]).toEqual([1_000_000, null]);
+});
