@@ -6,7 +6,8 @@
  * Age is always exact, and is followed by a purge.
  *
  * A trim record stays in the log for ever, so retention only moves the trim point, and writes a record
- * now and then: ID_RETENTION needs it, and so do nodes of earlier releases.
+ * ever more seldom, down to four a day: ID_RETENTION needs it, and so do nodes up to 0.3.0. A full disk,
+ * or twice the ids that are to be kept, brings the next one forward.
  */
 import type { Trace } from '#amqp/trace';
 import { type LogStore, StorageError } from '#storage/log-store';
@@ -17,9 +18,11 @@ import { Expiry, type ExpiryParts } from './expiry';
 const LOOK_MS = 10_000;
 /** The smallest unit of RETENTION_AGE. */
 const SAMPLE_MS = 1_000;
-/** A record is written at most this often, once a file is freed or so many entries are trimmed without one. */
-const RECORD_MS = 60_000;
+/** Between two records; it doubles with each. A record also needs a freed file, or so many trimmed entries. */
+const RECORD_MS = { first: 60_000, longest: 6 * 3_600_000 };
 const RECORD_ENTRIES = 16_384;
+/** 24 MB of index. Fewer are not worth a record of their own. */
+const EXPIRED_IDS_MIN = 1_000_000;
 /** A purge rewrites part of a file on every node, so trimmed entries wait for this fraction of RETENTION_AGE. */
 const PURGE_SHARE = 10;
 const PURGE_MS_MAX = 3_600_000;
@@ -51,7 +54,8 @@ export class Retention {
   /** Why the core has refused the last trim; null: it has not. */
   private refusal: string | null = null;
   private hasFreedFile = false;
-  private recordAt = 0;
+  private recordedAt = Number.NEGATIVE_INFINITY;
+  private recordMs = RECORD_MS.first / 2;
   /** The seq below which a purge was announced, and when the next is due. A new master repeats its predecessor's. */
   private purged = 1;
   private purgeAt: number | null = 0;
@@ -118,12 +122,18 @@ export class Retention {
 
   /** Its commit is not awaited: without a quorum, entries go on expiring. */
   private recordIfDue(before: number): void {
-    const { view, trim } = this.parts;
-    const unrecorded = before - view.outline.firstSeqAt(view.outline.lastIndex);
+    const { view, trim, bounds } = this.parts;
+    const { outline, commit, fullNodes } = view;
+    const unrecorded = before - outline.firstSeqAt(outline.lastIndex);
     const now = performance.now();
-    if (unrecorded < (this.hasFreedFile ? 1 : RECORD_ENTRIES) || now < this.recordAt) return;
+    const ids = bounds.ids ?? Number.POSITIVE_INFINITY;
+    const expiredIds = Math.min(before, commit + 1 - ids) - outline.idsFromAt(outline.lastIndex);
+    const isPressing = fullNodes.length > 0 || expiredIds >= Math.max(ids, EXPIRED_IDS_MIN);
+    const isDue = now - this.recordedAt >= (isPressing ? RECORD_MS.first : this.recordMs);
+    if (unrecorded < (this.hasFreedFile ? 1 : RECORD_ENTRIES) || !isDue) return;
     this.hasFreedFile = false;
-    this.recordAt = now + RECORD_MS;
+    this.recordedAt = now;
+    this.recordMs = Math.min(2 * this.recordMs, RECORD_MS.longest);
     void trim(before);
   }
 

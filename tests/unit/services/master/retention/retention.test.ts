@@ -157,6 +157,30 @@ test('it looks every ten seconds until it is stopped, and records a trim that fr
   jest.useRealTimers();
 });
 
+test.each([
+  ['has room', [], 9 + 4 * 29],
+  ['is full', ['m'], 30 * 24 * 60],
+])(
+  'in 30 days of freeing a file each minute, a log whose disk %s writes few trim records',
+  async (_, fullNodes, count) => {
+    jest.useFakeTimers();
+    const log = logOf({ fullNodes });
+    let records = 0;
+    const trim = async (first: number, way?: TrimWay): Promise<Trim> => {
+      if (!way?.isUnrecorded) records += 1;
+      return { outcome: 'done', first };
+    };
+    const bounds = { entries: 50, bytes: null, ageMs: null, ids: null };
+    const retention = new Retention({ bounds, ...log, clocks: new VoterClocks(), trim, trace: jest.fn() });
+    for (let minute = 0; minute < 30 * 24 * 60; minute += 1) {
+      await retention.look();
+      jest.advanceTimersByTime(60_000);
+    }
+    jest.useRealTimers();
+    expect(Math.abs(records - count)).toBeLessThan(5);
+  },
+);
+
 describe('a quiet log', () => {
   beforeEach(() => jest.useFakeTimers());
   afterEach(() => jest.useRealTimers());
