@@ -27,7 +27,8 @@ const PURE_SYSTEM = [
   'unit/services/node/peers/mutual-tls',
   'unit/shared/storage/inspect',
   'unit/shared/storage/backup/(restore-killed|restore-point|trimmed\\.test|file\\.test)',
-  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/carry-out)',
+  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes))',
+  'unit/shared/storage/disk/(large-log|segments/frame-search)',
   'unit/shared/storage/disk/(checkpoint\\.test|exact-drop|lock/lock-namespaces|snapshots/snapshot\\.test)',
 ];
 /** Integration tests are system tests, except these. */

@@ -121,5 +121,7 @@ export interface Health {
   readonly outdated?: readonly string[];
   /** What corruption has taken from the node, as sentences. */
   readonly losses?: readonly string[];
+  /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
+  readonly scrubbedAt?: string;
   readonly [more: string]: unknown;
 }

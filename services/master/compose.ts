@@ -4,7 +4,7 @@
  */
 
 import type { MeasuredNode, NodeContext } from '#node/role';
-import { NodeFacts } from '#node/state/node-facts';
+import { NodeFacts, scrubOf } from '#node/state/node-facts';
 import { StorageError } from '#storage/log-store';
 import type { MasterSettings } from './config';
 import type { Transfer } from './core/events';
@@ -98,7 +98,7 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
       const said = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
-      return masterHealth({ view, settings, members: members(), ...said }, performance.now());
+      return { ...masterHealth({ view, settings, members: members(), ...said }, performance.now()), ...scrubOf(store) };
     },
     report: () => ({
       ...reporter.read(),

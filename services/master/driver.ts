@@ -10,6 +10,7 @@ import { AmqpError } from '#amqp/error';
 import { type DriverParts, NodeDriver } from '#node/driver';
 import { FetchServer } from '#node/fetch-server';
 import { BATCH_ENTRIES, entriesIn } from '#node/metrics/batches';
+import type { RepairingRole } from '#node/repairer';
 import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
@@ -29,7 +30,17 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
   readonly machine: Pick<MasterMachine, 'httpUrl' | 'hasRoom' | 'step'> & {
     readonly view: Pick<
       MasterView,
-      'canDrain' | 'catchUpSource' | 'commit' | 'head' | 'reign' | 'members' | 'epoch' | 'identity' | 'mayUseReserve'
+      | 'canDrain'
+      | 'catchUpSource'
+      | 'commit'
+      | 'head'
+      | 'reign'
+      | 'members'
+      | 'epoch'
+      | 'identity'
+      | 'mayUseReserve'
+      | 'outline'
+      | 'first'
     >;
   };
   readonly broker: MasterBroker;
@@ -108,7 +119,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   /** @param mayBeOvertaken as in the event */
   receive(message: WireMessage, replyTo: string | null, mayBeOvertaken = false): void {
     if (message.type === 'ack') this.persistence.recordAck(message.node, performance.now());
-    if (!this.takeSnapshotMessage(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
+    if (!this.takeBesideCore(message, replyTo)) this.dispatch({ type: 'wire', message, replyTo, mayBeOvertaken });
   }
 
   protected override get sender(): Sender {
@@ -120,6 +131,15 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     const source = this.parts.machine.view.catchUpSource;
     if (source === null || source.last.log === null) return null;
     return { log: source.last.log, epoch: source.last.epoch, lastSeq: source.lastSeq };
+  }
+
+  protected override repairingRole(): RepairingRole {
+    const { settings, machine, broker } = this.parts;
+    const { view } = machine;
+    return {
+      facts: () => ({ node: settings.nodeId, sender: this.sender, outline: view.outline, first: view.first }),
+      ask: (_, message) => broker.sendControl(message),
+    };
   }
 
   protected override sendSnapshot(to: string | null, message: WireMessage): void {

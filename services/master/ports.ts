@@ -141,6 +141,8 @@ export interface MasterHealth {
   readonly warning?: string;
   /** What corruption has taken from this node, as sentences; left out: nothing. */
   readonly losses?: readonly string[];
+  /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
+  readonly scrubbedAt?: string;
 }
 
 /** The master, as the HTTP edge uses it. */

@@ -20,7 +20,8 @@ import type { Promised } from '#protocol/promised';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
 import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
-import { isDamage, isPassing } from '#storage/storage-fault';
+import { isDamage, isPassing, isRepairing } from '#storage/storage-fault';
+import { Repairer, type RepairingRole } from './repairer';
 import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
@@ -77,6 +78,7 @@ export interface StepObserver<Event, Effect> {
 /** The parts of a driver. */
 export interface DriverParts<Event, Effect> {
   readonly machine: Machine<Event, Effect>;
+  readonly settings: { readonly nodeId: string };
   readonly store: LogStore;
   /** The backups that are made of the store. */
   readonly backups: Pick<BackupSource, 'isReading'>;
@@ -101,6 +103,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly loop: MachineDriver<Event | SharedEvent, Effect>;
   private readonly promises: PromiseKeeper;
   private readonly snapshots: SnapshotExchange;
+  private readonly repairer: Repairer;
   private ticker: NodeJS.Timeout | null = null;
   private tender: NodeJS.Timeout | undefined;
 
@@ -118,7 +121,14 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       logger,
       sender: () => this.sender,
       send: (to, message) => this.sendSnapshot(to, message),
-      taken: (outline) => this.dispatch({ type: 'snapshotTaken', outline }),
+      taken: (outline) => this.repairer.takeSnapshot(outline) || this.dispatch({ type: 'snapshotTaken', outline }),
+    });
+    this.repairer = new Repairer({
+      ...parts,
+      role: this.repairingRole(),
+      snapshots: this.snapshots,
+      drop: (effect) => this.drop(effect),
+      run: (work) => this.run(work),
     });
   }
 
@@ -127,6 +137,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
     this.parts.broker.start();
     this.ticker = setInterval(() => {
       this.snapshots.tick(performance.now());
+      this.repairer.tick();
       this.parts.machine.hasRoom = this.parts.store.shortage === null;
       this.tick();
     }, TICK_MS);
@@ -156,9 +167,12 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   /** Sends a part of a snapshot, or asks for one. `to`: null for the master. */
   protected abstract sendSnapshot(to: string | null, message: WireMessage): void;
 
-  /** Takes a message between the edges of two nodes. @returns false for one that the machine takes */
-  protected takeSnapshotMessage(message: WireMessage, replyTo: string | null): boolean {
-    if (message.type !== 'copy' && message.type !== 'copied') return false;
+  /** Called by the constructor, before the role's own fields are set. */
+  protected abstract repairingRole(): RepairingRole;
+
+  /** Takes a message of a snapshot or a repair. @returns false for one that the machine takes */
+  protected takeBesideCore(message: WireMessage, replyTo: string | null): boolean {
+    if (message.type !== 'copy' && message.type !== 'copied') return this.repairer.receive(message, replyTo);
     this.run(this.snapshots.receive(() => performance.now(), message, replyTo));
     return true;
   }
@@ -204,8 +218,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   }
 
   /**
-   * Work on the store that has no answer but success: repeated while the disk is full or no file
-   * descriptor is free.
+   * Work on the store that has no answer but success: repeated while the disk is full, no file
+   * descriptor is free, or records that it needs are being repaired.
    */
   protected async untilRoom<T>(work: () => Promise<T>): Promise<T> {
     for (;;) {
@@ -213,7 +227,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
         return await work();
       } catch (error) {
         if (!isPassing(error)) throw error;
-        logEvent(this.parts.logger, 'warn', 'disk.waiting', { err: error });
+        if (!isRepairing(error)) logEvent(this.parts.logger, 'warn', 'disk.waiting', { err: error });
       }
       await new Promise((resolve) => setTimeout(resolve, STORE_RETRY_MS));
     }

@@ -1,7 +1,7 @@
 /**
  * Answers fetches from the store, one at a time for each node. A fetch that comes meanwhile is
- * dropped, and the protocol repeats it. If a record is damaged, the role restarts, which repairs
- * the store. After any other fault of the store the fetch gets no answer.
+ * dropped, and the protocol repeats it. The answer ends before a hole, so that it may be empty.
+ * Other damage restarts the role, which repairs the store. After any other fault of the store the fetch gets no answer.
  */
 
 import type { Logger } from 'pino';
@@ -9,6 +9,7 @@ import { logEvent } from '#process/logger';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
 import type { LogRecord } from '#protocol/record';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
+import { isRepairing } from '#storage/storage-fault';
 
 /** The records `header.prevIndex` + 1 … `lastIndex`, at most one batch of `limit` records. */
 interface Fetch {
@@ -53,6 +54,9 @@ export class FetchServer {
   async read({ header, lastIndex, limit }: Fetch): Promise<readonly LogRecord[]> {
     if (lastIndex <= header.prevIndex) return [];
     const limits = { to: lastIndex, maxBytes: BATCH_BYTES_MAX, maxRecords: limit };
-    return this.parts.store.read(header.prevIndex + 1, limits);
+    return this.parts.store.read(header.prevIndex + 1, limits).catch((error: unknown) => {
+      if (isRepairing(error)) return [];
+      throw error;
+    });
   }
 }

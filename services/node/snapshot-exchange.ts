@@ -12,6 +12,8 @@ import { type LogStore, StorageError } from '#storage/log-store';
 
 /** Time after which a piece is asked for again. */
 const RETRY_MS = 1_000;
+/** Without a piece for this long, a repair may ask another node. */
+const STALLED_MS = 5_000;
 
 interface SnapshotExchangeParts {
   readonly store: Pick<LogStore, 'readSnapshot' | 'takeSnapshot'>;
@@ -32,20 +34,28 @@ export class SnapshotExchange {
     readonly baseIndex: number;
     offset: number;
     askAt: number;
+    heardAt: number;
   } | null = null;
   /**
    * A piece is being kept, which for the last one means that the whole file is checked. Another
    * snapshot, which may have been named meanwhile, would be written over it.
    */
   private isKeeping = false;
+  /** The queues whose question is being answered. A repeated one would get the same piece twice. */
+  private readonly answering = new Set<string>();
 
   constructor(private readonly parts: SnapshotExchangeParts) {}
 
   /** Takes the snapshot of this base, unless it is under way. */
   take(now: number, { to, baseIndex }: { readonly to: string | null; readonly baseIndex: number }): void {
     if (this.taking?.baseIndex === baseIndex && this.taking.to === to) return;
-    this.taking = { to, baseIndex, offset: 0, askAt: now };
+    this.taking = { to, baseIndex, offset: 0, askAt: now, heardAt: now };
     this.tick(now);
+  }
+
+  /** Whether a snapshot is arriving. */
+  isBusy(now: number): boolean {
+    return this.isKeeping || (this.taking !== null && now - this.taking.heardAt < STALLED_MS);
   }
 
   tick(now: number): void {
@@ -70,8 +80,9 @@ export class SnapshotExchange {
 
   private async answer({ log, baseIndex, offset }: MessageOf<'copy'>, to: string): Promise<void> {
     const { store, sender, send } = this.parts;
-    if (isForeign(log, sender().log)) return;
-    const piece = await store.readSnapshot(baseIndex, offset);
+    if (isForeign(log, sender().log) || this.answering.has(to)) return;
+    this.answering.add(to);
+    const piece = await store.readSnapshot(baseIndex, offset).finally(() => this.answering.delete(to));
     if (piece === null) return;
     const { size, crc, bytes } = piece;
     send(to, { type: 'copied', ...sender(), baseIndex, offset, size, crc, bytes: base64Of(bytes) });
@@ -86,6 +97,7 @@ export class SnapshotExchange {
       const { next, outline } = await this.parts.store.takeSnapshot({ ...piece, bytes: Buffer.from(text, 'base64') });
       taking.offset = next;
       taking.askAt = now();
+      taking.heardAt = now();
       if (outline === null) return;
       // If the core refuses it, it asks for another one.
       this.taking = null;

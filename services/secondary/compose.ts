@@ -9,7 +9,7 @@ import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import { controlOptionsOf } from '#node/control/control-link';
 import { ReplicationLog } from '#node/replication-log';
 import type { MeasuredNode, NodeContext } from '#node/role';
-import { NodeFacts } from '#node/state/node-facts';
+import { NodeFacts, scrubOf } from '#node/state/node-facts';
 import { logEvent } from '#process/logger';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
 import { isInMemory } from '#protocol/store-kind';
@@ -93,7 +93,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     const { warnings } = broker;
     const edge = { broker: broker.status(), warnings, now: performance.now() };
     const body = secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
-    return isUnfit() ? { ...body, lagging: true as const } : body;
+    return { ...body, ...scrubOf(context.store), ...(isUnfit() && { lagging: true as const }) };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);

@@ -7,6 +7,7 @@ import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 import { type DriverParts, NodeDriver } from '#node/driver';
 import { FetchServer } from '#node/fetch-server';
 import { BATCH_ENTRIES, entriesIn } from '#node/metrics/batches';
+import type { RepairingRole } from '#node/repairer';
 import { Distribution } from '#process/distribution';
 import { logEvent } from '#process/logger';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
@@ -57,7 +58,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
 
   /** From the control queue. Answers to fetches are batches, and suffer the faults of batches. */
   receiveControl(message: WireMessage, replyTo: string | null): void {
-    if (this.takeSnapshotMessage(message, replyTo)) return undefined;
+    if (this.takeBesideCore(message, replyTo)) return undefined;
     const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
@@ -97,6 +98,19 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const { identity: log, epoch, head: lastSeq, status } = view;
     const isFollowing = ['ok', 'catching-up', 'joining'].includes(status) && view.leaderAt(performance.now()) !== null;
     return isFollowing && log !== null ? { log, epoch, lastSeq } : null;
+  }
+
+  /** A master with a fixed role hears no broadcast. */
+  protected override repairingRole(): RepairingRole {
+    const { settings, machine, broker } = this.parts;
+    const { view } = machine;
+    return {
+      facts: () => ({ node: settings.nodeId, sender: view.sender, outline: view.outline, first: view.first }),
+      ask: (node, message) =>
+        view.leaderAt(performance.now())?.node === node
+          ? broker.sendTo(view.masterQueue, message)
+          : broker.broadcast(message),
+    };
   }
 
   protected override sendSnapshot(to: string | null, message: WireMessage): void {

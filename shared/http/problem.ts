@@ -4,6 +4,7 @@
  */
 import type { Context } from 'koa';
 import { StorageError } from '#storage/log-store';
+import { isRepairing } from '#storage/storage-fault';
 import { PROBLEM_KINDS, type ProblemKind } from './problem-kinds';
 import { answerText } from './text-answer';
 
@@ -71,6 +72,8 @@ export class ProblemError extends Error {
  */
 export function problemOf(error: unknown): Problem | null {
   if (error instanceof ProblemError) return error.problem;
+  if (isRepairing(error))
+    return { kind: PROBLEM_KINDS.notReady, detail: error.message, headers: { 'Retry-After': '1' } };
   if (error instanceof StorageError)
     return { kind: error.code === 'lost' ? PROBLEM_KINDS.lost : PROBLEM_KINDS.storage, detail: error.message };
   const { status, message } = httpErrorOf(error);

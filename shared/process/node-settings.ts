@@ -151,6 +151,8 @@ export interface NodeSettings {
   readonly store: { readonly kind: StoreKind; readonly directory: string };
   /** Free bytes of the log's disk below which no entry is taken; 0 for no such bound. */
   readonly diskFreeBytesMin: number;
+  /** 0: no scrub. */
+  readonly scrubBytesPerSecond: number;
   readonly heartbeatIntervalMs: number;
   readonly gapTimeoutMs: number;
   readonly watchedConsumers: readonly WatchedConsumer[];
@@ -204,6 +206,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     LOG_STORE: wordField(STORE_KINDS, 'disk'),
     DATA_DIR: pathField(),
     DISK_FREE_MIN: wholeNumberField({ unit: 'bytes', min: 0, max: Number.MAX_SAFE_INTEGER, fallback: GIBIBYTE / 4 }),
+    SCRUB_BYTES: wholeNumberField({ unit: 'bytes', min: 0, max: Number.MAX_SAFE_INTEGER, fallback: GIBIBYTE / 256 }),
     HEARTBEAT_INTERVAL_MS: wholeNumberField({ unit: 'ms', min: TICK_MS, max: DURATION_MS_MAX, fallback: HEARTBEAT_MS }),
     GAP_TIMEOUT_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: 200 }),
     WATCHED_CONSUMERS: consumersField(),
@@ -281,6 +284,7 @@ export function nodeSettings(
     promotable: values.PROMOTABLE,
     store: Object.freeze({ kind: values.LOG_STORE, directory: values.DATA_DIR }),
     diskFreeBytesMin: values.DISK_FREE_MIN,
+    scrubBytesPerSecond: values.SCRUB_BYTES,
     heartbeatIntervalMs: values.HEARTBEAT_INTERVAL_MS,
     gapTimeoutMs: values.GAP_TIMEOUT_MS,
     watchedConsumers: Object.freeze(values.WATCHED_CONSUMERS.map(watchedConsumer)),

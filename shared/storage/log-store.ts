@@ -9,9 +9,10 @@
 
 import type { Distribution } from '#process/distribution';
 import { EXIT } from '#process/exit-codes';
-import type { EntryContent } from '#protocol/entry';
+import type { EntryContent, NewEntry } from '#protocol/entry';
 import type { Identity } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
+import type { Damage } from '#protocol/log/repair';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StoreKind } from '#protocol/store-kind';
@@ -116,6 +117,10 @@ export interface LogStore extends StreamLookups {
   readonly shortage: Shortage | null;
   /** What corruption has taken from this store and no repair has brought back, as sentences for the operator. */
   readonly losses: readonly string[];
+  /** What a repair has to fetch from other nodes. Operations that need it fail with `repairing`. */
+  readonly damage: Damage;
+  /** When the last complete scrub since the open ended, in milliseconds since 1970; null: none has. */
+  readonly scrubbedAt: number | null;
   /** Highest index that is durable here. */
   readonly durableIndex: number;
   /** Last record that was dropped from the beginning of the log: reads begin after it. 0 for none. */
@@ -158,9 +163,17 @@ export interface LogStore extends StreamLookups {
   savePromise(promised: Promised): Promise<void>;
 
   /**
-   * Makes the next open give this store a new id. It keeps its records. Resolves when the request is durable.
+   * Makes the next open give this store a new id. It keeps its intact records. Resolves when the request is
+   * durable.
+   * @param damage the reason, as a sentence; left out: it has lost acknowledged records
    */
-  renew(): Promise<void>;
+  renew(damage?: string): Promise<void>;
+
+  /**
+   * Takes consecutive records from another node for the hole that needs the first of them. Once they are
+   * complete and match the checksums, they replace the damaged bytes. Rejects with a `StorageError`.
+   */
+  patch(records: readonly LogRecord[]): Promise<void>;
 
   /** Removes the permission to begin a log, durably; without one it only resolves. */
   consumePermission(): Promise<void>;
@@ -237,6 +250,12 @@ export interface LogStore extends StreamLookups {
   lookUp<T>(find: () => T): Promise<T>;
 
   /**
+   * Reads the index blocks that the lookups of these ids and streams will need. Null when they need none.
+   * Never rejects: the lookups report what fails.
+   */
+  prefetch(entries: readonly Pick<Partial<NewEntry>, 'id' | 'stream'>[]): Promise<void> | null;
+
+  /**
    * Whether the entry with this id has this text, by a hash of it that outlives the entry. Null when
    * it cannot be told: the id was generated, or there is no such entry. Throws as `seqOfId`.
    */
@@ -249,8 +268,8 @@ export interface LogStore extends StreamLookups {
   checksumAt(index: number): Promise<number>;
 
   /**
-   * A piece of the snapshot of this store's base; null when `baseIndex` is not its base, or has just
-   * been replaced. Rejects with a `StorageError`.
+   * A piece of the snapshot of the records up to `baseIndex`; null when that is below this store's base,
+   * or above what it has trimmed. It writes no file. Rejects with a `StorageError`.
    */
   readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null>;
 
@@ -266,6 +285,13 @@ export interface LogStore extends StreamLookups {
    * the same store id and promise. Resolves when the request is durable.
    */
   installSnapshot(): Promise<void>;
+
+  /**
+   * Makes the next open take its base and its indexes from the snapshot that was taken, and keep the
+   * records after it. Resolves with false, and changes nothing, unless the snapshot is of committed
+   * records of this log, from its base on. Rejects with a `StorageError`.
+   */
+  installIndexes(): Promise<boolean>;
 
   /**
    * Resolves when the ids of appended entries are out of memory, or few. A caller that appends without a
@@ -294,6 +320,7 @@ export class TrimmedError extends Error {
  *   `failed`: a file operation failed.
  * - `locked`: another process has the folder. `closed`: this store is closed.
  * - `damaged`: a file does not match its checksums. `rolled-back`: the log ends below its commit.
+ * - `repairing`: the answer depends on damaged data that is being fetched from another node.
  * - `lost`: the answer depends on index entries of trimmed records that corruption has destroyed.
  * - `unknown-format`: a later version wrote the store. `unfinished`: a restore into the folder was
  *   interrupted.
@@ -303,6 +330,7 @@ type StorageErrorCode =
   | 'failed'
   | 'locked'
   | 'damaged'
+  | 'repairing'
   | 'lost'
   | 'rolled-back'
   | 'unknown-format'

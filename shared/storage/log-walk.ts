@@ -93,7 +93,8 @@ export class LogWalk {
     this.storeId = storeId;
     this.running = base.running;
     this.outline.restore(base.outline);
-    for (const { index, control } of base.outline.controls) this.takeControl(control, index);
+    for (const { index, control } of base.outline.controls)
+      if (control.control !== undefined) this.takeControl(control, index);
   }
 
   async run(names: readonly string[]): Promise<Walked> {

@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import type { EntryContent } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
+import { NO_DAMAGE } from '#protocol/log/repair';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
@@ -57,6 +58,8 @@ export class MemoryLogStore implements LogStore {
   readonly mayBegin = false;
   readonly shortage = null;
   readonly losses = [];
+  readonly damage = NO_DAMAGE;
+  readonly scrubbedAt = null;
   readonly syncs = null;
   readonly dropPoints = [];
   promised: Promised;
@@ -157,6 +160,11 @@ export class MemoryLogStore implements LogStore {
     this.isRenewalAsked = true;
   }
 
+  /** Memory has no holes. */
+  async patch(): Promise<void> {
+    this.checkOpen();
+  }
+
   async consumePermission(): Promise<void> {
     this.checkOpen();
   }
@@ -225,6 +233,10 @@ export class MemoryLogStore implements LogStore {
     return find();
   }
 
+  prefetch(): null {
+    return null;
+  }
+
   async readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
     return joinEntries(await this.read(from, limits), separator);
   }
@@ -282,6 +294,10 @@ export class MemoryLogStore implements LogStore {
 
   installSnapshot(): Promise<void> {
     return this.takeSnapshot().then(() => undefined);
+  }
+
+  installIndexes(): Promise<boolean> {
+    return this.takeSnapshot().then(() => false);
   }
 
   async checksumAt(index: number): Promise<number> {

@@ -13,6 +13,7 @@ import { errorCode, nodeFileSystem } from './disk/file-system';
 import type { KeptLock } from './disk/lock/kept-lock';
 import { type LockOptions, takeStoreLock } from './disk/lock/lock';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
+import type { RepairReport } from './disk/repair/patch';
 import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/room';
 import type { SalvageReason } from './disk/salvage';
 import type { RecoveryProgress } from './disk/segments/recovery';
@@ -41,10 +42,13 @@ interface LogStoreOptions {
   readonly isRestore?: boolean;
   /** Called between chunks while a long log is verified. */
   readonly onProgress?: (progress: RecoveryProgress) => void;
-  /** Called when the part of the log that a checkpoint covered has been verified. */
+  /** Rate of the scrub. Left out or 0: there is none. */
+  readonly scrubBytesPerSecond?: number;
+  /** Called when the first pass of the scrub is complete. */
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
-  /** Called when that part is damaged or cannot be read, and when a merge or a snapshot meets corruption. */
+  /** Called when the scrub cannot read a file, and when background work meets corruption that needs a reopen. */
   readonly onDamage?: (error: unknown) => void;
+  readonly onRepair?: RepairReport;
   /** Free bytes of the disk below which no entry is taken; 0 for no such bound. Left out: no ballast either. */
   readonly freeBytesMin?: number;
   /** Called when a shortage of room begins, and with null when it ends. */
@@ -59,7 +63,7 @@ interface LogStoreOptions {
   readonly cacheBytes?: number;
   /** Growth of the log after which a checkpoint is written; for tests. */
   readonly checkpointBytes?: number;
-  /** How long after the start the verification begins; for tests. */
+  /** How long after the start the scrub begins; for tests. */
   readonly verifyAfterMs?: number;
 }
 
@@ -114,14 +118,10 @@ const CACHE_BYTES = 2 * 1024 * 1024;
  */
 const CHECKPOINT_BYTES = SEGMENT_BYTES / 2;
 
-/**
- * The verification after a start begins when the node has had time to join the others, and takes a
- * tenth of a core at most: some 50 MB/s.
- */
-const VERIFY_AFTER_MS = 2_000;
-const VERIFY_SHARE = 10;
-/** A verification for which no descriptor was free is tried again after this time. */
-const VERIFY_RETRY_MS = 10_000;
+/** The scrub begins when the node has had time to join the others. */
+const SCRUB_AFTER_MS = 2_000;
+/** Between two passes, and after one that found no free descriptor. */
+const SCRUB_PAUSE_MS = 10_000;
 
 const REPLACED_BECAUSE = {
   damaged: 'store.damaged',
@@ -201,12 +201,14 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       checkpointBytes: options.checkpointBytes ?? CHECKPOINT_BYTES,
       onProgress: options.onProgress ?? (() => undefined),
       onDamage: options.onDamage,
+      onRepair: options.onRepair,
       room,
       lock,
       now: Date.now(),
     });
     const { store, segments, tornBytes, unreadBytes } = opened;
-    if (unreadBytes > 0) void verify(store, unreadBytes, options);
+    const { scrubBytesPerSecond = 0 } = options;
+    if (scrubBytesPerSecond > 0) void keepScrubbing(store, scrubBytesPerSecond, options);
     const { takenFrom: lockTakenFrom } = lock;
     const records = store.opened.lastIndex;
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
@@ -217,21 +219,23 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   }
 }
 
-/** Verifies in the background what the open has not read. Never rejects. */
-async function verify(store: DiskLogStore, bytes: number, options: LogStoreOptions): Promise<void> {
-  await idle(options.verifyAfterMs ?? VERIFY_AFTER_MS);
-  const start = performance.now();
-  let chunkStart = start;
-  const pause = async () => {
-    await idle((VERIFY_SHARE - 1) * (performance.now() - chunkStart));
-    chunkStart = performance.now();
-  };
-  try {
-    if (await store.verify(pause)) options.onVerified?.({ bytes, elapsedMs: Math.round(performance.now() - start) });
-  } catch (error) {
-    if (!isPassing(error)) return options.onDamage?.(error);
-    await idle(VERIFY_RETRY_MS);
-    return verify(store, bytes, options);
+/** Scrubs the store until it is closed, or has to be. Never rejects. */
+async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: LogStoreOptions): Promise<void> {
+  await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS);
+  for (;;) {
+    const [start, isFirst] = [performance.now(), store.scrubbedAt === null];
+    let bytes = 0;
+    const pause = (more: number): Promise<void> => {
+      bytes += more;
+      return idle((1_000 * more) / bytesPerSecond);
+    };
+    try {
+      if (!(await store.verify(pause))) return;
+      if (isFirst) options.onVerified?.({ bytes, elapsedMs: Math.round(performance.now() - start) });
+    } catch (error) {
+      if (!isPassing(error)) return options.onDamage?.(error);
+    }
+    await idle(SCRUB_PAUSE_MS);
   }
 }
 

@@ -33,7 +33,8 @@ export function takeRecords(outline: LogOutline, records: readonly LogRecord[]):
   return kinds;
 }
 
-function kindOf({ id, seq }: LogRecord, reign: string): number {
+/** @param reign that wrote the record */
+export function kindOf({ id, seq }: LogRecord, reign: string): number {
   if (id === null) return FrameKind.control;
   // The reign of an epoch without its control record is not known: all ids of its entries are
   // indexed.

@@ -81,6 +81,15 @@ export function lostFault(what: string): StorageError {
   return new StorageError(what, { code: 'lost', fatal: false });
 }
 
+/** A `StorageError` `repairing`: the operation can succeed after a repair, or on another node. */
+export function repairingFault(what: string): StorageError {
+  return new StorageError(`${what}; this node is repairing it`, { code: 'repairing', fatal: false });
+}
+
+export function isRepairing(fault: unknown): fault is StorageError {
+  return fault instanceof StorageError && fault.code === 'repairing';
+}
+
 export function isLost(fault: unknown): fault is StorageError {
   return fault instanceof StorageError && fault.code === 'lost';
 }

@@ -28,7 +28,7 @@ export async function download(url: string, since: string | undefined, context: 
 }
 
 /**
- * The header of a backup that holds every record committed so far, from the master.
+ * The header of a backup that ends with the last committed record, from the master.
  * @param since where an increment begins, which needs no snapshot
  * @throws RlogError without a master that a quorum confirms
  */
@@ -42,13 +42,13 @@ export async function committedHeader(context: Context, retryMs: number, since?:
   };
   // This read also waits until appends that were acknowledged with w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
-  return headerFor({ linearizable: true }).catch((error: unknown) => {
-    // An older master lacks the parameter; the read has just confirmed its leadership.
-    if (error instanceof RefusedError && error.kind === 'invalid-request') return headerFor({});
-    if (error instanceof RefusedError && error.kind === 'lost' && since !== undefined)
-      return headerFor({ linearizable: true, since });
-    throw error;
-  });
+  const orElse = (kind: string, query: NonNullable<Ask['query']>) => (error: unknown) =>
+    error instanceof RefusedError && error.kind === kind ? headerFor(query) : Promise.reject(error);
+  // A master up to 0.4.0 has to begin a full backup. One without `linearizable` was confirmed by the read.
+  return headerFor({ linearizable: true, since: 'commit' })
+    .catch(orElse('invalid-request', { linearizable: true }))
+    .catch(orElse('invalid-request', {}))
+    .catch(orElse('lost', { linearizable: true, since }));
 }
 
 /** The last seq that a node knows to be committed; 0 if it does not answer. */

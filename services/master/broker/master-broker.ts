@@ -25,7 +25,7 @@ import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '
 import type { PromotableLink } from '#node/control/promotable-link';
 import { SharedHomes } from '#node/control/shared-homes';
 import type { RetryPolicy } from '#protocol/retry-policy';
-import type { ControlMessage, EntriesMessage, WireMessage } from '#protocol/wire/messages';
+import type { Broadcast, EntriesMessage, WireMessage } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
 import { EntriesPublisher } from './publisher';
 import { QueueRenewal } from './renewal';
@@ -222,7 +222,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
    * `controlExpiresMs`.
    * @returns false when it was dropped; the protocol repeats it
    */
-  sendControl(message: ControlMessage): boolean {
+  sendControl(message: Broadcast): boolean {
     const { topology, controlExpiresMs, control } = this.options;
     if (control !== undefined) return control.broadcast(message);
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, controlExpiresMs);

@@ -122,21 +122,27 @@ export class AppendRequests {
     const submit = () => this.submit(this.events.appendOf(entries, request), request.timeoutMs, client);
     const cost = costOf(entries);
     const largest = this.unknownSize(entries, cost);
-    if (largest === 0) return this.inTurn(submit, cost);
-    return this.options.limit.learn(largest).then(() => this.inTurn(submit, cost));
+    const prefetch = () => this.options.lookups.prefetch(entries, request.checks);
+    if (largest === 0) return this.inTurn(submit, prefetch, cost);
+    return this.options.limit.learn(largest).then(() => this.inTurn(submit, prefetch, cost));
   }
 
-  private inTurn(submit: () => Promise<Outcome>, cost: number): Promise<Outcome> {
-    if (this.queue.hasRoom) {
-      this.queue.spend(cost);
+  private inTurn(submit: () => Promise<Outcome>, prefetch: () => Promise<void> | null, cost: number): Promise<Outcome> {
+    const { queue } = this;
+    const { hasRoom } = queue;
+    // Behind a wait for the disk, the blocks of all requests are read side by side.
+    const fetching = hasRoom || queue.isWaiting ? prefetch() : null;
+    if (hasRoom && fetching === null) {
+      queue.spend(cost);
       return submit();
     }
-    return new Promise((resolve) =>
-      this.queue.push(() => {
+    return new Promise((resolve) => {
+      const task = (): number => {
         resolve(submit());
         return cost;
-      }),
-    );
+      };
+      queue.run(() => queue.after(fetching ?? prefetch(), task));
+    });
   }
 
   /**

@@ -17,7 +17,7 @@ export interface LineRequestParts {
   readonly events: AppendEvents;
   readonly waiting: WaitingRequests;
   readonly queue: TurnQueue;
-  readonly lookups: Pick<StoreLookups, 'failure'>;
+  readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
   /** Null: nobody traces the appends. */
   readonly tracing: Pick<MasterTracing, 'begin'> | null;
 }
@@ -40,6 +40,11 @@ export class LineRequest {
 
   /** Submits the sections of one turn, and queues the rest. Returns their cost. */
   takeTurn(): number {
+    const { queue, lookups } = this.parts;
+    return queue.after(lookups.prefetch(...this.feed.upcoming), () => this.submitTurn());
+  }
+
+  private submitTurn(): number {
     const { feed, client } = this;
     const { events, queue } = this.parts;
     const spent = feed.takeTurn((section) => this.submit(section));

@@ -1,6 +1,7 @@
 /** Divides the sections of a request with `atomic=false` among events and turns of the event loop. */
 
-import type { LineListener, Refused, RequestOrder, Section } from '../core/append';
+import type { NewEntry } from '#protocol/entry';
+import type { Check, LineListener, Refused, RequestOrder, Section } from '../core/append';
 import { costOf, TURN_COST_MAX } from './turn-queue';
 
 /**
@@ -49,6 +50,15 @@ export class SectionFeed {
 
   get isDone(): boolean {
     return this.left.length === 0;
+  }
+
+  /** The entries and checks of the sections that the next turn submits. */
+  get upcoming(): [readonly NewEntry[], readonly Check[]] {
+    let [start, cost] = [this.left.length, 0];
+    while (start > 0 && cost < TURN_COST_MAX) cost += costOf((this.left[--start] as Section).entries);
+    const sections = this.left.slice(start).reverse();
+    const entries = ([] as NewEntry[]).concat(...sections.map((section) => section.entries));
+    return [entries, sections.flatMap(({ checks = [] }) => checks)];
   }
 
   /**

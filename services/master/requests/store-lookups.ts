@@ -2,13 +2,18 @@
  * Reads the store for the core's decisions (core/admission/): ids and stream heads at once, records
  * later. A failure is a value for the core, and is kept here for the client.
  */
+import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
-import { isLost } from '#storage/storage-fault';
+import { isLost, isRepairing } from '#storage/storage-fault';
 import type { HeadOf } from '../core/admission/conditions';
 import type { HadText, SeqOfId } from '../core/admission/idempotency';
+import type { Check } from '../core/append';
 import { type Refused, refused, type Situation } from '../core/refusals';
 import { RecordBatcher } from './record-batcher';
+
+/** The entries of a turn. Hashing them takes some milliseconds. */
+const PREFETCH_MAX = 4_096;
 
 export class StoreLookups {
   /** Why the store could not be read; whoever is told `unreadable` gets it. */
@@ -43,15 +48,24 @@ export class StoreLookups {
         // The core looks again, and finds that the entry was trimmed.
         if (error instanceof TrimmedError) return [];
         this.recordFailure(error);
+        this.isIdUnknown = true;
         return null;
       },
     );
   }
 
-  /** Null unless the lookup has failed for good. */
+  /** As `LogStore.prefetch`, for the first entries of a request and its checks. */
+  prefetch(entries: readonly NewEntry[], checks: readonly Check[] = []): Promise<void> | null {
+    const isWhole = entries.length <= PREFETCH_MAX && checks.length === 0;
+    return this.store.prefetch(isWhole ? entries : [...entries.slice(0, PREFETCH_MAX), ...checks]);
+  }
+
+  /** Null unless corruption has made the lookup fail, for good or until a repair. */
   refusalOfLoss(situation: Situation): Refused | null {
-    if (!isLost(this.failure)) return null;
-    const refusal = refused('lost', `Nothing was appended: ${this.failure.message}.`, situation);
+    const { failure } = this;
+    const problem = isLost(failure) ? 'lost' : isRepairing(failure) ? 'recovering' : null;
+    if (problem === null) return null;
+    const refusal = refused(problem, `Nothing was appended: ${(failure as StorageError).message}.`, situation);
     return this.isIdUnknown ? { ...refusal, stored: 'unknown' } : refusal;
   }
 

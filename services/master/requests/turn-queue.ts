@@ -1,6 +1,7 @@
 /**
  * Spreads work for the core over turns of the event loop, in order. The queue is normally empty, and
- * a task runs within the call. Once a turn has had its share, tasks wait for the next one.
+ * a task runs within the call. Once a turn has had its share, tasks wait for the next one. They also wait
+ * behind a task whose index blocks are being read.
  */
 import type { NewEntry } from '#protocol/entry';
 
@@ -19,10 +20,28 @@ export class TurnQueue {
   private readonly tasks: Task[] = [];
   private spent = 0;
   private isScheduled = false;
+  private isHeld = false;
 
   /** May work be done now, without a task? The caller then calls `spend`. */
   get hasRoom(): boolean {
-    return this.tasks.length === 0 && this.spent < TURN_COST_MAX;
+    return this.tasks.length === 0 && this.spent < TURN_COST_MAX && !this.isHeld;
+  }
+
+  /** Whether tasks wait for the disk. */
+  get isWaiting(): boolean {
+    return this.isHeld;
+  }
+
+  /** Ends a task with `rest`: at once, or when `ready` has resolved, and no other task before it. */
+  after(ready: Promise<void> | null, rest: Task): number {
+    if (ready === null) return rest();
+    this.isHeld = true;
+    void ready.then(() => {
+      this.isHeld = false;
+      this.spend(rest());
+      this.runTasks();
+    });
+    return 0;
   }
 
   spend(cost: number): void {
@@ -57,6 +76,11 @@ export class TurnQueue {
   private takeTurn(): void {
     this.isScheduled = false;
     this.spent = 0;
-    while (this.spent < TURN_COST_MAX && this.tasks.length > 0) this.spend((this.tasks.shift() as Task)());
+    this.runTasks();
+  }
+
+  private runTasks(): void {
+    while (this.spent < TURN_COST_MAX && this.tasks.length > 0 && !this.isHeld)
+      this.spend((this.tasks.shift() as Task)());
   }
 }

@@ -29,15 +29,20 @@ export const BACKUP_QUERY = z.strictObject({
   ),
   since: once
     .transform((text, context) => {
-      const place = parseSince(text);
+      const place = text === 'commit' ? text : parseSince(text);
       if (place !== null) return place;
-      context.addIssue({ code: 'custom', message: 'must be the position at which a backup ends: index.epoch.reign' });
+      context.addIssue({
+        code: 'custom',
+        message: 'must be the position at which a backup ends, index.epoch.reign, or "commit"',
+      });
       return z.NEVER;
     })
     .meta({ type: 'string' })
     .nullable()
     .default(null)
-    .describe('Only the records after this position, `index.epoch.reign`, at which an earlier backup ends.'),
+    .describe(
+      'Only the records after this position, `index.epoch.reign`, at which an earlier backup ends. With `commit` there are none, and the header names the commit index.',
+    ),
 });
 
 interface BackupParts {

@@ -22,7 +22,7 @@ import { type AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
 import { BrokerEdge, type EdgeEvents, type EdgeOptions } from '#node/broker-edge';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
-import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
+import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 
 export interface ControlOptions extends EdgeOptions {
   /** Milliseconds for which a broadcast or a heartbeat may wait in a queue: a few heartbeat intervals. */
@@ -133,7 +133,7 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
   }
 
   /** Sends a message to every node that is connected. False: dropped, and repeated by the protocol. */
-  broadcast(message: ControlMessage): boolean {
+  broadcast(message: Broadcast): boolean {
     const { topology, expiresMs } = this.options;
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, expiresMs, this.replyTo);
   }

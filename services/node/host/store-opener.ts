@@ -91,6 +91,8 @@ export class StoreOpener {
       },
       onVerified: (facts) => logEvent(user().logger, 'info', 'log.verified', facts),
       onDamage: (error) => user().onDamage(error),
+      onRepair: (event, facts) => logEvent(user().logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
+      scrubBytesPerSecond: settings.scrubBytesPerSecond,
       freeBytesMin: settings.diskFreeBytesMin,
       onShortage: (shortage) =>
         shortage === null

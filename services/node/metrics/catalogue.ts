@@ -129,6 +129,11 @@ export const METRICS = {
   },
   rlog_store_bytes: { type: 'gauge', help: 'Bytes of the log of this node.' },
   rlog_store_full: { type: 'gauge', help: '1 while the disk is full, or below DISK_FREE_MIN.' },
+  rlog_store_scrub_timestamp_seconds: {
+    type: 'gauge',
+    help: 'Unix time at which the last complete scrub ended. 0 until the first one after a start.',
+  },
+  rlog_store_losses: { type: 'gauge', help: 'Number of the "losses" in /health: corruption that is not repaired yet.' },
   rlog_store_free_bytes: { type: 'gauge', help: 'Free bytes of the disk with the log.' },
   rlog_store_free_min_bytes: {
     type: 'gauge',
@@ -172,7 +177,8 @@ type SharedMetric =
   | 'rlog_http_requests_total'
   | 'rlog_build_info'
   | `rlog_consumer_lag_${'entries' | 'seconds'}`
-  | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`;
+  | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`
+  | `rlog_store_${'scrub_timestamp_seconds' | 'losses'}`;
 
 /** The readings that a role gives. */
 export type RoleReadings = Omit<Readings, SharedMetric>;

@@ -33,7 +33,7 @@ interface Sample {
 /** The node in its present role. */
 interface Source {
   readonly settings: Pick<NodeSettings, 'store' | 'diskFreeBytesMin'>;
-  readonly store: Pick<LogStore, 'kind' | 'bytes' | 'shortage' | 'syncs'>;
+  readonly store: Pick<LogStore, 'scrubbedAt' | 'losses' | 'kind' | 'bytes' | 'shortage' | 'syncs'>;
   readonly node: { readonly reader: LogReader; readings(): Promise<RoleReadings> };
 }
 
@@ -92,6 +92,8 @@ export class MetricsPage {
       rlog_store_free_bytes: isOnDisk ? await knownFreeBytes(settings.store.directory) : null,
       rlog_store_free_min_bytes: isOnDisk ? settings.diskFreeBytesMin : null,
       rlog_store_full: isOnDisk ? Number(store.shortage !== null) : null,
+      rlog_store_scrub_timestamp_seconds: isOnDisk ? (store.scrubbedAt ?? 0) / 1000 : null,
+      rlog_store_losses: isOnDisk ? store.losses.length : null,
       rlog_store_sync_duration_seconds: store.syncs,
       rlog_http_requests_total: this.requests.series,
       rlog_build_info: [{ labels: { version: VERSION }, value: 1 }],

@@ -58,3 +58,8 @@ export function managementOf({
   const { origin, pathname } = new URL(url);
   return { url: origin + pathname.replace(/\/$/, ''), vhost: decode(new URL(amqpUrl).pathname.slice(1)) || '/' };
 }
+
+/** The member `scrubbedAt` of `/health`. */
+export function scrubOf({ scrubbedAt }: Pick<LogStore, 'scrubbedAt'>): { readonly scrubbedAt?: string } {
+  return scrubbedAt === null ? {} : { scrubbedAt: new Date(scrubbedAt).toISOString() };
+}

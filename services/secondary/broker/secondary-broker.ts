@@ -13,7 +13,7 @@ import { readWire, replyToOf } from '#amqp/wire';
 import type { EdgeEvents, EdgeStatus } from '#node/broker-edge';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
 import { ControlLink, type ControlOptions } from '#node/control/control-link';
-import { type ControlMessage, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
+import { type Broadcast, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryTracing } from '../tracing';
 import { AnswerQueue } from './answer-queue';
 
@@ -135,7 +135,7 @@ export class SecondaryBroker {
   }
 
   /** To every node that is connected. False: dropped, and repeated by the protocol. */
-  broadcast(message: ControlMessage): boolean {
+  broadcast(message: Broadcast): boolean {
     return this.control.broadcast(message);
   }
 

@@ -6,6 +6,7 @@ import type { Identity } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { includesVoter } from '#protocol/voters';
+import type { Sender } from '#protocol/wire/messages';
 import type { Counters } from './counters';
 import type { ForeignMaster } from './identity/foreign-watch';
 import type { SecondaryParts } from './parts';
@@ -109,6 +110,16 @@ export class SecondaryView {
   /** The epoch followed (Raft: currentTerm); 0: none yet. */
   get epoch(): number {
     return this.parts.ballot.epoch;
+  }
+
+  /** The epoch that this node follows, as its messages name it. */
+  get sender(): Sender {
+    return this.parts.ballot.id;
+  }
+
+  /** The queue in which the master takes messages; null: the one under the lock's name. */
+  get masterQueue(): string | null {
+    return this.parts.master.queue;
   }
 
   /** The master's head as last announced, never below `applied`. */

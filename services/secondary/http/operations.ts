@@ -72,6 +72,7 @@ const HEALTH = z
       .exactOptional()
       .describe('Progress while it catches up.'),
     losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
+    scrubbedAt: z.string().exactOptional().describe('When the last complete scrub of the store ended, in ISO 8601.'),
     warning: z.string().exactOptional(),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<SecondaryHealth>;

@@ -70,6 +70,8 @@ export interface SecondaryHealth {
   readonly warning?: string;
   /** What corruption has taken from this node, as sentences; left out: nothing. */
   readonly losses?: readonly string[];
+  /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
+  readonly scrubbedAt?: string;
 }
 
 export interface SecondaryPort {

@@ -100,6 +100,10 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   LOG_STORE: { does: '`disk`, or `memory`: lost with the process.' },
   DATA_DIR: { does: 'Folder of the log.', unset: '`./data/<NODE_ID>`' },
   DISK_FREE_MIN: { does: 'Free space below which entries are rejected. 0 disables the check.', unit: 'bytes' },
+  SCRUB_BYTES: {
+    does: 'Bytes per second that the node reads to find corruption. 0 disables the scrub.',
+    unit: 'bytes',
+  },
   HEARTBEAT_INTERVAL_MS: {
     does: 'Interval between heartbeats. Must be the same on all nodes. The election timeout is twice this, and at least 1 s.',
     unit: 'ms',

@@ -33,9 +33,12 @@ interface EpochEnd {
   readonly endIndex: number;
 }
 
+/** In a base, a trim that a later one supersedes. Only its position counts, in every release. */
+type SupersededTrim = { readonly control?: never; readonly forced?: never };
+
 interface ControlPlace {
   readonly index: number;
-  readonly control: Control;
+  readonly control: Control | SupersededTrim;
 }
 
 interface EpochStart {
@@ -76,10 +79,16 @@ export class LogOutline {
   /** Index of the format record; null: none. */
   formatIndex: number | null = null;
 
-  /** What it knows of the records up to `index`, which is not above `lastIndex`. */
-  factsUpTo(index: number): OutlineFacts {
-    const isWithin = (place: { readonly index: number }) => place.index <= index;
-    return { lastIndex: index, epochs: this.epochs.filter(isWithin), controls: this.controls.filter(isWithin) };
+  /** What it knows of the records after `after` and up to `index`, which is not above `lastIndex`. */
+  factsUpTo(index: number, after = 0): OutlineFacts {
+    const within = <Place extends { readonly index: number }>(places: readonly Place[]): Place[] =>
+      places.slice(lastAtOrBelow(places, after) + 1, lastAtOrBelow(places, index) + 1);
+    return { lastIndex: index, epochs: within(this.epochs), controls: within(this.controls) };
+  }
+
+  /** Number of the control records up to `index`, which is not above `lastIndex`. */
+  controlCountAt(index: number): number {
+    return index - this.seqAt(index);
   }
 
   /** Number of the epochs that have a record up to `index`. */
@@ -355,6 +364,22 @@ export class LogOutline {
   toString(): string {
     return `log ${this.lastIndex}@${this.lastEpoch} seq ${this.lastSeq}`;
   }
+}
+
+/** The facts as a base keeps them: each trim but the last one loses its fields. */
+export function withoutSupersededTrims(facts: OutlineFacts): OutlineFacts {
+  const last = facts.controls.findLast(({ control }) => control.control === 'trim');
+  const controls = facts.controls.map((place) =>
+    place.control.control === 'trim' && place !== last ? { index: place.index, control: {} } : place,
+  );
+  return { ...facts, controls };
+}
+
+/** The facts of `base`, continued by those of `later` that follow it. */
+export function continuedFacts(base: OutlineFacts, later: OutlineFacts): OutlineFacts {
+  const isLater = ({ index }: { readonly index: number }): boolean => index > base.lastIndex;
+  const epochs = base.epochs.concat(later.epochs.filter(isLater));
+  return { lastIndex: later.lastIndex, epochs, controls: base.controls.concat(later.controls.filter(isLater)) };
 }
 
 /** A read-only outline. */

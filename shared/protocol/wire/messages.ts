@@ -283,6 +283,8 @@ type WireType = WireMessage['type'];
 export type MessageOf<Type extends WireType> = Extract<WireMessage, { readonly type: Type }>;
 /** What a node sends to all nodes at once. */
 export type ControlMessage = MessageOf<'announce' | 'claim' | 'prevote'>;
+/** That, or the fetch of a repair, which only the node that it `expects` answers. */
+export type Broadcast = ControlMessage | MessageOf<'fetch'>;
 /** What a master takes from a member, or from a node that wants to be one. */
 export type MemberMessage = MessageOf<'ack' | 'heartbeat' | 'join' | 'leave' | 'fetch' | 'vote'>;
 

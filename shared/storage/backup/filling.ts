@@ -48,7 +48,7 @@ export class Filling implements RecordSink {
     const { opened } = store;
     this.self = { node: options.node, store: store.storeId };
     for (const { control } of opened.factsUpTo(opened.lastIndex).controls) {
-      this.noteVote(control);
+      if (control.control !== undefined) this.noteVote(control);
       if (control.control === 'trim') this.trim = control;
     }
   }

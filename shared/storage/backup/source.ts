@@ -84,16 +84,17 @@ export class BackupSource {
   }
 
   /**
-   * Begins a backup; `since` null: of all records. Resolves with its bytes, which reject with a
+   * Begins a backup; `asked` null: of all records; `commit`: of none, for its header. Resolves with its bytes, which reject with a
    * `StorageError`, or with an `Error` when the log was truncated meanwhile.
    */
-  async begin(since: Since | null, now: Date): Promise<Refusal | Begun> {
+  async begin(asked: Since | 'commit' | null, now: Date): Promise<Refusal | Begun> {
     const { store } = this.parts;
     const { nodeId: node, logName } = this.parts.settings;
     const { outline, commitIndex: committed, firstVisible = 1, lastInput } = this.parts.view;
     const { identity: log } = outline;
     const { baseIndex } = store;
     if (log === null || committed === 0) return { refused: 'nothing' };
+    const since = asked === 'commit' ? this.placeAt(committed, 0) : asked;
     if (since !== null && since.index > store.durableIndex) return { refused: 'behind' };
     if (since !== null && !outline.has(since)) return { refused: 'parted' };
     if (since !== null && since.index < baseIndex) return { refused: 'trimmed' };
@@ -113,7 +114,7 @@ export class BackupSource {
       return { chunks: this.chunks({ header, snapshot, after, last }), bytes };
     } catch (error) {
       // The log has another base now.
-      if (error instanceof TrimmedError) return this.begin(since, now);
+      if (error instanceof TrimmedError) return this.begin(asked, now);
       throw error;
     }
   }

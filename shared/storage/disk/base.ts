@@ -11,14 +11,19 @@
  *
  * No record can be understood without the base, so a spare copy lies beside it.
  */
-import type { OutlineFacts } from '#protocol/log/outline';
-import { isPassing, unlessDamaged } from '../storage-fault';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type OutlineFacts, type OutlineView, withoutSupersededTrims } from '#protocol/log/outline';
+import { isOutOfRoom, isOutOfSpace, isPassing, unlessDamaged } from '../storage-fault';
+import { withCheck } from './checked-line';
 import { BASE, type StorePlace } from './files';
 import { firstIndexOf, segmentName } from './segments/segment';
 import { readSmallFile, replaceSmallFile } from './small-file';
 
 /** File name of the copy. Older releases neither read nor update it. */
 export const SPARE_BASE = 'base.spare.json';
+/** About a millisecond of encoding. */
+const SLICE_ELEMENTS = 2_048;
 
 /** A point between two records. */
 export interface LogPoint {
@@ -56,18 +61,58 @@ export async function readBase({ fileSystem, directory }: StorePlace): Promise<L
   return ((await readSmallFile(fileSystem, { directory, name: BASE })) as LogBase | null) ?? NO_BASE;
 }
 
-/** Makes the base durable. Rejects with a `StorageError`, as `replaceSmallFile`. */
-export function writeBase({ fileSystem, directory }: StorePlace, base: LogBase): Promise<void> {
-  return replaceSmallFile(fileSystem, { directory, name: BASE }, base);
+/** Whether base.json is there and matches its checksum. It is not parsed. */
+export async function isBaseIntact({ fileSystem, directory }: StorePlace): Promise<boolean> {
+  const content = await fileSystem.readAll(join(directory, BASE));
+  return content?.equals(withCheck(content.subarray(0, content.indexOf('\n')))) === true;
 }
 
-/** Makes the spare equal to the base, if the disk has room for it. Rejects like `writeBase` otherwise. */
-export async function keepSpare(place: StorePlace, base: LogBase): Promise<void> {
-  if (base === NO_BASE || JSON.stringify(await readSpare(place)) === JSON.stringify(base)) return;
+/** The base of a log that would begin at this point. */
+export function baseAt({ index, running }: LogPoint, outline: OutlineView, salt: string): LogBase {
+  return { running, outline: withoutSupersededTrims(outline.factsUpTo(index)), salt };
+}
+
+/** The base as JSON. That of an old log is encoded over several turns of the event loop. */
+export async function encodeBase({ running, outline, salt }: LogBase): Promise<Buffer> {
+  const parts = [Buffer.from(`{"running":${running},"outline":{"lastIndex":${outline.lastIndex}`)];
+  for (const name of ['epochs', 'controls'] as const) {
+    parts.push(Buffer.from(`,"${name}":[`));
+    for (let at = 0; at < outline[name].length; at += SLICE_ELEMENTS) {
+      if (at > 0) await nextTurn();
+      const json = JSON.stringify(outline[name].slice(at, at + SLICE_ELEMENTS));
+      parts.push(Buffer.from((at > 0 ? ',' : '') + json.slice(1, -1)));
+    }
+    parts.push(Buffer.from(']'));
+  }
+  return Buffer.concat([...parts, Buffer.from(`},"salt":${JSON.stringify(salt)}}`)]);
+}
+
+/**
+ * Makes the base durable. On a full disk it takes the room of the spare, which is about as large.
+ * Rejects with a `StorageError`, as `replaceSmallFile`.
+ * @param base or the result of `encodeBase`
+ */
+export async function writeBase({ fileSystem, directory }: StorePlace, base: LogBase | Buffer): Promise<void> {
+  const content = withCheck(Buffer.isBuffer(base) ? base : await encodeBase(base));
+  const write = (): Promise<void> => replaceSmallFile(fileSystem, { directory, name: BASE }, content);
+  await write().catch(async (error: unknown) => {
+    if (!isOutOfSpace(error)) throw error;
+    await fileSystem.remove(join(directory, SPARE_BASE)).catch(() => Promise.reject(error));
+    await write();
+  });
+}
+
+/**
+ * Makes the spare equal to the base, which was just read or written, if the disk has room for it.
+ * Rejects like `writeBase` otherwise.
+ */
+export async function keepSpare({ fileSystem, directory }: StorePlace): Promise<void> {
   try {
-    await replaceSmallFile(place.fileSystem, { directory: place.directory, name: SPARE_BASE }, base);
+    const content = await fileSystem.readAll(join(directory, BASE));
+    if (content === null || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
+    await replaceSmallFile(fileSystem, { directory, name: SPARE_BASE }, content);
   } catch (error) {
-    if (!isPassing(error)) throw error;
+    if (!isPassing(error) && !isOutOfRoom(error)) throw error;
   }
 }
 

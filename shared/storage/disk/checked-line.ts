@@ -7,8 +7,12 @@ import { parseBoundedJson } from '#protocol/bounded-json';
 
 /** Both lines in UTF-8, each with its line feed. */
 export function checkedLine(value: unknown): Buffer {
-  const line = JSON.stringify(value);
-  return Buffer.from(`${line}\n${checkOf(line)}\n`);
+  return withCheck(Buffer.from(JSON.stringify(value)));
+}
+
+/** As `checkedLine`, for a value that is encoded already. */
+export function withCheck(json: Buffer): Buffer {
+  return Buffer.concat([json, Buffer.from(`\n${checkOf(json)}\n`)]);
 }
 
 /** Decodes exactly such two lines; null when they do not match, or something else is there. */
@@ -31,6 +35,6 @@ export function parseMetadata(text: string): { readonly value: unknown } | null 
   }
 }
 
-function checkOf(line: string): string {
+function checkOf(line: string | Buffer): string {
   return crc32(line).toString(16).padStart(8, '0');
 }

@@ -1,18 +1,18 @@
 /**
  * Keeps the checkpoint: a file with all that an open derives from the log up to some durable record,
- * so that a start reads what came after it. The rest of the log is verified in the background.
+ * so that a start reads what came after it. The scrub verifies the rest.
  *
  * - It is written while the log grows, at intervals of `everyBytes`, and by `close`. No append waits
  *   for it. A write that fails costs the next start some time, and stops nothing.
  * - It is believed only for the store that wrote it and for the files that it describes
  *   (segments/covered-log.ts). Otherwise the open reads the whole log, as without it.
- * - It is removed durably before records that it covers are truncated, and when damage is found:
- *   the next open then reads the whole log and replaces the store.
+ * - It is removed durably before records that it covers are truncated, and when damage is found
+ *   that cannot be patched: the next open then reads the whole log and repairs the store.
  *
  * The content is JSON and not a binary format, because it is small: a few numbers for each segment
  * of 64 MiB, the control records, and the places that are not in a run yet.
  */
-import type { OutlineFacts } from '#protocol/log/outline';
+import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { StorageError } from '../log-store';
 import type { StorePlace } from './files';
 import type { SavedIndexes } from './indexes';
@@ -21,7 +21,10 @@ import { readSmallFile, removeSmallFile, replaceSmallFile } from './small-file';
 
 /** A release that does not know the version ignores the file, and reads the whole log once. */
 const FORMAT_VERSION = 3;
-const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION];
+/** Leaves out what the base has. It is written only where that is much, so that a rollback mostly starts quickly. */
+const PARTIAL_VERSION = 4;
+const BASE_CONTROLS_MAX = 1_024;
+const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION, PARTIAL_VERSION];
 /** File name of the checkpoint. */
 export const CHECKPOINT = 'checkpoint.json';
 
@@ -37,6 +40,18 @@ export interface Checkpoint extends SavedIndexes {
   readonly log: CoveredLog;
   /** Of the records that `log` covers. */
   readonly outline: OutlineFacts;
+  /** `outline` leaves out the records up to this index; absent: none. */
+  readonly after?: number;
+}
+
+/** The outline of a checkpoint that covers the records up to `index`. */
+export function outlineToSave(
+  log: OutlineView,
+  index: number,
+  baseIndex: number,
+): Pick<Checkpoint, 'outline' | 'after'> {
+  if (log.controlCountAt(baseIndex) <= BASE_CONTROLS_MAX) return { outline: log.factsUpTo(index) };
+  return { outline: log.factsUpTo(index, baseIndex), after: baseIndex };
 }
 
 /** The checkpoint of this store; null when there is none that this version can use. */
@@ -126,7 +141,7 @@ export class CheckpointKeeper {
     this.writing = replaceSmallFile(
       fileSystem,
       { directory, name: CHECKPOINT },
-      { format: FORMAT_VERSION, ...checkpoint },
+      { format: checkpoint.after === undefined ? FORMAT_VERSION : PARTIAL_VERSION, ...checkpoint },
     )
       .catch(() => undefined)
       .finally(() => {

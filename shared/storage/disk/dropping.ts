@@ -5,10 +5,11 @@
  */
 import type { LogOutline } from '#protocol/log/outline';
 import { isOutOfSpace } from '../storage-fault';
-import { keepSpare, writeBase } from './base';
+import { baseAt, encodeBase, keepSpare, writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { forgottenIndexOf, type StoreIndexes } from './indexes';
+import type { Holes } from './repair/holes';
 import { SPACING_BYTES_MAX } from './segments/read-points';
 import type { SegmentedLog } from './segments/segmented-log';
 import type { SetAsideKeeper } from './set-aside/keeper';
@@ -24,6 +25,9 @@ interface DroppingParts {
   readonly indexes: StoreIndexes;
   readonly checkpoints: CheckpointKeeper;
   readonly setAside: SetAsideKeeper;
+  readonly holes: Holes;
+  /** Running CRC-32 up to a record, read as any other. */
+  readonly checksumAt: (index: number) => Promise<number>;
   /** Replaces `PIECE_BYTES`; for tests. */
   readonly splitBytes: number | undefined;
   /** Index up to which the indexes may be flushed. */
@@ -39,20 +43,25 @@ interface DroppingParts {
 
 /** The drops of one store, one after the other. */
 export class Dropping {
-  private last: Promise<void> = Promise.resolve();
+  private last: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly parts: DroppingParts) {}
 
   /** As `LogStore.dropUpTo`; `index` is committed. */
   dropUpTo(index: number, isExact: boolean): Promise<void> {
-    const done = this.last.then(() => (isExact ? this.dropExactly(index) : this.dropSegments(index)));
+    return this.between(() => (isExact ? this.dropExactly(index) : this.dropSegments(index)));
+  }
+
+  /** Runs work on segments that no drop may move or remove meanwhile. */
+  between<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.last.then(work);
     this.last = done.catch(() => undefined);
     return done;
   }
 
   /** Resolves when no drop is under way. Never rejects. */
-  settled(): Promise<void> {
-    return this.last;
+  async settled(): Promise<void> {
+    await this.last;
   }
 
   private async dropExactly(index: number): Promise<void> {
@@ -60,7 +69,7 @@ export class Dropping {
     await this.dropSegments(index);
     await setAside.purge(outline.seqAt(index));
     if (log.base.index >= index) return;
-    await checkpoints.watch(() => this.split(index));
+    await this.split(index);
     await this.dropSegments(index);
     // The old one describes other files, and one of version 2 has ids in clear text.
     await checkpoints.dropAbove(-1);
@@ -68,15 +77,26 @@ export class Dropping {
     checkpoints.saveIfDue(makeCheckpoint);
   }
 
-  /** Pieces get smaller until they fit on the disk. */
-  private async split(index: number): Promise<void> {
-    const { log, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
-    await log.prepareSplit(index);
+  /**
+   * Makes a segment begin after this record; to be called in `between`. It reads nothing before that record's
+   * span, and rejects with `repairing` while a hole is among the records that move. Pieces get smaller
+   * until they fit on the disk.
+   */
+  async split(index: number): Promise<void> {
+    const { log, holes, checkpoints, checksumAt, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
+    if (log.baseUpTo(index).index >= index) return;
+    const segment = log.segmentOf(index);
+    // The first read makes a hole of any damage on the way.
+    await checksumAt(index);
+    const start = await log.placeBehind(index);
+    segment.addPoint(start);
+    await checkpoints.watch(() => holes.verify(segment, start, async () => true));
     let bytes = splitBytes;
     while (log.baseUpTo(index).index < index) {
       const bytesMax = bytes;
+      if (index < segment.lastIndex) holes.checkIntact(index + 1, segment.lastIndex);
       try {
-        await inTurn(() => log.splitToward(index, bytesMax, invalidateReads));
+        await checkpoints.watch(() => inTurn(() => log.splitToward(index, bytesMax, invalidateReads)));
       } catch (error) {
         if (!isOutOfSpace(error) || bytes <= SPACING_BYTES_MAX) throw error;
         bytes /= 2;
@@ -91,15 +111,14 @@ export class Dropping {
     // Merges of many ids take their time, and promises should not wait for them.
     await indexes.flushTo(base.index, flushableIndex);
     await indexes.ids.forgetTo(forgottenIndexOf(outline, files.promised.commit));
+    const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
     await keep('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);
-      const facts = outline.factsUpTo(base.index);
-      const next = { running: base.running, outline: facts, salt: indexes.ids.salt };
-      await writeBase(place, next);
+      await writeBase(place, encoded);
       indexes.beginAfter(base.index);
       invalidateReads();
       await log.beginAfter(base);
-      await keepSpare(place, next);
+      await keepSpare(place);
     });
   }
 }

@@ -19,7 +19,7 @@ import { extendsLog, type Identity } from '#protocol/identity';
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { removeBeginPermission } from '../begin-permission';
-import { damagedFault, laterVersionFault } from '../storage-fault';
+import { damagedFault, laterVersionFault, unlessDamaged } from '../storage-fault';
 import type { FileSystem } from './file-system';
 import { firstIndexOf } from './segments/segment';
 import { SyncMarker } from './segments/sync-marker';
@@ -98,6 +98,12 @@ export async function readPromise({ fileSystem, directory }: StorePlace): Promis
 /** Resolves with whether a renewal was asked for with `StoreFiles.askRenewal`. */
 export function isRenewalAsked({ fileSystem, directory }: StorePlace): Promise<boolean> {
   return fileSystem.readAll(join(directory, RENEW)).then((bytes) => bytes !== null);
+}
+
+/** The damage for which the renewal was asked; null: it has another reason, or none was asked for. */
+export async function damageOfRenewal({ fileSystem, directory }: StorePlace): Promise<string | null> {
+  const request = await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }));
+  return (request as { readonly damage?: string } | null)?.damage ?? null;
 }
 
 /** A random store id. */
@@ -193,15 +199,26 @@ export class StoreFiles {
     this.promised = promised;
   }
 
+  /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
+  async rewriteDamaged(): Promise<string[]> {
+    const { place } = this;
+    const names: string[] = [];
+    if ((await unlessDamaged(readManifest(place))) === null) names.push(MANIFEST);
+    if ((await unlessDamaged(readPromise(place))) === null) names.push(PROMISE);
+    if (names.includes(MANIFEST)) await writeManifest(place, this.manifest);
+    if (names.includes(PROMISE)) await writePromise(place, this.promised);
+    return names;
+  }
+
   /** Has to be durable before anything that needs the format is: an older release would misread the log. */
   async raiseFormat(format: Manifest['format']): Promise<void> {
     if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
   }
 
   /** Makes the next open give this store a new id (open-or-salvage.ts). */
-  askRenewal(): Promise<void> {
+  askRenewal(damage?: string): Promise<void> {
     const { fileSystem, directory } = this.place;
-    return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId });
+    return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, damage });
   }
 
   removePermission(): Promise<void> {

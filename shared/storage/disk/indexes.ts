@@ -13,7 +13,8 @@ import type { OutlineView } from '#protocol/log/outline';
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamLookups, StreamRange } from '#protocol/stream-index';
-import { isLost, lostFault } from '../storage-fault';
+import type { LogStore, StorageError } from '../log-store';
+import { isLost, lostFault, repairingFault } from '../storage-fault';
 import type { LogBase } from './base';
 import { isUpgraded } from './files';
 import type { Gatherer } from './gathering/gatherer';
@@ -23,7 +24,8 @@ import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './ids/plac
 import type { Found } from './ids/places';
 import { IDS, STREAMS } from './ids/runs';
 import { textHashOf } from './ids/text-hash';
-import { type Frame, FrameKind } from './segments/frame';
+import { type Frame, FrameKind, type KindedRecords } from './segments/frame';
+import type { FoundFrame } from './segments/frame-search';
 
 /** No stream name contains it. */
 const POSITION_PREFIX = '#';
@@ -38,35 +40,46 @@ export interface SavedIndexes {
   readonly streams?: SavedPlaces;
 }
 
+/** Consecutive records that the open could not read, so that an index may lack their places. */
+interface Gap {
+  readonly first: number;
+  readonly last: number;
+  readonly lacksIds: boolean;
+  readonly lacksStreams: boolean;
+}
+
 /** Methods without a comment do for both indexes what `PlaceIndex` documents. */
 export class StoreIndexes implements StreamLookups {
   /** The newest places of recently used streams, which each flush would otherwise move to disk. */
   private readonly heads = new Map<string, { index: number; version: number; readonly hash: KeyHash }>();
+  /** Ascending. Nothing from the first one on may be written to a run or a checkpoint. */
+  private gaps: Gap[] = [];
 
   private constructor(
     private readonly directory: string,
     private readonly outline: OutlineView,
     readonly ids: PlaceIndex,
     readonly streams: PlaceIndex,
-    /** Of the streams. An id is seldom asked for twice. */
     readonly blocks: BlockCache,
+    /** Whether another voter may have what is lost. */
+    private readonly hasPeers: () => boolean,
   ) {}
 
   /** `options.directory` is the store's folder; the store keeps `outline` current. */
   static async open(
-    options: PlaceIndexOptions & { readonly gatherer: Gatherer },
+    options: PlaceIndexOptions & { readonly gatherer: Gatherer; readonly hasPeers: () => boolean },
     outline: OutlineView,
     base: LogBase,
   ): Promise<StoreIndexes> {
     const { fileSystem, directory } = options;
     const { lastIndex } = base.outline;
     await fileSystem.makeDirectory(join(directory, IDS));
-    const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex });
+    const blocks = new BlockCache(options.gatherer);
+    const ids = await PlaceIndex.open({ ...options, directory: join(directory, IDS), neededTo: lastIndex, blocks });
     try {
       const neededTo = isUpgraded(base) ? lastIndex : 0;
-      const blocks = new BlockCache(options.gatherer);
       const streams = await PlaceIndex.open({ ...options, directory: join(directory, STREAMS), neededTo, blocks });
-      return new StoreIndexes(directory, outline, ids, streams, blocks);
+      return new StoreIndexes(directory, outline, ids, streams, blocks, options.hasPeers);
     } catch (error) {
       await ids.close();
       throw error;
@@ -88,12 +101,67 @@ export class StoreIndexes implements StreamLookups {
     );
   }
 
-  /** The entry with this id. Throws like `PlaceIndex.find`. */
+  get isLossy(): boolean {
+    return this.ids.lossyRuns.length + this.streams.lossyRuns.length > 0;
+  }
+
+  /** Every record up to this index has its places. */
+  get completeTo(): number {
+    return (this.gaps[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
+  }
+
+  /** Whether the damaged records that end with this one have their places. */
+  hasPlacesOf(last: number): boolean {
+    return !this.gaps.some((gap) => gap.last === last);
+  }
+
+  /** Notes records that recovery cannot read. `frame` is the header of the last one. */
+  skip(first: number, frame: FoundFrame): void {
+    const { index: last, kind, hasStream } = frame;
+    const lacksIds = last > this.ids.completeTo && (first < last || kind === FrameKind.namedEntry);
+    const mayHaveStream = first < last ? this.outline.formatAt(last) === 3 : hasStream;
+    const lacksStreams = last > this.streams.completeTo && mayHaveStream;
+    if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
+  }
+
+  /** Indexes the repaired records of a gap. Any others are indexed already. */
+  fill({ records, kinds }: KindedRecords): void {
+    const gap = this.gaps.find(({ last }) => last === records.at(-1)?.index);
+    if (gap === undefined) return;
+    const { ids, streams } = this;
+    this.heads.clear();
+    ids.insertAfter(gap.last, () => {
+      for (const [at, record] of records.entries())
+        if (kinds[at] === FrameKind.namedEntry && record.index > ids.completeTo) this.addId(record);
+    });
+    streams.insertAfter(gap.last, () => {
+      for (const record of records) if (record.index > streams.completeTo) this.addStream(record);
+    });
+    this.gaps = this.gaps.filter((each) => each !== gap);
+  }
+
+  /** As `LogStore.prefetch`. */
+  prefetch(entries: Parameters<LogStore['prefetch']>[0]): Promise<void> | null {
+    const [ids, streams]: [string[], string[]] = [[], []];
+    for (const { id, stream } of entries) {
+      if (typeof id === 'string') ids.push(id);
+      if (stream !== undefined && stream !== streams.at(-1) && !this.heads.has(stream)) streams.push(stream);
+    }
+    const findHead = (stream: string): unknown => this.streamAt(stream, Number.MAX_SAFE_INTEGER);
+    const isOnDisk = streams.length > 0 && this.streams.completeTo > 0;
+    const fetching = [this.ids.prefetch(ids), isOnDisk ? this.blocks.prefetch(streams, findHead) : null];
+    return fetching[0] === null && fetching[1] === null ? null : Promise.all(fetching).then(() => undefined);
+  }
+
+  /** The entry with this id. Throws like `PlaceIndex.find`, or `repairing` if it may be in a gap. */
   findId(id: string): Found | null {
     try {
-      return this.ids.find(id);
+      const found = this.ids.find(id);
+      const gap = found === null ? this.gaps.find(({ lacksIds }) => lacksIds) : undefined;
+      if (gap !== undefined) throw gapFault(gap);
+      return found;
     } catch (error) {
-      throw unknown(error, `whether the id ${JSON.stringify(id)} was used`);
+      throw this.unknown(error, `whether the id ${JSON.stringify(id)} was used`);
     }
   }
 
@@ -119,6 +187,7 @@ export class StoreIndexes implements StreamLookups {
     const head = this.heads.get(stream);
     if (head !== undefined && head.index <= upToIndex) return { index: head.index, version: head.version };
     const found = this.findVersion(stream, upToIndex);
+    this.checkGaps(stream, found?.index ?? 0, upToIndex);
     if (found === null) return null;
     if (this.heads.size >= HEADS_MAX) this.heads.clear();
     if (upToIndex >= this.outline.lastIndex)
@@ -128,13 +197,16 @@ export class StoreIndexes implements StreamLookups {
 
   positionAt(stream: string, upToIndex: number): number | null {
     try {
-      return this.streams.find(POSITION_PREFIX + stream, upToIndex)?.value ?? null;
+      const found = this.streams.find(POSITION_PREFIX + stream, upToIndex);
+      this.checkGaps(stream, found?.index ?? 0, upToIndex);
+      return found?.value ?? null;
     } catch (error) {
-      throw unknown(error, `the position of the stream ${JSON.stringify(stream)}`);
+      throw this.unknown(error, `the position of the stream ${JSON.stringify(stream)}`);
     }
   }
 
   streamPlaces(stream: string, range: StreamRange): StreamPlace[] {
+    this.checkGaps(stream, range.from, range.to);
     return this.streams.range(stream, range).map(streamPlaceOf);
   }
 
@@ -164,12 +236,20 @@ export class StoreIndexes implements StreamLookups {
   }
 
   async flushIfLarge(stableIndex: () => number): Promise<void> {
-    await Promise.all([this.ids.flushIfLarge(stableIndex), this.streams.flushIfLarge(stableIndex)]);
+    const flushable = this.beforeGaps(stableIndex);
+    await Promise.all([this.ids.flushIfLarge(flushable), this.streams.flushIfLarge(flushable)]);
   }
 
+  /** Rejects with `repairing` if a gap begins at or below the index. */
   async flushTo(index: number, stableIndex: () => number): Promise<void> {
-    await this.ids.flushTo(index, stableIndex);
-    if (this.outline.formatAt(index) === 3) await this.streams.flushTo(index, stableIndex);
+    if (index > this.completeTo) throw gapFault(this.gaps[0] as Gap);
+    await this.ids.flushTo(index, this.beforeGaps(stableIndex));
+    if (this.outline.formatAt(index) === 3) await this.streams.flushTo(index, this.beforeGaps(stableIndex));
+  }
+
+  /** The fault of an operation that needs lost places. */
+  lossFault(what: string): StorageError {
+    return this.hasPeers() ? repairingFault(what) : lostFault(what);
   }
 
   async settled(): Promise<void> {
@@ -184,6 +264,32 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
+  private beforeGaps(stableIndex: () => number): () => number {
+    return () => Math.min(stableIndex(), this.completeTo);
+  }
+
+  /** Throws if an entry of the stream between two indexes may be in a gap. Consecutive versions around it rule that out. */
+  private checkGaps(stream: string, from: number, to: number): void {
+    for (const gap of this.gaps) {
+      if (!gap.lacksStreams || gap.last < from || gap.first > to) continue;
+      const [next] = this.streams.range(stream, {
+        from: gap.last + 1,
+        to: this.outline.lastIndex,
+        limit: 1,
+        order: 'asc',
+      });
+      if (next?.value !== (this.findVersion(stream, gap.last)?.value ?? 0) + 1) throw gapFault(gap);
+    }
+  }
+
+  /** Adds to a `lost` fault what cannot be answered; any other error stays as it is. */
+  private unknown(error: unknown, what: string): unknown {
+    if (!isLost(error)) return error;
+    return this.lossFault(
+      `this node cannot tell ${what}: corruption destroyed that part of the index of trimmed entries (${error.message})`,
+    );
+  }
+
   /** Versions have no gaps, so a later entry tells a lost one. Its index is then the highest that it can have. */
   private findVersion(stream: string, upToIndex: number): Found | null {
     const { streams } = this;
@@ -191,8 +297,8 @@ export class StoreIndexes implements StreamLookups {
       return streams.find(stream, upToIndex);
     } catch (error) {
       const later = { from: streams.compactTo + 1, to: this.outline.lastIndex, limit: 1, order: 'asc' } as const;
-      const [next] = isLost(error) ? streams.range(stream, later) : [];
-      if (next === undefined) throw unknown(error, `the version of the stream ${JSON.stringify(stream)}`);
+      const [next] = isLost(error) && this.gaps.length === 0 ? streams.range(stream, later) : [];
+      if (next === undefined) throw this.unknown(error, `the version of the stream ${JSON.stringify(stream)}`);
       return next.value === 1 ? null : { index: streams.compactTo, value: next.value - 1 };
     }
   }
@@ -217,12 +323,8 @@ export function forgottenIndexOf(outline: OutlineView, commit: number): number {
   return (outline.indexOf(outline.idsFromAt(commit)) ?? 1) - 1;
 }
 
-/** Adds to a `lost` fault what cannot be answered; any other error stays as it is. */
-function unknown(error: unknown, what: string): unknown {
-  if (!isLost(error)) return error;
-  return lostFault(
-    `this node cannot tell ${what}: corruption destroyed that part of the index of trimmed entries (${error.message})`,
-  );
+function gapFault({ first }: Gap): StorageError {
+  return repairingFault(`the answer may depend on record ${first}, which is damaged`);
 }
 
 function streamPlaceOf({ index, value }: Found): StreamPlace {

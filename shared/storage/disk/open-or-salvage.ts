@@ -7,21 +7,32 @@ import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
 import { decodeRecord, RecordError } from '#protocol/record';
 import { StorageError } from '../log-store';
-import { damagedFault, fatalFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
+import {
+  damagedFault,
+  fatalFault,
+  isFailedSync,
+  isOutOfSpace,
+  isPassing,
+  storageFault,
+  unlessDamaged,
+} from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
 import { NO_BASE, readBase } from './base';
 import type { FileSystem } from './file-system';
-import { isRenewalAsked, readManifest, type StorePlace } from './files';
-import { type DiskOptions, LossyIndexError, type OpenedDiskStore, openDiskLogStore } from './open';
+import { damageOfRenewal, isRenewalAsked, readManifest, type StorePlace } from './files';
+import { type DiskOptions, type OpenedDiskStore, openDiskLogStore } from './open';
+import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
+import { finishPatch, patchHeaders } from './repair/patch';
 import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
+import { trimmedIndexOf } from './repair/safeguards';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
 import { scanFile } from './segments/frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from './segments/segment';
 import { finishSplit } from './segments/split';
 import { removeSnapshots } from './snapshots/snapshot';
 
-/** One for the damage, and one more if that leaves a lossy index. Beyond that the disk is failing. */
+/** One that keeps the store id if it can, and one that does not. Beyond that the disk is failing. */
 const REPAIRS_MAX = 2;
 
 /** Why the store was repaired or replaced, and how much of its log it still holds. */
@@ -59,12 +70,18 @@ export interface BelongingOptions extends DiskOptions {
 export async function openOrSalvage(options: BelongingOptions): Promise<OpenedOrSalvaged> {
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
+  const report = options.onRepair ?? (() => undefined);
+  await finishPatch(options);
   await finishSplit(options);
   let change = await withBallast(options, () => resume(options));
+  await withBallast(options, () => finishAdoption(options, report));
+  await withBallast(options, () => patchHeaders(options, report));
   for (let repairs = 0; ; repairs += 1) {
     const found = await openOrFind(options);
-    if ('store' in found)
+    if ('store' in found) {
+      await keepTrimmed(found);
       return { opened: found, replaced: change === null ? null : replacedBy(change, options, found) };
+    }
     if (repairs === REPAIRS_MAX) throw damagedFault(found.what);
     const finding = { ...found, mustRenew: repairs > 0 };
     change = await withBallast(options, async () =>
@@ -94,6 +111,20 @@ async function resume(options: BelongingOptions): Promise<Change | null> {
   return salvage;
 }
 
+/**
+ * A repair may have set the trim record aside, and a force ends the trim point. So a store that has lost
+ * records drops what is trimmed before its node can be forced. On a full disk the node's own drop follows.
+ */
+async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
+  const index = trimmedIndexOf(store.opened, store.promised);
+  if (index <= store.baseIndex || !store.hasSetAsideLoss) return;
+  await store.dropUpTo(index, true).catch(async (error: unknown) => {
+    if (isPassing(error)) return;
+    await store.close();
+    throw error;
+  });
+}
+
 async function repair(place: StorePlace, plan: RepairPlan): Promise<Change> {
   await carryOut(place, plan);
   return { why: plan.why, what: plan.note.what, folder: plan.folder };
@@ -102,6 +133,8 @@ async function repair(place: StorePlace, plan: RepairPlan): Promise<Change> {
 /** The open store, or the reason for a repair. */
 async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
+    const damage = await damageOfRenewal(options);
+    if (damage !== null) return { why: 'damaged', what: `${options.directory}: ${damage}` };
     const what = `${options.directory}: other nodes hold more of the log than this store, which had acknowledged it`;
     return { why: 'renewal-asked', what };
   }
@@ -109,7 +142,7 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
     return await openDiskLogStore(options);
   } catch (error) {
     if (!(error instanceof StorageError) || (error.code !== 'damaged' && error.code !== 'rolled-back')) throw error;
-    return { why: error.code, what: error.message, keepsNothing: error instanceof LossyIndexError };
+    return { why: error.code, what: error.message };
   }
 }
 

@@ -8,7 +8,7 @@
 import { join } from 'node:path';
 import type { Part } from '#protocol/entry';
 import { isForeign } from '#protocol/identity';
-import { LogOutline } from '#protocol/log/outline';
+import { continuedFacts, LogOutline } from '#protocol/log/outline';
 import { hasBeginPermission } from '../begin-permission';
 import { StorageError } from '../log-store';
 import { damagedFault } from '../storage-fault';
@@ -18,10 +18,12 @@ import { CheckpointKeeper, readCheckpoint } from './checkpoint';
 import type { FileSystem } from './file-system';
 import { createStore, MANIFEST, MARKER, type Manifest, readManifest, readPromise, StoreFiles } from './files';
 import { Gatherer } from './gathering/gatherer';
-import { IDS, STREAMS } from './ids/runs';
 import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { reclaiming } from './reclaiming';
+import { HOLES_MAX } from './repair/holes';
+import type { RepairReport } from './repair/patch';
+import { bridge, readControls, trimmedIndexOf } from './repair/safeguards';
 import type { Room } from './room';
 import { OpenSegments } from './segments/open-segments';
 import { type RecoveryProgress, recoverLog } from './segments/recovery';
@@ -60,6 +62,8 @@ export interface DiskOptions {
   readonly onProgress: (progress: RecoveryProgress) => void;
   /** Called when work that no reader waits for, or a snapshot, meets corruption. */
   readonly onDamage?: ((error: unknown) => void) | undefined;
+  /** Called when damaged records are found, and when something was repaired in place. */
+  readonly onRepair?: RepairReport | undefined;
   /** Free space of the disk; closed by the store's `close`. */
   readonly room: Room;
   /** The folder's lock; checked before each write, and released last by the store's `close`. */
@@ -74,13 +78,6 @@ export interface OpenedDiskStore {
   readonly unreadBytes: number;
   /** Bytes of a torn write that were cut from the end of the log; 0 for none. */
   readonly tornBytes: number;
-}
-
-/** The indexes have lost places of trimmed records, and other voters have them. */
-export class LossyIndexError extends StorageError {
-  constructor(message: string) {
-    super(message, { code: 'damaged', fatal: true });
-  }
 }
 
 /**
@@ -106,9 +103,20 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
     const outline = new LogOutline();
     const salt = () => (base === NO_BASE ? outline.reignAt(1) : base.salt);
     const gatherer = new Gatherer();
-    const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer }, outline, base);
+    const hasPeers = () => hasOtherVoter(outline, { nodeId: options.nodeId, storeId });
+    const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer, hasPeers }, outline, base);
     try {
-      return await recoverStore(options, { manifest, files, marker, base, outline, indexes, gatherer, openSegments });
+      return await recoverStore(options, {
+        manifest,
+        files,
+        marker,
+        base,
+        outline,
+        indexes,
+        gatherer,
+        openSegments,
+        hasPeers,
+      });
     } catch (error) {
       await openSegments.close();
       await indexes.close();
@@ -132,19 +140,22 @@ async function recoverStore(
     readonly indexes: StoreIndexes;
     readonly gatherer: Gatherer;
     readonly openSegments: OpenSegments;
+    readonly hasPeers: () => boolean;
   },
 ): Promise<OpenedDiskStore> {
   const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, room, lock } = options;
-  const { manifest, files, marker, outline, indexes, gatherer, openSegments } = parts;
+  const { manifest, files, marker, outline, indexes, gatherer, openSegments, hasPeers } = parts;
   const { storeId } = manifest;
   const opened = new LogOutline();
   const base = pointOf(parts.base);
   for (const each of [outline, opened]) each.restore(parts.base.outline);
   indexes.beginAfter(base.index);
   const checkpoint = await readCheckpoint(options, storeId);
-  const isUsable = checkpoint !== null && indexes.canRestore(checkpoint);
+  const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
+  const controls = await readControls(options, storeId);
+  let holeCount = 0;
   let coveredIndex = Number.POSITIVE_INFINITY;
-  const { segments, tornBytes, readBytes } = await recoverLog({
+  const { segments, holes, tornBytes, readBytes } = await recoverLog({
     ...options,
     storeId,
     base,
@@ -153,21 +164,32 @@ async function recoverStore(
     covered: isUsable ? checkpoint.log : null,
     onCovered: () => {
       if (checkpoint === null) return;
-      for (const each of [outline, opened]) each.restore(checkpoint.outline);
+      for (const each of [outline, opened]) each.restore(continuedFacts(parts.base.outline, checkpoint.outline));
       indexes.restore(checkpoint);
       coveredIndex = outline.lastIndex;
     },
     onEntry: (frame) => indexes.recover(frame),
+    onHole: (first, last) => {
+      holeCount += 1;
+      if (last.index > files.promised.commit || holeCount > HOLES_MAX) return false;
+      if (![outline, opened].every((each) => bridge(each, last, controls))) return false;
+      indexes.skip(first, last);
+      return true;
+    },
     onChunk: () => indexes.flushIfLarge(() => outline.lastIndex),
   });
   checkLog(options, { outline, manifest, commit: files.promised.commit });
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
-  if (hasOtherVoter(outline, { nodeId: options.nodeId, storeId })) checkIndexes(directory, indexes);
+  const isRepairable = (last: number): boolean =>
+    last <= files.promised.commit &&
+    (hasPeers() || (last <= trimmedIndexOf(outline, files.promised) && indexes.hasPlacesOf(last)));
+  for (const { after, fault } of holes) if (!isRepairable(after.index)) throw fault;
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
-  await keepSpare(options, parts.base);
+  await keepSpare(options);
+  for (const { after } of holes) segments.findLast(({ firstIndex }) => firstIndex <= after.index)?.addPoint(after);
   const log = new SegmentedLog(
     { fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer, openSegments },
     [...segments],
@@ -181,10 +203,16 @@ async function recoverStore(
     checkpoints: new CheckpointKeeper(options, checkpointBytes, readBytes, coveredIndex),
     setAside: await SetAsideKeeper.open({ fileSystem, directory }, () => ({ outline, commit: files.promised.commit })),
     onDamage: options.onDamage ?? (() => undefined),
+    report: options.onRepair ?? (() => undefined),
+    found: { holes, controlCount: controls.count },
+    hasPeers,
+    isRepairable,
+    openSegments,
     mayBegin: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
     outline,
     opened,
-    openedPart: await lastPartOf(log, outline),
+    // A commit index lies between units.
+    openedPart: holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline),
     log,
     cacheBytes,
     pieceBytes: options.pieceBytes,
@@ -192,7 +220,7 @@ async function recoverStore(
     room,
     lock,
   });
-  return { store, segments: segments.length, tornBytes, unreadBytes: log.unread.bytes };
+  return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
 
 /** `part` of the last record. It is read, because recovery skips what a checkpoint covers. */
@@ -234,15 +262,6 @@ function hasOtherVoter(
   return (
     voters.length > 1 || voters.some(({ node, store }) => node !== (self.nodeId ?? node) && store !== self.storeId)
   );
-}
-
-/** Only a sole voter continues with a lossy index, because no other node can replace it. */
-function checkIndexes(directory: string, indexes: StoreIndexes): void {
-  for (const name of [IDS, STREAMS] as const) {
-    const [run] = indexes[name].lossyRuns;
-    if (run !== undefined)
-      throw new LossyIndexError(`${join(directory, name, run.name)} is damaged, and the log has trimmed its records`);
-  }
 }
 
 /**

@@ -34,6 +34,8 @@ export interface Room {
   readonly shortage: Shortage | null;
   /** Throws a `StorageError` `full` when entries of so many bytes are not to be written now. */
   take(bytes: number, mayUseReserve?: boolean): void;
+  /** Whether background work may write so many bytes: they would not reach the reserve. */
+  spares(bytes: number): boolean;
   /** A write has failed. */
   recordFault(fault: unknown): void;
   /**
@@ -49,6 +51,7 @@ export interface Room {
 export const UNLIMITED: Room = {
   shortage: null,
   take: () => undefined,
+  spares: () => true,
   recordFault: () => undefined,
   spend: (work) => work(),
   close: async () => undefined,
@@ -102,6 +105,10 @@ class MeasuredRoom implements Room {
     const fitsReserve = mayUseReserve && !this.isExhausted && left >= freeBytesMin / FLOOR_SHARE;
     if (this.shortage !== null && !fitsReserve) throw tooLittleRoom('the log was not extended', this.shortage);
     this.freeBytes = left;
+  }
+
+  spares(bytes: number): boolean {
+    return this.shortage === null && this.freeBytes - bytes >= this.options.freeBytesMin;
   }
 
   recordFault(fault: unknown): void {

@@ -42,7 +42,7 @@ export interface Salvage {
 const SALVAGE = 'salvage.json';
 /** The files that make up a store; other files in the folder are left alone. */
 const STORE_FILE =
-  /^(?:(?:(?:store|promise|checkpoint|base|base\.spare)\.json|begin|renew)(?:\.new)?|synced|ids|streams|[0-9]{16}\.log)$/;
+  /^(?:(?:(?:store|promise|checkpoint|controls|base|base\.spare)\.json|begin|renew)(?:\.new)?|synced|ids|streams|[0-9]{16}\.log)$/;
 
 /**
  * The salvage that was begun and is not finished; null when there is none. Rejects with a

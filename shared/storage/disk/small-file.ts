@@ -10,11 +10,14 @@ import { checkedLine, parseCheckedLine } from './checked-line';
 import type { FileSystem, OpenDirectory, OpenFile } from './file-system';
 
 const BESIDE = '.new';
+/** A refused write of up to one block keeps its file for the next attempt. A larger one frees the room. */
+const LEFTOVER_BYTES_MAX = 4096;
 
 /**
  * Makes `value` the content of `name` in `directory`, durably. Rejects with a `StorageError`:
  * `full` when the disk is full, or no descriptor is free, and the old content stays, otherwise
  * `failed`.
+ * @param value a buffer is a checked line already
  */
 export async function replaceSmallFile(
   fileSystem: FileSystem,
@@ -22,14 +25,16 @@ export async function replaceSmallFile(
   value: unknown,
 ): Promise<void> {
   const beside = join(directory, name + BESIDE);
+  const bytes = Buffer.isBuffer(value) ? value : checkedLine(value);
   const folder = await openDirectory(fileSystem, directory, `${name} was not written`);
   try {
-    await writeWhole(fileSystem, beside, checkedLine(value));
+    await writeWhole(fileSystem, beside, bytes);
     await fileSystem.rename(beside, join(directory, name));
     await folder.sync();
   } catch (cause) {
-    if (cause instanceof OutOfRoom) throw fullFault(`${name} was not written`, cause.cause);
-    throw fatalFault(`${name} could not be made durable`, cause);
+    if (!(cause instanceof OutOfRoom)) throw fatalFault(`${name} could not be made durable`, cause);
+    if (bytes.length > LEFTOVER_BYTES_MAX) await fileSystem.remove(beside).catch(() => undefined);
+    throw fullFault(`${name} was not written`, cause.cause);
   } finally {
     await folder.close();
   }
@@ -80,7 +85,7 @@ export async function readSmallFile(
   return read.value;
 }
 
-/** The old file is unchanged. What is left of the new one is overwritten by the next attempt. */
+/** The old file is unchanged. */
 class OutOfRoom extends Error {}
 
 async function writeWhole(fileSystem: FileSystem, path: string, bytes: Buffer): Promise<void> {

@@ -7,6 +7,7 @@ import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '../log-store';
 import type { CheckpointKeeper } from './checkpoint';
 import { DecodedRecords, JoinedRecords, type RecordSink } from './record-sinks';
+import type { Holes } from './repair/holes';
 import type { SegmentedLog } from './segments/segmented-log';
 import { joinEntries, type TailCache } from './tail-cache';
 
@@ -14,6 +15,7 @@ interface ReadParts {
   readonly cache: TailCache;
   readonly log: SegmentedLog;
   readonly checkpoints: CheckpointKeeper;
+  readonly holes: Holes;
   /** Of what was appended. */
   readonly outline: Pick<LogOutline, 'lastIndex'>;
   /** Throws when the store is closed. */
@@ -68,20 +70,24 @@ export class StoreReads {
   }
 
   private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
-    const { cache, log, outline } = this.parts;
+    const { cache, log, outline, holes } = this.parts;
     for (;;) {
       const index = indexes[sink.count];
       if (index === undefined || index <= log.base.index || index > outline.lastIndex || sink.bytesLeft < 0)
         return sink;
       if (index >= cache.firstIndex) sink.addCached(cache.at(index));
-      else await log.readScattered(indexes, { first: log.base.index + 1, last: cache.firstIndex - 1 }, sink);
+      else {
+        const { first, last } = holes.intactAround(index);
+        const within = { first: Math.max(first, log.base.index + 1), last: Math.min(last, cache.firstIndex - 1) };
+        await log.readScattered(indexes, within, sink);
+      }
     }
   }
 
   async readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
     for (;;) {
       this.checkReadable(from);
-      const read = await this.fromDisk(() => this.parts.log.readFrames(from, limits));
+      const read = await this.fromDisk(() => this.parts.log.readFrames(from, this.beforeHole(from, limits)));
       if (read !== null) return read.found;
     }
   }
@@ -111,17 +117,28 @@ export class StoreReads {
       if (first > Math.min(limits.to, outline.lastIndex)) return way.cached([]);
       if (first >= cache.firstIndex) return way.cached(cache.read(first, limits));
       const within = { ...limits, to: Math.min(limits.to, cache.firstIndex - 1) };
-      const read = await this.fromDisk(() => way.fromDisk(first, within));
+      const read = await this.fromDisk(() => way.fromDisk(first, this.beforeHole(first, within)));
       if (read !== null) return read.found;
     }
   }
 
-  /** Null when records were taken back or dropped meanwhile. */
+  private beforeHole(from: number, limits: ReadLimits): ReadLimits {
+    const { last } = this.parts.holes.intactAround(from);
+    return last < limits.to ? { ...limits, to: last } : limits;
+  }
+
+  /** Null when records were taken back or dropped meanwhile, or the read has found a new hole. */
   private async fromDisk<T>(read: () => Promise<T>): Promise<{ readonly found: T } | null> {
+    const { checkpoints, holes } = this.parts;
     const { generation } = this;
     const isStale = () => generation !== this.generation;
+    const readAroundHoles = (): Promise<T> =>
+      read().catch(async (error: unknown) => {
+        const hole = isStale() ? null : await holes.isolate(error);
+        throw hole === null ? error : holes.faultOf(hole);
+      });
     try {
-      const found = await this.parts.checkpoints.watch(read, isStale);
+      const found = await checkpoints.watch(readAroundHoles, isStale);
       return isStale() ? null : { found };
     } catch (error) {
       if (isStale()) return null;

@@ -1,43 +1,62 @@
 /**
- * Implements the log store on disk. It keeps two views in step: what was appended (outline, tail
- * cache, indexes) and what is durable (the segment files). The parts do not know each other.
+ * Implements the log store on disk. docs/internals/storage.md lists its files.
  *
- * The appended view changes within the call, except for the indexes of a large unit
- * (index-backlog.ts). The disk follows through the queue of the group
- * writer. When the disk refuses a group, the appended view goes back to what is durable, and the
- * next append is expected to follow that. Reads take the newest records from the cache, which holds
- * every record that is not on disk yet, and the others from the files.
+ *     closed ──open-or-salvage.ts──▶ open ──a write or sync fails──▶ failed ──close──▶ closed
+ *                                    │  ▲
+ *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
+ *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
  *
- * Files in the folder: `store.json`, `promise.json`, `begin`, `renew` (files.ts), `base.json` (where
- * the log begins, if not at record 1), `synced` (the
- * marker), `0000000000000001.log` … (segments), `ids/` and `streams/` (indexes.ts),
- * `checkpoint.json`, `lock`, `ballast/` (ballast.ts), set-aside folders (set-aside/),
- * `repair.json` during a repair (repair/) and `salvage.json` while a snapshot is installed (salvage.ts).
+ * An open store may also be short of room (room.ts), or have a lossy index (ids/place-index.ts).
+ *
+ * Invariants:
+ * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
+ *    of a large unit (index-backlog.ts). The *durable* view (segments) follows through the writer's
+ *    queue. When the disk refuses a group, the appended view goes back to the durable one.
+ * 2. The cache holds every record that is not durable.
+ * 3. base ≤ saved commit index ≤ durable index. Nothing up to the commit index is ever truncated, and
+ *    only such records are dropped, moved by a split, or patched.
+ * 4. The runs reach the base, and hold no place from the first gap on (indexes.ts).
+ *
+ * These operations span several files. Each leaves a note, from which the next open resumes it, in this order:
+ *
+ * | Note | Operation | Can be there beside |
+ * | --- | --- | --- |
+ * | 1 `restore.json` | A restore. No node opens the folder, and nothing is resumed. | 3, if the restore trims |
+ * | 2 `patch.json` | Bytes of a segment are overwritten (repair/patch.ts). | 4, 6, 7 |
+ * | 3 `split.json` | A segment is split (segments/split.ts). | 4, 6, 7 |
+ * | 4 `salvage.json` | A snapshot replaces the log (salvage.ts). | 2, 3, 5, 6, 7 |
+ * | 5 `repair.json` | The end of the log is set aside (repair/plan.ts). It wins over 4, which it follows. | 4, 6, 7 |
+ * | 6 `snapshot-indexes` | A snapshot replaces the indexes (repair/adopt-indexes.ts); discarded if 4 or 5 has outdated it. | 2 to 5, 7 |
+ * | 7 `renew` | The store gets a new id, by 5. | 2 to 6 |
+ *
+ * A patch and a split exclude each other, because both take a turn of the writer and of the drops.
  */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Distribution } from '#process/distribution';
 import type { EntryContent } from '#protocol/entry';
 import type { LogOutline, OutlineFacts } from '#protocol/log/outline';
+import { type Damage, NO_DAMAGE } from '#protocol/log/repair';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
-import type {
-  DropPoint,
-  EntryBytes,
-  FrameBytes,
-  LogStore,
-  PeerLog,
-  ReadLimits,
-  Shortage,
-  SnapshotPiece,
-  SnapshotProgress,
+import {
+  type DropPoint,
+  type EntryBytes,
+  type FrameBytes,
+  type LogStore,
+  type PeerLog,
+  type ReadLimits,
+  type Shortage,
+  type SnapshotPiece,
+  type SnapshotProgress,
+  TrimmedError,
 } from '../log-store';
 import { seqOfGeneratedId, seqOfNamed, takeRecords } from '../record-kind';
-import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, lostFault, storageFault } from '../storage-fault';
+import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, storageFault } from '../storage-fault';
 import { checkExtends } from '../store-identity';
-import type { Checkpoint, CheckpointKeeper } from './checkpoint';
+import { type Checkpoint, type CheckpointKeeper, outlineToSave } from './checkpoint';
 import { Dropping } from './dropping';
 import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import type { Gatherer } from './gathering/gatherer';
@@ -46,8 +65,16 @@ import { IndexBacklog } from './index-backlog';
 import type { StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { probeDisk } from './probe';
+import { ADOPTED } from './repair/adopt-indexes';
+import { Holes } from './repair/holes';
+import { patchSegment, type RepairReport } from './repair/patch';
+import { Safeguards } from './repair/safeguards';
+import { scrub } from './repair/scrub';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
+import type { Stretch } from './segments/frame-search';
+import type { OpenSegments } from './segments/open-segments';
+import type { Segment } from './segments/segment';
 import type { SegmentedLog } from './segments/segmented-log';
 import type { SetAsideKeeper } from './set-aside/keeper';
 import { checkRoomToUnpack } from './snapshots/snapshot';
@@ -72,7 +99,15 @@ interface DiskLogStoreParts {
   readonly gatherer: Gatherer;
   readonly checkpoints: CheckpointKeeper;
   readonly setAside: SetAsideKeeper;
+  readonly openSegments: OpenSegments;
   readonly onDamage: (error: unknown) => void;
+  readonly report: RepairReport;
+  /** By the open: the holes, and the count of controls.json. */
+  readonly found: { readonly holes: readonly Stretch[]; readonly controlCount: number };
+  /** Whether the log has another voter. */
+  readonly hasPeers: () => boolean;
+  /** Whether damaged records up to this one can be fetched, or dropped. */
+  readonly isRepairable: (last: number) => boolean;
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
   readonly splitBytes: number | undefined;
@@ -87,6 +122,7 @@ export class DiskLogStore implements LogStore {
   readonly storeId: string;
   readonly opened: LogOutline;
   mayBegin: boolean;
+  scrubbedAt: number | null = null;
 
   private readonly outline: LogOutline;
   private readonly cache: TailCache;
@@ -95,6 +131,8 @@ export class DiskLogStore implements LogStore {
   private readonly reads: StoreReads;
   private readonly snapshots: Snapshots;
   private readonly dropping: Dropping;
+  private readonly holes: Holes;
+  private readonly safeguards: Safeguards;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();
   private closing: Promise<void> | null = null;
@@ -110,28 +148,40 @@ export class DiskLogStore implements LogStore {
     this.outline = parts.outline;
     this.cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
     this.backlog = new IndexBacklog(parts.indexes);
+    const { flushableIndex } = this;
+    // The holes that the open has found precede every read.
+    const invalidateReads = (): void => this.reads?.invalidate();
+    const checksumAt = (index: number): Promise<number> => this.checksumAt(index);
+    const patch = (segment: Segment, offset: number, bytes: Buffer) => this.patchSegment(segment, offset, bytes);
+    const holes = new Holes({ ...parts, patch, invalidateReads }, parts.found.holes);
+    this.holes = holes;
+    const fail = (error: unknown): void => this.failBeside('a derived file could not be written', error);
+    this.safeguards = new Safeguards({ ...parts, flushableIndex, fail }, parts.found.controlCount);
     this.reads = new StoreReads({
       ...parts,
+      holes,
       cache: this.cache,
       checkOpen: () => {
         if (this.closing !== null) throw closedFault();
       },
     });
-    this.snapshots = new Snapshots(parts.place, parts.indexes, parts.pieceBytes);
+    this.snapshots = new Snapshots({ ...parts, flushableIndex, checksumAt, isClosing: () => this.closing !== null });
     this.writer = new GroupWriter(groupTargetOf(parts), {
       onDurable: () => this.becomeDurable(),
       onRefused: (index) => this.takeBack(index),
     });
     this.dropping = new Dropping({
       ...parts,
-      flushableIndex: this.flushableIndex,
+      holes,
+      checksumAt,
+      flushableIndex,
       makeCheckpoint: () => this.makeCheckpoint(),
       keep: (fails, change) => this.keep(fails, change),
       inTurn: async (work) => {
         this.checkWritable();
         return this.writer.inTurn(work);
       },
-      invalidateReads: () => this.reads.invalidate(),
+      invalidateReads,
     });
   }
 
@@ -153,7 +203,18 @@ export class DiskLogStore implements LogStore {
   }
 
   get losses(): readonly string[] {
-    return [...this.parts.indexes.losses, ...this.parts.setAside.losses];
+    return [...this.holes.losses, ...this.parts.indexes.losses, ...this.parts.setAside.losses];
+  }
+
+  /** A repair has set aside records that this store does not hold again. */
+  get hasSetAsideLoss(): boolean {
+    return this.parts.setAside.losses.length > 0;
+  }
+
+  get damage(): Damage {
+    const holes = this.holes.all;
+    const lacksIndex = this.parts.indexes.isLossy && this.parts.hasPeers();
+    return holes.length === 0 && !lacksIndex ? NO_DAMAGE : { holes, lacksIndex };
   }
 
   get durableIndex(): number {
@@ -209,14 +270,22 @@ export class DiskLogStore implements LogStore {
   async savePromise(promised: Promised): Promise<void> {
     const check = () => checkExtends(this.promised.identity, promised.identity);
     const isEssential = () => !differsInEntriesOnly(this.promised, promised, this.outline);
-    return this.keep('the hard state could not be made durable', (files) => files.save(promised), {
-      check,
-      isEssential,
-    });
+    const save = async (files: StoreFiles): Promise<void> => {
+      await files.save(promised);
+      this.safeguards.update();
+    };
+    return this.keep('the hard state could not be made durable', save, { check, isEssential });
   }
 
-  renew(): Promise<void> {
-    return this.keep('the request for a new store could not be made durable', (files) => files.askRenewal());
+  renew(damage?: string): Promise<void> {
+    return this.keep('the request for a new store could not be made durable', (files) => files.askRenewal(damage));
+  }
+
+  async patch(records: readonly LogRecord[]): Promise<void> {
+    this.checkWritable();
+    await this.orFault('damaged records could not be replaced', () =>
+      this.dropping.between(() => this.holes.take(records)),
+    );
   }
 
   async consumePermission(): Promise<void> {
@@ -247,6 +316,7 @@ export class DiskLogStore implements LogStore {
     const needsRoom = this.shortage !== null || this.wasRefusedRoom;
     this.wasRefusedRoom = false;
     await this.orFault('a set-aside folder could not be removed', () => this.parts.setAside.tend(needsRoom, peer));
+    await this.orFault('a snapshot could not be removed', () => this.snapshots.removeUnused());
   }
 
   indexKeeping(bytes: number): number {
@@ -275,10 +345,11 @@ export class DiskLogStore implements LogStore {
 
   async readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     if (this.closing !== null) throw closedFault();
-    if (baseIndex === 0 || baseIndex !== this.baseIndex) return null;
-    const [loss] = this.parts.indexes.losses;
-    if (loss !== undefined) throw lostFault(loss);
-    return this.reporting(this.orFault('the snapshot could not be read', () => this.snapshots.read(baseIndex, offset)));
+    const reading = this.snapshots.read(baseIndex, offset).catch((error: unknown) => {
+      if (error instanceof TrimmedError) return null;
+      throw this.closing === null ? storageFault('the snapshot could not be read', error) : closedFault();
+    });
+    return this.reporting(reading);
   }
 
   async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
@@ -295,6 +366,24 @@ export class DiskLogStore implements LogStore {
     return this.keep('the snapshot could not be installed', () => beginInstallation(place, Date.now()));
   }
 
+  async installIndexes(): Promise<boolean> {
+    this.checkWritable();
+    const what = 'the indexes could not be replaced';
+    const install = async (): Promise<boolean> => {
+      const base = await this.snapshots.takenBase();
+      const index = base?.outline.lastIndex ?? -1;
+      if (index < this.baseIndex || index > this.promised.commit) return false;
+      if ((await this.checksumAt(index)) !== base?.running) return false;
+      await this.dropping.split(index);
+      await this.keep(what, async (files) => {
+        await files.raiseFormat(TRIMMED_FORMAT);
+        await this.snapshots.keepAs(ADOPTED);
+      });
+      return true;
+    };
+    return this.orFault(what, () => this.dropping.between(install));
+  }
+
   async checksumAt(index: number): Promise<number> {
     if (this.closing !== null) throw closedFault();
     if (index === this.durableIndex) return this.checksum;
@@ -303,22 +392,28 @@ export class DiskLogStore implements LogStore {
   }
 
   /**
-   * Verifies what the open has not read. `pause` is awaited after each chunk. Resolves with true
-   * when it is verified, with false when the store is closed before. Rejects with a `StorageError`:
-   * `damaged`, and the next open reads the whole log; `failed`, or `full` when no descriptor is free.
+   * Scrubs the store once. `pause` is awaited after each chunk, with its bytes. Resolves with false when the
+   * store is closed before the end. Rejects with a `StorageError`: `damaged`, which the next open repairs;
+   * `failed`, or `full` when no descriptor is free.
    */
-  async verify(pause: () => Promise<void>): Promise<boolean> {
-    const { checkpoints, log } = this.parts;
-    const goesOn = async () => {
-      await pause();
+  async verify(pause: (bytes: number) => Promise<void>): Promise<boolean> {
+    if (this.closing !== null) return false;
+    const pace = async (bytes: number): Promise<boolean> => {
+      await pause(bytes);
       return this.closing === null;
     };
+    const patchHeader = (segment: Segment, header: Buffer): Promise<void> =>
+      this.dropping.between(() => this.patchSegment(segment, 0, header));
+    this.safeguards.update();
     try {
-      return this.closing === null && (await checkpoints.watch(() => log.unread.verify(goesOn)));
-    } catch (error) {
-      if (this.closing === null) throw error;
+      const parts = { ...this.parts, holes: this.holes, keep: this.keepIfRoom, patchHeader };
+      if (!(await scrub(parts, pace))) return false;
+    } catch (cause) {
+      if (this.closing === null) throw storageFault('the store could not be scrubbed', cause);
       return false;
     }
+    this.scrubbedAt = Date.now();
+    return true;
   }
 
   seqOfId(id: string): number | null {
@@ -346,6 +441,10 @@ export class DiskLogStore implements LogStore {
 
   lookUp<T>(find: () => T): Promise<T> {
     return this.parts.indexes.blocks.lookUp(find);
+  }
+
+  prefetch(entries: Parameters<LogStore['prefetch']>[0]): Promise<void> | null {
+    return this.closing === null ? this.parts.indexes.prefetch(entries) : null;
   }
 
   hadText(id: string, content: EntryContent): boolean | null {
@@ -402,13 +501,32 @@ export class DiskLogStore implements LogStore {
     return keeping;
   }
 
-  /** Null while a truncation waits. */
+  /** As `keep`, for a change that is not worth the ballast. */
+  private readonly keepIfRoom = (fails: string, change: () => Promise<void>): Promise<void> =>
+    this.keep(fails, change, { isEssential: () => false });
+
+  /** Does nothing to a segment that a drop or a truncation has removed. */
+  private async patchSegment(segment: Segment, offset: number, bytes: Buffer): Promise<void> {
+    const { place, log, room } = this.parts;
+    this.checkWritable();
+    await this.writer.inTurn(async () => {
+      if (await log.isGone(segment)) return;
+      await room.spend(() => patchSegment(place, { name: segment.name, offset, bytes, lastIndex: log.lastIndex }));
+    });
+  }
+
+  /** Null while a truncation waits, or the indexes lack a record. */
   private makeCheckpoint(): Checkpoint | null {
     const { log, indexes } = this.parts;
     const { covered, lastIndex } = log;
-    if (covered === null || this.writer.stableIndex < lastIndex) return null;
+    if (covered === null || Math.min(this.writer.stableIndex, indexes.completeTo) < lastIndex) return null;
     const { storeId, outline } = this;
-    return { storeId, log: covered, outline: outline.factsUpTo(lastIndex), ...indexes.recentUpTo(lastIndex) };
+    return {
+      storeId,
+      log: covered,
+      ...outlineToSave(outline, lastIndex, log.base.index),
+      ...indexes.recentUpTo(lastIndex),
+    };
   }
 
   /** A failed writer has discarded its queued truncations, so the indexes may differ from the files. */
@@ -418,9 +536,13 @@ export class DiskLogStore implements LogStore {
     const { indexes, checkpoints } = this.parts;
     checkpoints.saveIfDue(() => this.makeCheckpoint());
     this.cache.evict(this.writer.stableIndex);
-    this.reporting(indexes.flushIfLarge(this.flushableIndex)).catch((cause: unknown) =>
-      this.writer.fail(storageFault('an index could not be written', cause)),
-    );
+    indexes.flushIfLarge(this.flushableIndex).catch((cause) => this.failBeside('an index could not be written', cause));
+  }
+
+  /** Work that nobody waits for has failed. */
+  private failBeside(what: string, cause: unknown): void {
+    if (isDamage(cause)) this.parts.onDamage(cause);
+    this.writer.fail(storageFault(what, cause));
   }
 
   private reporting<T>(work: Promise<T>): Promise<T> {
@@ -455,6 +577,7 @@ export class DiskLogStore implements LogStore {
     await this.parts.setAside.settled();
     await this.writer.drain();
     await this.keeping;
+    await this.safeguards.settled();
     this.isClosed = true;
     await this.parts.room.close();
     if (this.writer.failure === null) await this.parts.checkpoints.saveLast(() => this.makeCheckpoint());

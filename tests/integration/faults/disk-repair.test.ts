@@ -1,8 +1,7 @@
 /** Corruption on real disks with little room, with and without other nodes. */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -17,22 +16,6 @@ const onSmallDisk = missing === null ? it : it.skip;
 afterEach(() => SmallDisk.unmountAll());
 
 const rlog = (cluster: RealCluster, ...args: string[]) => runRlog([...args, '--url', cluster.master.url], {});
-
-function flip(path: string, find: (bytes: Buffer) => number): void {
-  const bytes = readFileSync(path);
-  const at = find(bytes);
-  bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
-  writeFileSync(path, bytes, { flag: 'r+' });
-}
-
-function flipEntry(directory: string, seq: number): void {
-  flip(join(directory, '0000000000000001.log'), (bytes) => bytes.indexOf(`<${seq}>`));
-}
-
-function flipStreamIndex(directory: string): void {
-  const [run = ''] = readdirSync(join(directory, 'streams'));
-  flip(join(directory, 'streams', run), () => 3);
-}
 
 /** Appends 10 MB. */
 async function fill(master: RealNode): Promise<void> {
@@ -134,28 +117,6 @@ it(
     expect(await rlog(cluster, 'doctor')).toMatchObject({ code: 1, out: loss });
     expect(await rlog(cluster, 'backup', increment)).toMatchObject({ code: 1, complaints: loss });
     expect(await rlog(cluster, 'backup', increment, '--since', full)).toMatchObject({ code: 0 });
-  }),
-  TEST_MS,
-);
-
-it(
-  'a backup that meets a damaged index starts the repair, which takes a snapshot from the others',
-  onCluster({}, async (cluster) => {
-    await cluster.start();
-    await writeAndTrim(cluster);
-    flipStreamIndex(cluster.dataDirOf('secondary-1'));
-    const node = cluster.node('secondary-1');
-    expect((await node.get('/backup')).json()).toMatchObject({ type: '/problems/storage' });
-    await eventually(
-      'it has repaired itself',
-      async () => {
-        expect(readdirSync(cluster.dataDirOf('secondary-1'))).toContainEqual(expect.stringMatching(/^damaged-/));
-        expect(await node.health()).toMatchObject({ status: 'ok', applied: 6 });
-        expect(await node.health()).not.toHaveProperty('losses');
-      },
-      { withinMs: 30_000 },
-    );
-    expect((await node.get('/streams/old')).json()).toMatchObject({ version: 3 });
   }),
   TEST_MS,
 );

@@ -120,6 +120,7 @@ export const MASTER_HEALTH = z
     holderUrl: z.string().nullable().exactOptional(),
     forcedEpoch: WHOLE.exactOptional().describe('The epoch in which an operator last forced the log.'),
     losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
+    scrubbedAt: z.string().exactOptional().describe('When the last complete scrub of the store ended, in ISO 8601.'),
     warning: z.string().exactOptional().describe('Conditions that weaken the guarantees of the log.'),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<MasterHealth>;

@@ -3,15 +3,20 @@
  *
  * Lookups are synchronous, because a core decides in one step. A reader can wait, so `lookUp` runs its
  * lookups against the cache alone. The first missing block interrupts them; it is fetched together with
- * the key's block in every other run, and the lookups start again.
+ * the key's block in every other run, and the lookups start again. An append waits for `prefetch` before the
+ * core sees it.
  */
 import type { FileRange, Gatherer } from '../gathering/gatherer';
+import { BATCH_BYTES } from '../gathering/reading-thread';
 import { BLOCK_BYTES, isBlockIntact, type Run } from './run';
 
 /** 16 MiB, for 700,000 places. The oldest block is replaced first. */
 const BLOCKS_MAX = 4_096;
 /** A bisection of the longest stream needs fewer. Beyond it, other readers keep replacing the blocks. */
 const FETCHES_MAX = 128;
+/** Each false positive of a filter, and each run without one, takes a round. */
+const ROUNDS_MAX = 32;
+const BATCH_BLOCKS = BATCH_BYTES / BLOCK_BYTES;
 
 /** A block of a run, by its number. */
 export interface RunBlock {
@@ -28,6 +33,8 @@ export class BlockCache {
   private next = 0;
   /** The blocks that the running `lookUp` lacks; null outside it. */
   private missing: RunBlock[] | null = null;
+  /** A reader goes on to the key's other blocks. An append needs only the newest place. */
+  private wantsAll = true;
   private readonly fetches = new Set<Promise<unknown>>();
 
   constructor(private readonly gatherer: Gatherer) {}
@@ -53,10 +60,33 @@ export class BlockCache {
     return find();
   }
 
-  /** Interrupts a `lookUp` for want of these blocks. Outside one, it returns. */
-  interruptFor(blocks: () => readonly RunBlock[]): void {
+  /**
+   * Fetches the blocks that `find` needs for these keys, side by side. Null when it needs none. Never
+   * rejects: a later `find` reads by itself, and reports what has failed.
+   */
+  prefetch<Key>(keys: readonly Key[], find: (key: Key) => void, roundsLeft = ROUNDS_MAX): Promise<void> | null {
+    const missing: RunBlock[] = [];
+    const waiting: Key[] = [];
+    [this.missing, this.wantsAll] = [missing, false];
+    for (const key of keys) {
+      try {
+        find(key);
+      } catch (error) {
+        if (error === INTERRUPTION) waiting.push(key);
+      }
+    }
+    [this.missing, this.wantsAll] = [null, true];
+    if (waiting.length === 0 || roundsLeft === 0) return null;
+    const batches = Array.from({ length: Math.ceil(missing.length / BATCH_BLOCKS) }, (_, at) =>
+      this.fetch(missing.slice(at * BATCH_BLOCKS, (at + 1) * BATCH_BLOCKS)),
+    );
+    return Promise.all(batches).then(() => this.prefetch(waiting, find, roundsLeft - 1) ?? undefined);
+  }
+
+  /** Interrupts a `lookUp` or `prefetch` for want of this block. Outside them, it returns. */
+  interruptFor(block: RunBlock, beside: () => readonly RunBlock[]): void {
     if (this.missing === null) return;
-    this.missing.push(...blocks().filter(({ run, at }) => !run.cached.has(at)));
+    this.missing.push(block, ...(this.wantsAll ? beside() : []).filter(({ run, at }) => !run.cached.has(at)));
     throw INTERRUPTION;
   }
 

@@ -22,9 +22,10 @@ import { nullIfMissing } from '#process/system-error';
 import type { StreamRange } from '#protocol/stream-index';
 import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
 import type { FileSystem } from '../file-system';
+import type { Room } from '../room';
 import { openDirectory } from '../small-file';
 import type { BlockCache, RunBlock } from './block-cache';
-import { applyMarks, markDamaged } from './damage-marks';
+import { applyMarks, markDamaged, readMarks } from './damage-marks';
 import { hashKey, type KeyHash } from './hash';
 import { type Found, PLACE_BYTES, type Places, sorted } from './places';
 import { RecentPlaces } from './recent-places';
@@ -42,6 +43,8 @@ export interface PlaceIndexOptions {
   readonly neededTo?: number;
   /** Left out: every lookup reads its blocks by itself. */
   readonly blocks?: BlockCache;
+  /** Left out: merges do not wait for room. */
+  readonly room?: Pick<Room, 'spares'>;
   /** Replaces `RUN_IDS`; for tests. */
   readonly runIds?: number;
 }
@@ -59,6 +62,12 @@ export interface SavedPlaces {
  * interrupts a merge.
  */
 const BACKLOG_RUNS = 4;
+/** In multiples of `RUN_IDS`: a start does not read the filter of a run with so many places, 1 MB or more. */
+const LAZY_RUNS = 32;
+/** A close waits for a merge of runs below this level, which takes less than a second. */
+const LONG_LEVEL = 2;
+/** Ends a merge, which starts again later. */
+const POSTPONED = new Error('the merge is postponed');
 
 /** One index of a store. Lookups see every change at once, because memory changes first. */
 export class PlaceIndex {
@@ -71,6 +80,10 @@ export class PlaceIndex {
   /** Where the flush in progress ends; a truncation lowers it. */
   private flushingTo = 0;
   private queue: Promise<void> = Promise.resolve();
+  private readonly readings = new Set<Promise<void>>();
+  /** The keys that will be looked up next, last first, with their hashes. */
+  private expected: { readonly key: string; readonly hash: KeyHash }[] = [];
+  private isClosing = false;
   private isFlushQueued = false;
   private readonly runIds: number;
   /**
@@ -96,7 +109,9 @@ export class PlaceIndex {
    */
   static async open(options: PlaceIndexOptions): Promise<PlaceIndex> {
     const { fileSystem, directory, storeId, neededTo = 0 } = options;
-    const { runs, unusable } = await openRuns(options, storeId);
+    const isMarked = (await readMarks(options)).length > 0;
+    const lazyFrom = isMarked ? undefined : LAZY_RUNS * (options.runIds ?? RUN_IDS);
+    const { runs, unusable } = await openRuns(options, storeId, lazyFrom);
     const index = new PlaceIndex(options, runs);
     if (index.completeTo < neededTo) {
       await index.close();
@@ -150,8 +165,28 @@ export class PlaceIndex {
   /** Consecutive entries often have one stream, so the last hash is kept. */
   hashOf(key: string): KeyHash {
     const { salt } = this;
-    if (this.last?.key !== key || this.last.salt !== salt) this.last = { salt, key, hash: hashKey(salt, key) };
+    if (this.last?.key === key && this.last.salt === salt) return this.last.hash;
+    const expected = this.expected.at(-1)?.key === key ? this.expected.pop() : undefined;
+    this.last = { salt, key, hash: expected?.hash ?? hashKey(salt, key) };
     return this.last.hash;
+  }
+
+  /** As `BlockCache.prefetch`. Lookups of the keys in this order reuse the hashes. */
+  prefetch(keys: readonly string[]): Promise<void> | null {
+    if (this.runs.length === 0 || keys.length === 0) return null;
+    const { salt } = this;
+    const hashed = keys.map((key) => ({ key, hash: hashKey(salt, key) }));
+    this.expected = hashed.toReversed();
+    return this.options.blocks?.prefetch(hashed, ({ hash }) => this.findHash(hash)) ?? null;
+  }
+
+  /** Lets `add` add the places of records that directly follow `index`, although later ones are in memory. */
+  insertAfter(index: number, add: () => void): void {
+    const { recent } = this;
+    const later = Buffer.from(recent.upTo(Number.POSITIVE_INFINITY).subarray(recent.upTo(index).length));
+    recent.cutAfter(index);
+    add();
+    recent.replace(Buffer.concat([recent.upTo(Number.POSITIVE_INFINITY), later]));
   }
 
   /** Adds a place, whose index must not be below any that was added before. */
@@ -164,8 +199,11 @@ export class PlaceIndex {
    * `damaged` when a block of a run does not match its checksum, or `lost` if that run is lossy.
    */
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
+    return this.findHash(this.hashOf(key), upTo);
+  }
+
+  private findHash(hash: KeyHash, upTo = Number.POSITIVE_INFINITY): Found | null {
     const { runs } = this;
-    const hash = this.hashOf(key);
     let found = this.recent.find(hash, upTo);
     for (let at = runs.length - 1; found === null && at >= 0; at -= 1) {
       const run = runs[at] as Run;
@@ -266,25 +304,20 @@ export class PlaceIndex {
     }
   }
 
-  /**
-   * Hands over each key's newest place up to `index`, which the runs must reach, ordered by hash.
-   * Other work on the files waits for `read`.
-   */
-  readUpTo<T>(index: number, read: (places: Places) => Promise<T>): Promise<T> {
-    const done = this.queue.then(() => {
-      const runs = this.runs.filter((run) => run.from <= index && this.matters(run));
-      return read(mergedPlaces(runs, index, index));
-    });
-    this.queue = done.then(
-      () => undefined,
-      () => undefined,
-    );
-    return done;
+  /** Hands over the runs whose keys matter. None is closed or removed until `read` has settled. */
+  withRuns<T>(read: (runs: readonly Run[]) => Promise<T>): Promise<T> {
+    const reading = read(this.runs.filter((run) => this.matters(run)));
+    const forget = (): void => void this.readings.delete(settled);
+    const settled: Promise<void> = reading.then(forget, forget);
+    this.readings.add(settled);
+    return reading;
   }
 
   /** Closes the files. A run of which a damaged block was read is marked, so that the next open knows. */
   async close(): Promise<void> {
+    this.isClosing = true;
     await this.queue;
+    await Promise.all(this.readings);
     for (const { from, damagedBlock, isLossy } of this.runs) {
       // Without the mark, the damage is found again after the next open.
       if (damagedBlock !== null && !isLossy) await markDamaged(this.options, from, damagedBlock).catch(() => undefined);
@@ -322,12 +355,22 @@ export class PlaceIndex {
   /** Merges every `MERGE_RUNS` adjacent runs of one level, for the levels below `levelEnd`. */
   private async mergeAll(stableIndex: () => number, levelEnd = Number.POSITIVE_INFINITY): Promise<void> {
     const { runs } = this;
-    const beginsMerge = ({ trailer: { level } }: Run, at: number) =>
-      level < levelEnd &&
-      runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level && !run.isLossy).length ===
-        MERGE_RUNS;
-    for (let at = runs.findIndex(beginsMerge); at >= 0; at = runs.findIndex(beginsMerge))
-      await this.merge(runs.slice(at, at + MERGE_RUNS), stableIndex);
+    const beginsMerge = ({ trailer: { level } }: Run, at: number) => {
+      const inputs = runs.slice(at, at + MERGE_RUNS).filter((run) => run.trailer.level === level && !run.isLossy);
+      const bytes = inputs.reduce((sum, { trailerOffset }) => sum + trailerOffset, 0);
+      return level < levelEnd && inputs.length === MERGE_RUNS && this.mayMerge(level, bytes);
+    };
+    try {
+      for (let at = runs.findIndex(beginsMerge); at >= 0; at = runs.findIndex(beginsMerge))
+        await this.merge(runs.slice(at, at + MERGE_RUNS), stableIndex);
+    } catch (error) {
+      if (error !== POSTPONED) throw error;
+    }
+  }
+
+  /** A merge needs the room of its inputs once more, and never takes it from the reserve. */
+  private mayMerge(level: number, bytes: number): boolean {
+    return this.options.room?.spares(bytes) !== false && !(this.isClosing && level >= LONG_LEVEL);
   }
 
   private async merge(inputs: readonly Run[], stableIndex: () => number): Promise<void> {
@@ -346,6 +389,7 @@ export class PlaceIndex {
   private async *withFlushes(places: Places, stableIndex: () => number, level: number): Places {
     const backlog = BACKLOG_RUNS * this.runIds;
     for await (const some of places) {
+      if (!this.mayMerge(level, 0)) throw POSTPONED;
       yield some;
       // A merge of level 0 is short, and interrupting it would only create more of its kind.
       if (level === 0 || this.recent.indexOf(backlog) > stableIndex()) continue;
@@ -373,7 +417,7 @@ export class PlaceIndex {
   }
 
   private adopt(run: Run): Run {
-    run.beforeRead = (at) => this.options.blocks?.interruptFor(() => [{ run, at }, ...this.blocksBeside(run)]);
+    run.beforeRead = (at) => this.options.blocks?.interruptFor({ run, at }, () => this.blocksBeside(run));
     return run;
   }
 
@@ -416,6 +460,7 @@ export class PlaceIndex {
   }
 
   private async discard(run: Run): Promise<void> {
+    await Promise.all(this.readings);
     await this.options.blocks?.settled();
     await run.close();
     await this.options.fileSystem.remove(join(this.options.directory, run.name));

@@ -10,11 +10,13 @@ import type { FileSystem, OpenFile } from '../file-system';
 import { BloomFilter, filterBytesFor } from './filter';
 import { copyPlace, highAt, indexAt, lowAt, PLACE_BYTES, type Places } from './places';
 import {
+  ALL_HASHES,
   BLOCK_BYTES,
   BLOCK_CRC_AT,
   ENTRIES_PER_BLOCK,
   encodeFences,
   encodeTrailer,
+  type HashRange,
   Run,
   runName,
   type Stretch,
@@ -155,8 +157,13 @@ export async function* piecesOf(places: Buffer): AsyncGenerator<Buffer> {
  * because after a crash they may be needed again. Of a hash's places up to `compactTo`, only the newest
  * is kept.
  */
-export async function* mergedPlaces(runs: readonly Run[], index = Number.POSITIVE_INFINITY, compactTo = 0): Places {
-  const cursors = runs.map((run) => new RunCursor(run, index));
+export async function* mergedPlaces(
+  runs: readonly Run[],
+  index = Number.POSITIVE_INFINITY,
+  compactTo = 0,
+  hashes = ALL_HASHES,
+): Places {
+  const cursors = runs.map((run) => new RunCursor(run, index, hashes));
   await Promise.all(cursors.map((cursor) => cursor.refill()));
   const piece = Buffer.allocUnsafe(PIECE * PLACE_BYTES);
   let length = 0;
@@ -188,7 +195,7 @@ function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
 /** Above it is no half of a hash. */
 const LAST = 2 ** 48 - 1;
 
-/** Reads a run from start to end, one chunk in memory at a time. */
+/** Reads a range of a run, one chunk in memory at a time. */
 class RunCursor {
   readonly buffer: Buffer;
   /** Offset in the buffer of the place, and its hash; `high` is infinite at the end. */
@@ -196,7 +203,8 @@ class RunCursor {
   high = Number.POSITIVE_INFINITY;
   low = Number.POSITIVE_INFINITY;
   index = 0;
-  private nextBlock = 0;
+  private nextBlock: number;
+  private readonly endBlock: number;
   private entry = 0;
   private entries = 0;
 
@@ -206,13 +214,15 @@ class RunCursor {
   constructor(
     private readonly run: Run,
     index: number,
+    private readonly hashes: HashRange,
   ) {
-    this.buffer = Buffer.allocUnsafe(Math.min(CHUNK_BLOCKS, run.blockCount) * BLOCK_BYTES);
+    ({ first: this.nextBlock, end: this.endBlock } = run.blocksOf(hashes));
+    this.buffer = Buffer.allocUnsafe(Math.min(CHUNK_BLOCKS, this.endBlock - this.nextBlock) * BLOCK_BYTES);
     this.lastIndex = Math.min(run.savedTo, index);
   }
 
   get isWanted(): boolean {
-    return this.index <= this.lastIndex;
+    return this.index <= this.lastIndex && this.high >= this.hashes.from && this.high < this.hashes.end;
   }
 
   hasHashOf(places: Buffer, at: number): boolean {
@@ -220,7 +230,7 @@ class RunCursor {
   }
 
   async refill(): Promise<void> {
-    this.entries = this.nextBlock < this.run.blockCount ? await this.run.readBlocks(this.nextBlock, this.buffer) : 0;
+    this.entries = this.nextBlock < this.endBlock ? await this.run.readBlocks(this.nextBlock, this.buffer) : 0;
     this.nextBlock += CHUNK_BLOCKS;
     this.entry = -1;
     if (!this.advance()) this.high = Number.POSITIVE_INFINITY;

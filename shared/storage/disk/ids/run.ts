@@ -11,8 +11,10 @@
  *               of the filter, u32 level, u32 CRC-32 of fences and filter, zeros; u32 CRC-32 at 92
  *
  * In memory: the fences (8 bytes for 170 ids) and the filter, so a look-up reads at most one block in
- * nearly all cases. An open reads these two alone: it takes no longer for ids that nobody asks for.
- * A block is verified when it is read.
+ * nearly all cases. A block is verified when it is read.
+ *
+ * A start reads only the fences of a large run. Their CRC also covers the filter, so until that is loaded,
+ * by the scrub or after many look-ups, each look-up checks the fences that it relies on against their blocks.
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
@@ -47,11 +49,23 @@ const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
  */
 const FILTER_IDS_MAX = 12_000_000;
 
+const FILTER_CHUNK_BYTES = 1024 * 1024;
+/** A filter is loaded when look-ups without it have read this fraction of its size. */
+const UNFILTERED_SHARE = 4;
+
 /** The range of indexes that a run answers for, both ends inclusive. */
 export interface Stretch {
   readonly from: number;
   readonly to: number;
 }
+
+/** High halves of hashes, from `from` to before `end`. */
+export interface HashRange {
+  readonly from: number;
+  readonly end: number;
+}
+
+export const ALL_HASHES: HashRange = { from: 0, end: 2 ** 48 };
 
 interface RunTrailer extends Stretch {
   /** The store that wrote it, whose records its indexes are of. */
@@ -106,9 +120,9 @@ export function decodeTrailer(bytes: Buffer): RunTrailer | null {
 }
 
 /** The fences as they are in the file. */
-export function encodeFences(fences: readonly number[]): Buffer {
+export function encodeFences(fences: readonly number[] | Float64Array): Buffer {
   const bytes = Buffer.alloc(fences.length * FENCE_BYTES);
-  fences.forEach((fence, at) => {
+  fences.forEach((fence: number, at: number) => {
     bytes.writeUIntBE(fence, at * FENCE_BYTES, FENCE_BYTES);
   });
   return bytes;
@@ -136,13 +150,17 @@ export class Run {
   /** The block that a lookup read last, and its number; −1: none. */
   private readonly block = Buffer.allocUnsafe(BLOCK_BYTES);
   private blockNumber = -1;
+  /** Null while it is not loaded, and for the largest runs. */
+  private filter: BloomFilter | null = null;
+  private hasVerifiedFences = false;
+  private loading: Promise<boolean> | null = null;
+  private unfilteredLookups = 0;
 
   constructor(
     private readonly file: OpenFile,
     readonly trailer: RunTrailer,
     /** First hash's high half of each block. */
     private readonly fences: Float64Array,
-    private readonly filter: BloomFilter | null,
     /** As the file is named now. */
     public name: string,
   ) {
@@ -171,11 +189,24 @@ export class Run {
   /**
    * Checks all but the blocks. Resolves with null, and closes the file, when it is not an intact run
    * of this store; `storeId` null: of any.
+   * @param lazyFrom a run with so many places leaves its filter to `loadFilter`
    */
-  static async open(file: OpenFile, name: string, storeId: string | null): Promise<Run | null> {
+  static async open(
+    file: OpenFile,
+    name: string,
+    storeId: string | null,
+    lazyFrom = Number.POSITIVE_INFINITY,
+  ): Promise<Run | null> {
     const run = await Run.check(file, name, storeId);
-    if (run === null) await file.close();
-    return run;
+    if (run !== null && (run.trailer.count >= lazyFrom || (await run.readFilter()))) return run;
+    await file.close();
+    return null;
+  }
+
+  /** Verifies the fences and the filter, unless that was done. Rejects with a `StorageError` `damaged`, or the system error. */
+  async loadFilter(): Promise<void> {
+    this.loading ??= this.hasVerifiedFences ? null : this.readFilter();
+    if ((await this.loading) === false) throw this.damagedFences();
   }
 
   /**
@@ -209,6 +240,12 @@ export class Run {
     return partitionPoint(1, fences.length, (at) => (fences[at] as number) < hash.high) - 1;
   }
 
+  /** After `loadFilter`: the blocks from `first` to before `end` have all places whose hash has its high half in the range. */
+  blocksOf({ from, end }: HashRange): { readonly first: number; readonly end: number } {
+    const countBelow = (high: number) => partitionPoint(0, this.blockCount, (at) => (this.fences[at] as number) < high);
+    return { first: Math.max(0, countBelow(from) - 1), end: countBelow(end) };
+  }
+
   rangeOf(block: number): FileRange {
     return { file: this.file, position: block * BLOCK_BYTES, length: BLOCK_BYTES };
   }
@@ -238,8 +275,42 @@ export class Run {
     return null;
   }
 
-  close(): Promise<void> {
-    return this.file.close();
+  async close(): Promise<void> {
+    await this.loading?.catch(() => undefined);
+    await this.file.close();
+  }
+
+  /** Resolves with false unless the fences and the filter match their CRC. */
+  private async readFilter(): Promise<boolean> {
+    const { file, blockCount, trailer } = this;
+    const isKept = trailer.count <= FILTER_IDS_MAX;
+    const bytes = Buffer.alloc(isKept ? trailer.filterBytes : FILTER_CHUNK_BYTES);
+    let crc = crc32(encodeFences(this.fences));
+    for (let at = 0; at < trailer.filterBytes; at += FILTER_CHUNK_BYTES) {
+      const chunk = bytes.subarray(isKept ? at : 0).subarray(0, Math.min(FILTER_CHUNK_BYTES, trailer.filterBytes - at));
+      await file.read(chunk, blockCount * (BLOCK_BYTES + FENCE_BYTES) + at);
+      crc = crc32(chunk, crc);
+    }
+    this.hasVerifiedFences = crc === trailer.memoryCrc;
+    if (this.hasVerifiedFences && isKept) this.filter = new BloomFilter(bytes);
+    return this.hasVerifiedFences;
+  }
+
+  /** Checks the fences around the `count` places of a block, and loads the filter when that pays. */
+  private checkFences(block: number, count: number): void {
+    for (const at of block >= 0 && count < this.entriesIn(block) ? [block] : [block, block + 1])
+      if (at >= 0 && at < this.blockCount && highAt(this.load(at), 0) !== this.fences[at]) throw this.damagedFences();
+    this.unfilteredLookups += 1;
+    if (UNFILTERED_SHARE * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes || this.loading !== null)
+      return;
+    // The scrub reports a failure. Until then, look-ups go on checking.
+    if (this.trailer.count <= FILTER_IDS_MAX) this.loadFilter().catch(() => undefined);
+  }
+
+  /** The mark of a block beyond the last makes the next open verify the fences. */
+  private damagedFences(): Error {
+    this.damagedBlock = this.blockCount;
+    return damagedFault(`${this.name}: the fences or the filter of the index are damaged`);
   }
 
   private checkBlock(block: Buffer, at: number): void {
@@ -259,13 +330,9 @@ export class Run {
     const blocks = Math.ceil(trailer.count / ENTRIES_PER_BLOCK);
     const memoryBytes = blocks * FENCE_BYTES + trailer.filterBytes;
     if (size !== blocks * BLOCK_BYTES + memoryBytes + TRAILER_BYTES) return null;
-    const memory = Buffer.alloc(memoryBytes);
-    await file.read(memory, blocks * BLOCK_BYTES);
-    if (crc32(memory) !== trailer.memoryCrc) return null;
+    const memory = await readRange(file, blocks * BLOCK_BYTES, blocks * FENCE_BYTES);
     const fences = Float64Array.from({ length: blocks }, (_, at) => memory.readUIntBE(at * FENCE_BYTES, FENCE_BYTES));
-    if (trailer.count > FILTER_IDS_MAX) return new Run(file, trailer, fences, null, name);
-    const filter = memory.subarray(blocks * FENCE_BYTES);
-    return new Run(file, trailer, fences, new BloomFilter(filter), name);
+    return new Run(file, trailer, fences, name);
   }
 
   /** How many places sort at or before this hash and index. A long stream spans blocks, which are bisected. */
@@ -275,9 +342,10 @@ export class Run {
       (highAt(block, at) - high || lowAt(block, at) - low || indexAt(block, at) - index) <= 0;
     const beginsUpTo = (at: number) => (fences[at] === high ? isUpTo(this.load(at), 0) : (fences[at] as number) < high);
     const last = partitionPoint(0, fences.length, beginsUpTo) - 1;
-    if (last < 0) return 0;
-    const block = this.load(last);
-    return last * ENTRIES_PER_BLOCK + partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * PLACE_BYTES));
+    const block = last < 0 ? null : this.load(last);
+    const count = block === null ? 0 : partitionPoint(0, this.entriesIn(last), (at) => isUpTo(block, at * PLACE_BYTES));
+    if (!this.hasVerifiedFences) this.checkFences(last, count);
+    return Math.max(last, 0) * ENTRIES_PER_BLOCK + count;
   }
 
   private entriesIn(block: number): number {

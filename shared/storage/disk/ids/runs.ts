@@ -34,8 +34,13 @@ interface FoundRuns {
 /**
  * Opens the runs of this store, or of any with null. Changes nothing. Rejects with the system error
  * of a file operation.
+ * @param lazyFrom as for `Run.open`
  */
-export async function openRuns({ fileSystem, directory }: IdsPlace, storeId: string | null): Promise<FoundRuns> {
+export async function openRuns(
+  { fileSystem, directory }: IdsPlace,
+  storeId: string | null,
+  lazyFrom?: number,
+): Promise<FoundRuns> {
   const all = (await fileSystem.list(directory).catch(nullIfMissing)) ?? [];
   const names = all.filter((name) => stretchOf(name) !== null || TEMPORARY_RUN.test(name));
   const runs: Run[] = [];
@@ -43,7 +48,9 @@ export async function openRuns({ fileSystem, directory }: IdsPlace, storeId: str
   // Of several runs with the same start, the longest is the merged one.
   for (const name of names.sort((a, b) => fromOf(a) - fromOf(b) || (a < b ? 1 : -1))) {
     const isNext = fromOf(name) === (runs.at(-1)?.visibleTo ?? 0) + 1;
-    const run = isNext ? await Run.open(await fileSystem.open(join(directory, name), 'read'), name, storeId) : null;
+    const run = isNext
+      ? await Run.open(await fileSystem.open(join(directory, name), 'read'), name, storeId, lazyFrom)
+      : null;
     if (run === null) unusable.push(name);
     else runs.push(run);
   }

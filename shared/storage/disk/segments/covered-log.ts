@@ -53,8 +53,8 @@ export async function confirmedSegments(
     const isLast = at === kept.length - 1;
     const expected = { ...before, storeId: place.storeId, end, readFrom: isLast ? readFrom : null };
     if (names[at] !== segment.name || !(await isSame(place, segment.name, expected))) return null;
-    if (isLast) segment.addPoint(readFrom);
     segment.endAt(end);
+    if (isLast) segment.addPoint(readFrom);
     segment.unread = end;
     confirmed.push(segment);
     before = segment;

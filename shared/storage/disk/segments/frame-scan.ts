@@ -5,6 +5,7 @@
  * The scan does not judge what a bad frame means; it says where and why it ended (tail-verdict.ts
  * judges).
  */
+import { StorageError } from '#storage/log-store';
 import type { OpenFile } from '../file-system';
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
 
@@ -51,6 +52,7 @@ export function scanHeaders(buffer: Buffer, from: ScanPlace, visit: FrameVisitor
 
 /** The fault of a frame whose record's bytes are damaged, for `ScanEnd.fault`. */
 export const BYTES_FAULT = 'its bytes do not match their checksum';
+const HEADER_FAULT = 'its header is damaged';
 
 function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifiesBytes: boolean): ScanEnd {
   const frame = new Frame();
@@ -62,7 +64,7 @@ function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifi
   for (;;) {
     if (at === buffer.length) return ended('end');
     if (buffer.length - at < FRAME_HEADER_BYTES) return ended('short');
-    if (!readFrameHeader(buffer, at, frame)) return ended('bad', 'its header is damaged');
+    if (!readFrameHeader(buffer, at, frame)) return ended('bad', HEADER_FAULT);
     if (frame.index !== index + 1) return ended('bad', `record ${frame.index} is in its place`);
     if (buffer.length - at < frame.size) return ended('short', '', frame.size);
     frame.offset = from.offset + at;
@@ -100,5 +102,20 @@ export async function scanFile(
     if (end.stop === 'bad' || end.stop === 'enough' || place.offset + count >= size || count < wanted) return end;
     if (end.offset === place.offset) buffer = Buffer.allocUnsafe(Math.max(end.frameSize, 2 * buffer.length));
     place = end;
+  }
+}
+
+/** The frame behind `place` is damaged. */
+export class DamagedFrame extends StorageError {
+  readonly place: ScanPlace;
+
+  /** @param end of the scan that met it; a place alone means that the header is damaged */
+  constructor(
+    readonly path: string,
+    { offset, index, running, stop = 'bad', fault = HEADER_FAULT }: ScanPlace & Partial<ScanEnd>,
+  ) {
+    const what = stop === 'bad' ? fault : 'the file ends inside it';
+    super(`${path} at byte ${offset}: record ${index + 1}: ${what}`, { code: 'damaged', fatal: true });
+    this.place = { offset, index, running };
   }
 }

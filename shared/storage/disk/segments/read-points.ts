@@ -4,7 +4,8 @@
  *
  * A point every 2 KiB places a record as well as a table of all offsets would, because the system reads
  * whole pages. Unlike such a table it needs no file that a crash, a split, a purge or an older release
- * could leave outdated. In a long log the points are further apart, which bounds their memory.
+ * could leave outdated. In a long log the points are further apart, which bounds their memory. After a
+ * start, reads search for the points that they need (frame-search.ts), until the scrub has added all.
  */
 import { POINT_SPACING_BYTES } from './frame';
 import type { ScanPlace } from './frame-scan';

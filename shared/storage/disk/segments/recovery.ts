@@ -1,6 +1,7 @@
 /**
  * Recovers the log from the segment files at open: verifies every frame that no checkpoint covers,
- * builds the outline and the read points, cuts a torn tail and refuses any other fault. Entries are
+ * builds the outline and the read points, cuts a torn tail, skips damaged records that are
+ * committed, and refuses any other fault. Entries are
  * not parsed, because the frame has what the outline needs; only control records are.
  *
  * A torn last segment (its header never became durable) is removed. Records after the synced marker
@@ -15,7 +16,8 @@ import type { LogPoint } from '../base';
 import type { FileSystem, OpenFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
-import { type ScanEnd, scanFile } from './frame-scan';
+import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
+import { type FoundFrame, findStretch, type Stretch } from './frame-search';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import { NOTHING_SYNCED, type SyncedUpTo } from './sync-marker';
@@ -47,6 +49,11 @@ interface RecoveryOptions {
   readonly outlines: readonly LogOutline[];
   /** Receives the entries, in ascending order. */
   readonly onEntry: (frame: Frame) => void;
+  /**
+   * Continues the outlines over the damaged records from `first` up to this frame. Returns false when
+   * they are not known to be committed, or cannot be skipped.
+   */
+  readonly onHole: (first: number, last: FoundFrame) => boolean;
   /** Awaited between chunks of some MiB. */
   readonly onChunk: () => Promise<void>;
   readonly onProgress: (progress: RecoveryProgress) => void;
@@ -54,6 +61,8 @@ interface RecoveryOptions {
 
 interface RecoveredLog {
   readonly segments: Segment[];
+  /** Ascending, each with the fault that it is for a store which cannot repair it. */
+  readonly holes: readonly (Stretch & { readonly fault: Error })[];
   /** Bytes of the torn tail that was cut; 0 for none. */
   readonly tornBytes: number;
   /** Bytes of the frames that were read; the others are `unread` in their segments. */
@@ -75,6 +84,7 @@ class LogRecovery {
   private readonly synced: SyncedUpTo;
   private lastIndex: number;
   private running: number;
+  private readonly holes: RecoveredLog['holes'][number][] = [];
   private tornBytes = 0;
   private readBytes = 0;
   private bytesBefore = 0;
@@ -104,7 +114,7 @@ class LogRecovery {
       );
     }
     await this.syncEnd();
-    return { segments: this.segments, tornBytes: this.tornBytes, readBytes: this.readBytes };
+    return { segments: this.segments, holes: this.holes, tornBytes: this.tornBytes, readBytes: this.readBytes };
   }
 
   /**
@@ -187,20 +197,29 @@ class LogRecovery {
   /** Reads the frames after the end of `segment`, which is then that of the file. */
   private async recoverFrames(file: OpenFile, segment: Segment, size: number, isLast: boolean): Promise<void> {
     const { name, end: offset, lastIndex: index, running } = segment;
-    const end = await scanFile(
-      file,
-      { offset, index, running },
-      size,
-      (frame) => {
-        segment.noteFrame(frame);
-        this.takeFrame(frame, name);
-        return true;
-      },
-      async (offset) => {
-        this.report(offset);
-        await this.options.onChunk();
-      },
-    );
+    const scanFrom = (place: ScanPlace): Promise<ScanEnd> =>
+      scanFile(
+        file,
+        place,
+        size,
+        (frame) => {
+          segment.noteFrame(frame);
+          this.takeFrame(frame, name);
+          return true;
+        },
+        async (offset) => {
+          this.report(offset);
+          await this.options.onChunk();
+        },
+      );
+    let end = await scanFrom({ offset, index, running });
+    while (end.stop === 'bad') {
+      const fault = this.faultAt(name, end);
+      const stretch = await findStretch(file, end, null);
+      if (stretch?.last == null || !this.options.onHole(end.index + 1, stretch.last)) break;
+      this.holes.push({ ...stretch, fault });
+      end = await scanFrom(stretch.after);
+    }
     if (end.stop !== 'end') await this.cutTorn(file, { name, size, isLast, end });
     segment.endAt(end);
     this.readBytes += end.offset - offset;
@@ -243,16 +262,18 @@ class LogRecovery {
     await file.read(bytes, end.offset);
     const tail = { bytes, offset: end.offset, index: end.index + 1, syncedIndex: this.synced.index };
     const verdict = isLast ? judgeTail(tail) : 'damaged';
-    if (verdict === 'damaged') {
-      const seq = (this.options.outlines[0]?.lastSeq ?? 0) + 1;
-      const fault = end.stop === 'short' ? 'the file ends inside it' : end.fault;
-      throw damagedFault(
-        `${this.pathOf(name)} at byte ${end.offset}: record ${end.index + 1} (seq ${seq}, if it is an entry): ${fault}`,
-      );
-    }
+    if (verdict === 'damaged' || this.options.outlines[0]?.lastIndex !== end.index) throw this.faultAt(name, end);
     if (verdict === 'torn') this.tornBytes += bytes.length;
     await file.truncate(end.offset);
     await file.sync();
+  }
+
+  private faultAt(name: string, { offset, index, stop, fault }: ScanEnd): Error {
+    const seq = (this.options.outlines[0]?.seqAt(index) ?? 0) + 1;
+    const what = stop === 'short' ? 'the file ends inside it' : fault;
+    return damagedFault(
+      `${this.pathOf(name)} at byte ${offset}: record ${index + 1} (seq ${seq}, if it is an entry): ${what}`,
+    );
   }
 
   private async syncEnd(): Promise<void> {

@@ -7,13 +7,15 @@ import type { OpenFile } from '../file-system';
 import type { FileRange, Gatherer } from '../gathering/gatherer';
 import type { RecordSink } from '../record-sinks';
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
-import { type ScanPlace, scanBuffer } from './frame-scan';
+import { DamagedFrame, type ScanPlace, scanBuffer } from './frame-scan';
 import type { Lease, OpenSegments } from './open-segments';
 import type { Segment } from './segment';
-import { damageAt, type UnreadFrames } from './unread-frames';
+import type { SegmentReader } from './segment-reader';
 
 /** Most bytes of one read, unless its first range is larger. Two such reads fit into one batch. */
 const READ_BYTES_MAX = 512 * 1024;
+/** Each search may take a descriptor, and a thread of the pool that syncs need too. */
+const SEARCHES_MAX = 4;
 
 /** The indexes that are in the files, both ends inclusive. */
 export interface Within {
@@ -35,7 +37,7 @@ interface Piece extends FileRange {
 interface ScatteredParts {
   readonly files: OpenSegments;
   readonly gatherer: Gatherer;
-  readonly unread: Pick<UnreadFrames, 'approach' | 'isFar'>;
+  readonly reader: Pick<SegmentReader, 'approach'>;
   readonly segmentOf: (index: number) => Segment;
 }
 
@@ -51,10 +53,10 @@ export class ScatteredReader {
    * sink has the records of the first ones. Rejects with a `StorageError`.
    */
   async read(indexes: readonly number[], within: Within, sink: RecordSink): Promise<void> {
-    const { files, gatherer, unread, segmentOf } = this.parts;
+    const { files, gatherer, segmentOf } = this.parts;
     const first = indexes[sink.count] as number;
     const segment = segmentOf(first);
-    if (unread.isFar(segment, first)) await unread.approach(segment, first);
+    if (segment.isFar(first)) await this.approach(indexes.slice(sink.count, sink.count + SEARCHES_MAX), within);
     const pieces: Piece[] = [];
     try {
       this.plan(indexes, within, sink, pieces);
@@ -71,6 +73,16 @@ export class ScatteredReader {
     }
   }
 
+  /** Finds read points side by side. Only the failure of the first record counts: the others may not be read. */
+  private async approach(indexes: readonly number[], { first, last }: Within): Promise<void> {
+    const { reader, segmentOf } = this.parts;
+    const searches = indexes
+      .filter((index) => index >= first && index <= last)
+      .map((index) => reader.approach(segmentOf(index), index));
+    await Promise.allSettled(searches);
+    await searches[0];
+  }
+
   /** Adds pieces, each with a lease. Ranges that touch become one. */
   private plan(indexes: readonly number[], { first, last }: Within, sink: RecordSink, pieces: Piece[]): void {
     const { files, segmentOf } = this.parts;
@@ -80,6 +92,7 @@ export class ScatteredReader {
       const piece = pieces[pieces.length - 1];
       if (piece !== undefined && (index < first || index > last)) return;
       const segment = segmentOf(index);
+      if (piece !== undefined && segment.isFar(index)) return;
       const { place, end, lastIndex } = segment.spanOf(index);
       const length = end - place.offset;
       const touches =
@@ -109,7 +122,7 @@ export class ScatteredReader {
       frame.runningBefore = running;
       if (!isWhole || frame.index !== index || (isWanted && !frame.isIntact)) {
         const scanned = scanBuffer(buffer.subarray(start, end), piece.place, () => true);
-        throw damageAt(this.parts.files.pathOf(piece.lease.segment), scanned);
+        throw new DamagedFrame(this.parts.files.pathOf(piece.lease.segment), scanned);
       }
       running = frame.running;
       if (!isWanted) continue;

@@ -8,14 +8,17 @@ import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { EntryBytes, FrameBytes } from '#storage/log-store';
 import { damagedFault } from '#storage/storage-fault';
 import { type Frame, FrameKind } from './frame';
-import { type ScanEnd, type ScanPlace, scanBuffer } from './frame-scan';
+import { DamagedFrame, type ScanEnd, type ScanPlace, scanBuffer } from './frame-scan';
+import { framesFrom, searchPoint } from './frame-search';
 import type { OpenSegments } from './open-segments';
 import { type PackedRecords, packRecords, separated } from './packed-records';
 import type { Segment } from './segment';
-import { damageAt, type UnreadFrames } from './unread-frames';
 
 /** Most bytes of records in one read, unless one record is larger. */
 const READ_CHUNK_BYTES = 1024 * 1024;
+/** A read of fewer records looks for its end, instead of taking a whole chunk. */
+const SHORT_RECORDS = 1_024;
+const AHEAD_BYTES = 8 * 1024;
 
 /** Records of one segment, which must be durable there: `from` … `last` at most. */
 interface ReadRange {
@@ -27,10 +30,22 @@ interface ReadRange {
 
 /** The reads of one log. Errors are `StorageError`s: `damaged`, or what the system said. */
 export class SegmentReader {
-  constructor(
-    private readonly files: OpenSegments,
-    private readonly unread: Pick<UnreadFrames, 'approach' | 'isFar'>,
-  ) {}
+  constructor(private readonly files: OpenSegments) {}
+
+  /** Adds a read point near the record. */
+  async approach(segment: Segment, index: number): Promise<void> {
+    const damaged = await this.files.withSegment(segment, (file) => searchPoint(file, segment, index));
+    if (damaged !== null) throw new DamagedFrame(this.files.pathOf(segment), damaged);
+  }
+
+  /** Adds a read point behind `place` with a little more than `bytes` behind it. */
+  async approachOffset(segment: Segment, place: ScanPlace, bytes: number): Promise<void> {
+    const { cuts } = segment;
+    const span = segment.spanOf(place.index + 1);
+    const offset = Math.max(place.offset, segment.end - bytes - AHEAD_BYTES);
+    const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
+    if (first !== undefined && segment.cuts === cuts) segment.addPoint(first);
+  }
 
   /** At least the record `from`. */
   async read(segment: Segment, range: ReadRange): Promise<readonly LogRecord[]> {
@@ -73,6 +88,8 @@ export class SegmentReader {
 
   /** The place behind the record `index`, which must be in the segment. */
   async placeBehind(segment: Segment, index: number): Promise<ScanPlace> {
+    const known = segment.knownPlaceBehind(index);
+    if (known !== null) return known;
     const range = { from: index, last: index, maxBytes: 0 };
     const { place, buffer } = await this.readFrames(segment, range);
     const end = scanBuffer(buffer, place, (frame) => frame.index < index);
@@ -97,7 +114,7 @@ export class SegmentReader {
 
   /** Throws unless every frame is good, and that of `from` is there. */
   private check(segment: Segment, end: ScanEnd, from: number): void {
-    if (end.stop === 'bad' || end.index < from) throw damageAt(this.files.pathOf(segment), end);
+    if (end.stop === 'bad' || end.index < from) throw new DamagedFrame(this.files.pathOf(segment), end);
   }
 
   /**
@@ -108,11 +125,14 @@ export class SegmentReader {
     segment: Segment,
     { from, last, maxBytes }: ReadRange,
   ): Promise<{ readonly place: ScanPlace; readonly buffer: Buffer }> {
-    if (this.unread.isFar(segment, from)) await this.unread.approach(segment, from);
+    if (segment.isFar(from)) await this.approach(segment, from);
+    if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
     const place = segment.placeBefore(from);
     const wanted = segment.offsetBehind(last) - place.offset;
     const needed = segment.offsetBehind(from) - place.offset;
-    const enough = segment.offsetWithin(place, Math.min(READ_CHUNK_BYTES, maxBytes)) - place.offset;
+    const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
+    // Without read points ahead, the read ends inside a frame, and the next one searches for it.
+    const enough = segment.unread === null ? segment.offsetWithin(place, chunk) - place.offset : chunk;
     const buffer = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(wanted, enough)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, place.offset));
     return { place, buffer: buffer.subarray(0, count) };

@@ -24,6 +24,8 @@ import { ReadPoints } from './read-points';
 export const SEGMENT_HEADER_BYTES = 40;
 const MAGIC = 'RLOGSEG1';
 const CRC_AT = 36;
+/** A read takes a span of this size whole, instead of searching it. */
+const NEAR_BYTES = 16 * 1024;
 const NAME = /^([0-9]{16})\.log$/;
 
 /** File name of the segment that begins with this index. */
@@ -133,9 +135,23 @@ export class Segment {
     if (at !== null) this.points.insert(at, { index: index - 1, offset: offset + shift, running: runningBefore });
   }
 
-  /** Makes a read point of a place, however near the one before is. */
+  /** Whether a read of this record should search for a nearer read point first. */
+  isFar(index: number): boolean {
+    if (this.unread === null) return false;
+    const { place, end, lastIndex } = this.spanOf(index);
+    return lastIndex - place.index > 1 && end - place.offset > Math.max(NEAR_BYTES, this.spacing);
+  }
+
+  /** The place behind this record, if it is a read point or the end; otherwise null. */
+  knownPlaceBehind(index: number): ScanPlace | null {
+    if (index === this.lastIndex) return { index, offset: this.end, running: this.running };
+    const place = this.placeBefore(index + 1);
+    return place.index === index ? place : null;
+  }
+
+  /** Makes a read point of a place before the end, however near the one before is. */
   addPoint(place: ScanPlace): void {
-    const at = this.slotFor(place.index + 1, place.offset, 1);
+    const at = place.offset === this.end ? null : this.slotFor(place.index + 1, place.offset, 1);
     if (at !== null) this.points.insert(at, place);
   }
 

@@ -38,7 +38,7 @@ import { encodeSegmentHeader, Segment } from './segment';
 import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
-import { UnreadFrames } from './unread-frames';
+import { type Pace, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
  * A group is small when it is at most this fraction of what the file is extended by: the zeros are
@@ -73,8 +73,7 @@ export class SegmentedLog {
   private readonly scattered: ScatteredReader;
   /** The truncation under way, or the last one. */
   private cutting: Promise<void> = Promise.resolve();
-  /** What the open has not read. */
-  readonly unread: UnreadFrames;
+  private readonly verified: VerifiedLog;
   /** Where the log begins: every segment is after it. */
   base: LogPoint;
   /** Durations of the syncs of groups, in seconds. */
@@ -88,15 +87,26 @@ export class SegmentedLog {
     const { base, gatherer, openSegments: files } = options;
     this.base = base;
     this.spacePoints();
-    const unread = new UnreadFrames(segments, {
+    this.verified = {
+      has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
       withSegment: (segment, read) => files.withSegment(segment, read),
       cutEnds: () => this.cutting.catch(() => undefined),
-    });
+    };
+    const reader = new SegmentReader(files);
     this.files = files;
-    this.unread = unread;
-    this.reader = new SegmentReader(files, unread);
-    this.scattered = new ScatteredReader({ files, unread, gatherer, segmentOf: (index) => this.segmentOf(index) });
+    this.reader = reader;
+    this.scattered = new ScatteredReader({ files, reader, gatherer, segmentOf: (index) => this.segmentOf(index) });
+  }
+
+  /** Ascending; a copy. */
+  get all(): readonly Segment[] {
+    return [...this.segments];
+  }
+
+  /** Bytes that a checkpoint covers, and that were not verified since the open. */
+  get unreadBytes(): number {
+    return this.segments.reduce((sum, { unread }) => sum + (unread?.offset ?? 0), 0);
   }
 
   /** Last durable record; 0 for none. */
@@ -203,8 +213,12 @@ export class SegmentedLog {
    * a `StorageError` `damaged`, or a `TrimmedError`.
    */
   async runningAt(index: number): Promise<number> {
-    if (index === this.base.index) return this.base.running;
-    return (await this.reader.placeBehind(this.segmentOf(index), index)).running;
+    return index === this.base.index ? this.base.running : (await this.placeBehind(index)).running;
+  }
+
+  /** Rejects like `runningAt`. */
+  async placeBehind(index: number): Promise<ScanPlace> {
+    return this.reader.placeBehind(this.segmentOf(index), index);
   }
 
   /** The log as it is durable now, for a checkpoint; null while it has no record. */
@@ -225,10 +239,17 @@ export class SegmentedLog {
   indexKeeping(bytes: number): number {
     let wanted = bytes;
     for (const segment of this.segments.toReversed()) {
-      if (segment.end >= wanted) return segment.placeKeeping(wanted).index;
+      if (segment.end >= wanted) return this.indexKeepingIn(segment, wanted);
       wanted -= segment.end;
     }
     return this.base.index;
+  }
+
+  /** Where read points are missing, it looks for one for the next call. */
+  private indexKeepingIn(segment: Segment, bytes: number): number {
+    const place = segment.placeKeeping(bytes);
+    if (segment.isFar(place.index + 1)) this.reader.approachOffset(segment, place, bytes).catch(() => undefined);
+    return place.index;
   }
 
   /** The last point up to `index` from which the log could begin, which is where a segment does. */
@@ -237,9 +258,15 @@ export class SegmentedLog {
     return before === undefined ? this.base : { index: before.lastIndex, running: before.running };
   }
 
-  /** Verifies the segment of this record, whose read points a split needs. Rejects as `UnreadFrames.verify`. */
-  async prepareSplit(index: number): Promise<void> {
-    await this.unread.verifySegment(this.segmentOf(index), async () => true);
+  /** Whether the segment was dropped or truncated away, once no truncation is under way. */
+  async isGone(segment: Segment): Promise<boolean> {
+    await this.verified.cutEnds();
+    return !this.segments.includes(segment);
+  }
+
+  /** As `verifyFrames`. */
+  verify(segment: Segment, from: ScanPlace, pace: Pace): Promise<boolean> {
+    return verifyFrames(this.verified, segment, from, pace);
   }
 
   /**
@@ -422,7 +449,8 @@ export class SegmentedLog {
     kept.endAt(place);
   }
 
-  private segmentOf(index: number): Segment {
+  /** Throws a `TrimmedError` for a record that was dropped. */
+  segmentOf(index: number): Segment {
     if (index <= this.base.index) throw new TrimmedError(index, this.base.index);
     let low = 0;
     let high = this.segments.length;

@@ -14,9 +14,8 @@ import { fatalFault, isDamage, storageFault } from '#storage/storage-fault';
 import type { OpenFile } from '../file-system';
 import type { StorePlace } from '../files';
 import { openDirectory, readSmallFile, replaceSmallFile } from '../small-file';
-import { type ScanPlace, scanBuffer } from './frame-scan';
+import { DamagedFrame, type ScanPlace, scanBuffer } from './frame-scan';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment } from './segment';
-import { damageAt } from './unread-frames';
 
 const NOTE = 'split.json';
 const COPY = 'split.new';
@@ -119,7 +118,7 @@ async function readPiece(
     next.noteFrame(frame, -shift);
     return true;
   });
-  if (end.index !== segment.lastIndex) throw damageAt(join(directory, segment.name), end);
+  if (end.index !== segment.lastIndex) throw new DamagedFrame(join(directory, segment.name), end);
   next.endAt({ ...end, offset: content.length });
   return content;
 }

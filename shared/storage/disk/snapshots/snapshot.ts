@@ -1,5 +1,5 @@
 /**
- * Writes and reads a snapshot: all that a node needs to hold a log from a base on, so that it fetches
+ * Encodes and reads a snapshot: all that a node needs to hold a log from a base on, so that it fetches
  * the records after it as any other. It has no entries.
  *
  *     "RLOGSNP1", u32 length of the base, the base as JSON (base.ts)
@@ -9,16 +9,15 @@
  * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come
  * the places of each stream's newest version and position, ascending, and their number as a u48.
  *
- * Numbers are big-endian. The ids are salted as the base says, so another store can use them. The file
+ * Numbers are big-endian. The ids are salted as the base says, so another store can use them. It
  * travels in pieces, from any offset on: a piece that is lost is asked for again. A backup of a log that
  * was trimmed begins with a snapshot (../backup/format.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { nullIfMissing } from '#process/system-error';
 import { LogOutline } from '#protocol/log/outline';
-import { damagedFault, unlessDamaged } from '#storage/storage-fault';
+import { damagedFault } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../base';
 import { parseMetadata } from '../checked-line';
 import type { OpenFile } from '../file-system';
@@ -27,9 +26,10 @@ import { PLACE_BYTES, type Places } from '../ids/places';
 import { writeRun } from '../ids/run-writer';
 import { IDS, levelOf, STREAMS } from '../ids/runs';
 
-/** The snapshot that this node sends, and the one that it takes. */
-export const SNAPSHOT_OUT = 'snapshot-out';
+/** The snapshot that this node takes. */
 export const SNAPSHOT_IN = 'snapshot-in';
+/** Releases up to 0.4.0 keep the one that they send in a file too. */
+const SNAPSHOT_OUT = 'snapshot-out';
 
 const ROOM_PROBE = 'snapshot-room';
 /** Runs are larger than their places by the filter, the fences and the padding. */
@@ -62,51 +62,21 @@ export interface Snapshot {
   readonly streams: Places;
 }
 
-type SnapshotContent = Pick<Snapshot, 'base' | 'ids' | 'streams'>;
-
-/**
- * Writes the file `SNAPSHOT_OUT`; resolves with its size. Rejects with the system error, and leaves no
- * file then: the log may need the room.
- */
-export async function writeSnapshot({ fileSystem, directory }: StorePlace, content: SnapshotContent): Promise<number> {
-  const path = join(directory, SNAPSHOT_OUT);
-  try {
-    return await writeContent(await fileSystem.open(path, 'create'), content);
-  } catch (error) {
-    await fileSystem.remove(path).catch(() => undefined);
-    throw error;
-  }
+/** What precedes the places. `json` is the base. */
+export function encodeHead(base: LogBase, json: Buffer): Buffer {
+  const head = Buffer.alloc(HEAD_BYTES);
+  head.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
+  head.writeUInt32BE(json.length, MAGIC.length);
+  return Buffer.concat([head, json]);
 }
 
-/** Closes the file. */
-async function writeContent(file: OpenFile, { base, ids, streams }: SnapshotContent): Promise<number> {
-  try {
-    const json = Buffer.from(JSON.stringify(base));
-    const head = Buffer.alloc(HEAD_BYTES);
-    head.write(isUpgraded(base) ? STREAMS_MAGIC : MAGIC, 'latin1');
-    head.writeUInt32BE(json.length, MAGIC.length);
-    let [offset, crc] = [0, 0];
-    const write = async (bytes: Buffer) => {
-      await file.write(bytes, offset);
-      offset += bytes.length;
-      crc = crc32(bytes, crc);
-    };
-    await write(Buffer.concat([head, json]));
-    for await (const some of ids) await write(some);
-    if (isUpgraded(base)) {
-      const start = offset;
-      for await (const some of streams) await write(some);
-      const count = Buffer.alloc(COUNT_BYTES);
-      count.writeUIntBE((offset - start) / PLACE_BYTES, 0, COUNT_BYTES);
-      await write(count);
-    }
-    const end = Buffer.alloc(CRC_BYTES);
-    end.writeUInt32BE(crc);
-    await write(end);
-    return offset;
-  } finally {
-    await file.close();
-  }
+/** What follows the places, whose last `streamBytes` are of streams. `crc` is that of all bytes before. */
+export function encodeTail(base: LogBase, streamBytes: number, crc: number): Buffer {
+  const countBytes = isUpgraded(base) ? COUNT_BYTES : 0;
+  const tail = Buffer.alloc(countBytes + CRC_BYTES);
+  if (countBytes > 0) tail.writeUIntBE(streamBytes / PLACE_BYTES, 0, COUNT_BYTES);
+  tail.writeUInt32BE(crc32(tail.subarray(0, countBytes), crc), countBytes);
+  return tail;
 }
 
 /**
@@ -114,7 +84,7 @@ async function writeContent(file: OpenFile, { base, ids, streams }: SnapshotCont
  * `StorageError` `damaged` when it is not intact.
  */
 export async function checkSnapshot(place: StorePlace): Promise<LogOutline> {
-  const base = await withSnapshot(place, verifySnapshot);
+  const base = await withSnapshot(place, SNAPSHOT_IN, verifySnapshot);
   const outline = new LogOutline();
   outline.restore(base.outline);
   return outline;
@@ -125,7 +95,7 @@ export async function checkSnapshot(place: StorePlace): Promise<LogOutline> {
  * folder has no store yet. Resolves with the base. Rejects as `verifySnapshot`, before anything is made.
  */
 export async function unpackSnapshot(place: StorePlace, storeId: string): Promise<LogBase> {
-  return withSnapshot(place, async (taken) => {
+  return withSnapshot(place, SNAPSHOT_IN, async (taken) => {
     await verifySnapshot(taken);
     const snapshot = await openSnapshot(taken);
     await beginWithSnapshot(place, storeId, snapshot);
@@ -139,7 +109,11 @@ export async function unpackSnapshot(place: StorePlace, storeId: string): Promis
  */
 export async function checkRoomToUnpack(place: StorePlace, freedBytes: number): Promise<void> {
   const { fileSystem, directory } = place;
-  const bytes = await withSnapshot(place, async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes);
+  const bytes = await withSnapshot(
+    place,
+    SNAPSHOT_IN,
+    async ({ size }) => size * UNPACKED_SHARE + UNPACKED_BYTES_MIN - freedBytes,
+  );
   const file = await fileSystem.open(join(directory, ROOM_PROBE), 'create');
   try {
     const chunk = randomBytes(CHUNK_BYTES);
@@ -148,11 +122,6 @@ export async function checkRoomToUnpack(place: StorePlace, freedBytes: number): 
     await file.close();
     await fileSystem.remove(join(directory, ROOM_PROBE));
   }
-}
-
-/** Whether the snapshot that this node sends is still intact. */
-export async function isSentIntact(place: StorePlace): Promise<boolean> {
-  return (await unlessDamaged(withSnapshot(place, verifySnapshot, SNAPSHOT_OUT)).catch(nullIfMissing)) !== null;
 }
 
 /** Checks every byte of a snapshot. Rejects with a `StorageError` `damaged` when it is not intact. */
@@ -225,11 +194,11 @@ export async function removeSnapshots({ fileSystem, directory }: StorePlace): Pr
     if (names.includes(name)) await fileSystem.remove(join(directory, name));
 }
 
-/** Reads the snapshot that was taken, or the named one. */
-async function withSnapshot<T>(
+/** Reads the snapshot in the file of this name. */
+export async function withSnapshot<T>(
   { fileSystem, directory }: StorePlace,
+  name: string,
   use: (snapshot: SnapshotPlace) => Promise<T>,
-  name = SNAPSHOT_IN,
 ): Promise<T> {
   const file = await fileSystem.open(join(directory, name), 'read');
   try {

@@ -1,53 +1,91 @@
 /**
- * Keeps the two snapshots of an open store: the one that it sends to nodes which end before its base,
- * and the one that it takes because it ends before another node's.
+ * Keeps the snapshots of an open store: those that it sends, and the one that it takes because it ends
+ * before another node's base or has lost a part of its indexes.
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { LogOutline } from '#protocol/log/outline';
+import { nullIfMissing } from '#process/system-error';
+import type { LogOutline, OutlineView } from '#protocol/log/outline';
 import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
-import { type LogBase, readBase } from '../base';
-import type { StorePlace } from '../files';
+import { baseAt, type LogBase } from '../base';
+import type { StoreFiles, StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
-import { checkSnapshot, isSentIntact, SNAPSHOT_IN, SNAPSHOT_OUT, writeSnapshot } from './snapshot';
+import { trimmedIndexOf } from '../repair/safeguards';
+import type { SegmentedLog } from '../segments/segmented-log';
+import { OutgoingSnapshot } from './outgoing';
+import { checkSnapshot, openSnapshot, SNAPSHOT_IN, withSnapshot } from './snapshot';
 
 /** Bytes of a piece: some milliseconds of a broker's time. */
 const PIECE_BYTES = 256 * 1024;
+/** That of the base, and those of other nodes that repair their indexes. */
+const SENT_MAX = 4;
+/** A transfer without a piece for this long is abandoned. */
+const IDLE_MS = 60_000;
+
+interface SnapshotParts {
+  readonly place: StorePlace;
+  readonly files: StoreFiles;
+  readonly outline: OutlineView;
+  readonly log: SegmentedLog;
+  readonly indexes: StoreIndexes;
+  readonly pieceBytes: number | undefined;
+  readonly flushableIndex: () => number;
+  readonly checksumAt: (index: number) => Promise<number>;
+  readonly isClosing: () => boolean;
+}
 
 export class Snapshots {
-  /** The one that is sent, and its size once it is written; null: the log got another base meanwhile. */
-  private sent: { readonly baseIndex: number; size: Promise<number | null> } | null = null;
+  /** By base. Null: the log got another base meanwhile. */
+  private readonly sent = new Map<number, Promise<OutgoingSnapshot | null>>();
   /** How much has come of the one that is taken. */
   private taken: { readonly baseIndex: number; readonly size: number; next: number } | null = null;
+  /** The file of that one: its base, when it last grew, and whether it is verified. Null: there is none. */
+  private file: { readonly baseIndex: number; readonly at: number; readonly isWhole: boolean } | null = null;
 
-  constructor(
-    private readonly place: StorePlace,
-    private readonly indexes: StoreIndexes,
-    private readonly pieceBytes = PIECE_BYTES,
-  ) {}
+  constructor(private readonly parts: SnapshotParts) {}
 
-  /** A piece of the snapshot of this base, which must be that of the store. */
+  /** As `LogStore.readSnapshot`. All readers of a base share the pass that measures it. */
   async read(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
-    if (this.sent?.baseIndex !== baseIndex) this.sent = { baseIndex, size: this.write(baseIndex) };
-    else if (offset === 0) this.sent.size = this.sent.size.then((size) => this.rewriteIfDamaged(baseIndex, size));
-    const { sent } = this;
-    let size: number | null = null;
+    const { files, outline, log, indexes, pieceBytes = PIECE_BYTES } = this.parts;
+    const isTrimmed = baseIndex <= Math.max(log.base.index, trimmedIndexOf(outline, files.promised));
+    if (baseIndex === 0 || baseIndex < log.base.index || !isTrimmed) return null;
+    const [loss] = indexes.losses;
+    if (loss !== undefined) throw indexes.lossFault(loss);
+    const measuring = this.sent.get(baseIndex) ?? this.measure(baseIndex);
+    this.sent.set(baseIndex, measuring);
+    for (const index of this.sent.keys())
+      if (index < log.base.index || this.sent.size > SENT_MAX) this.sent.delete(index);
+    let piece: SnapshotPiece | null = null;
     try {
-      size = await sent.size;
+      piece = (await (await measuring)?.read(offset, pieceBytes)) ?? null;
+      return piece;
     } finally {
-      if (size === null && this.sent === sent) this.sent = null;
+      if (piece === null && this.sent.get(baseIndex) === measuring) this.sent.delete(baseIndex);
     }
-    if (size === null) return null;
-    const { fileSystem, directory } = this.place;
-    const file = await fileSystem.open(join(directory, SNAPSHOT_OUT), 'read');
-    try {
-      const bytes = Buffer.alloc(Math.max(0, Math.min(this.pieceBytes, size - offset)));
-      await file.read(bytes, offset);
-      // Another one may have taken its place meanwhile.
-      return this.sent === sent ? { baseIndex, offset, size, crc: crc32(bytes), bytes } : null;
-    } finally {
-      await file.close();
-    }
+  }
+
+  /** The base of the snapshot that was taken; null unless all of it is here. */
+  async takenBase(): Promise<LogBase | null> {
+    if (this.file?.isWhole !== true) return null;
+    return (await withSnapshot(this.parts.place, SNAPSHOT_IN, openSnapshot)).base;
+  }
+
+  /** Gives the snapshot that was taken another name, durably. */
+  async keepAs(name: string): Promise<void> {
+    const { fileSystem, directory } = this.parts.place;
+    this.file = null;
+    await fileSystem.rename(join(directory, SNAPSHOT_IN), join(directory, name));
+    await fileSystem.syncDirectory(directory);
+  }
+
+  /** Removes a snapshot whose transfer was abandoned, or which the log has overtaken since. */
+  async removeUnused(): Promise<void> {
+    const { file } = this;
+    const { place, log } = this.parts;
+    if (file === null || performance.now() - file.at < IDLE_MS || (file.isWhole && file.baseIndex > log.lastIndex))
+      return;
+    [this.file, this.taken] = [null, null];
+    await place.fileSystem.remove(join(place.directory, SNAPSHOT_IN)).catch(nullIfMissing);
   }
 
   /** Takes the piece, if it is the one that is missing. */
@@ -57,8 +95,9 @@ export class Snapshots {
     const { taken } = this;
     if (taken === null || taken.baseIndex !== baseIndex || taken.size !== size) return { next: 0, outline: null };
     if (offset !== taken.next || crc32(bytes) !== crc) return { next: taken.next, outline: null };
-    const { fileSystem, directory } = this.place;
+    const { fileSystem, directory } = this.parts.place;
     const path = join(directory, SNAPSHOT_IN);
+    this.file = { baseIndex, at: performance.now(), isWhole: false };
     const file = await fileSystem.open(path, offset === 0 ? 'create' : 'write');
     try {
       await file.write(bytes, offset);
@@ -77,25 +116,19 @@ export class Snapshots {
 
   private async check(): Promise<LogOutline> {
     this.taken = null;
-    const outline = await checkSnapshot(this.place);
-    await this.place.fileSystem.syncDirectory(this.place.directory);
+    const outline = await checkSnapshot(this.parts.place);
+    await this.parts.place.fileSystem.syncDirectory(this.parts.place.directory);
+    this.file = { baseIndex: outline.lastIndex, at: performance.now(), isWhole: true };
     return outline;
   }
 
-  /** A receiver of a corrupt snapshot starts again, and must not get the same file. */
-  private async rewriteIfDamaged(baseIndex: number, size: number | null): Promise<number | null> {
-    return size === null || (await isSentIntact(this.place)) ? size : this.write(baseIndex);
-  }
-
-  private async write(baseIndex: number): Promise<number | null> {
-    const base: LogBase = await readBase(this.place);
-    if (base.outline.lastIndex !== baseIndex) return null;
-    const { indexes, place } = this;
-    return indexes.ids.readUpTo(baseIndex, (ids) =>
-      indexes.streams.readUpTo(baseIndex, async (streams) =>
-        // After a later trim, a merge may have removed the heads as of this base.
-        indexes.streams.compactTo > baseIndex ? null : writeSnapshot(place, { base, ids, streams }),
-      ),
-    );
+  private async measure(index: number): Promise<OutgoingSnapshot | null> {
+    const { outline, log, indexes, flushableIndex, checksumAt, isClosing } = this.parts;
+    if (index > log.base.index) await indexes.flushTo(index, flushableIndex);
+    // After a later trim, a merge may have removed the heads as of this base.
+    const isOutdated = (): boolean => log.base.index > index || indexes.streams.compactTo > index || isClosing();
+    if (isOutdated()) return null;
+    const base = baseAt({ index, running: await checksumAt(index) }, outline, indexes.ids.salt);
+    return OutgoingSnapshot.of(base, indexes, isOutdated);
   }
 }

@@ -13,6 +13,9 @@ class Driver extends NodeDriver<Event, Effect, DriverParts<Event, Effect>> {
   protected override sendSnapshot(): void {
     throw new Error('no snapshot is on its way');
   }
+  protected override repairingRole() {
+    return { facts: jest.fn(), ask: jest.fn() };
+  }
   protected override tick(): void {
     this.dispatch({ type: 'tick' });
   }

@@ -73,7 +73,7 @@ test('a label may hold any text', async () => {
 });
 
 test('a log on disk says how much room the disk has', async () => {
-  const page = pageWith({}, { kind: 'disk', bytes: 7, syncs: new Distribution([1]) });
+  const page = pageWith({}, { kind: 'disk', bytes: 7, losses: [], scrubbedAt: null, syncs: new Distribution([1]) });
   const families = parseMetrics(await page.text());
   const read = (name: string) => families.get(name)?.samples[0]?.value;
   expect([read('rlog_store_bytes'), read('rlog_store_free_min_bytes')]).toEqual([7, 1000]);

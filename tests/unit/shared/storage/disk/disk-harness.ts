@@ -61,3 +61,23 @@ export function randomOf(seed: number): Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
   };
 }
+
+/** Counts the bytes that files opened from now on read, and those of them that block the event loop. */
+export function countReads(fileSystem: CrashingFileSystem): { bytes: number; syncBytes: number } {
+  const counts = { bytes: 0, syncBytes: 0 };
+  const open = fileSystem.open.bind(fileSystem);
+  fileSystem.open = async (path, mode) => {
+    const file = await open(path, mode);
+    const read: typeof file.read = async (into, position) => {
+      const count = await file.read(into, position);
+      counts.bytes += count;
+      return count;
+    };
+    const readSync: typeof file.readSync = (into, position) => {
+      counts.syncBytes += into.length;
+      return file.readSync(into, position);
+    };
+    return { ...file, read, readSync };
+  };
+  return counts;
+}

@@ -188,11 +188,12 @@ describe('a log that a checkpoint covers', () => {
       segmentBytes: 2_000,
       checkpointBytes: 1_000,
       verifyAfterMs: 0,
+      scrubBytesPerSecond: Number.MAX_SAFE_INTEGER,
       ...more,
     });
 
   async function fill(): Promise<void> {
-    const { store } = await covered();
+    const { store } = await covered({ scrubBytesPerSecond: 0 });
     for (let index = 1; index <= 100; index += 1) await store.append([record(index)]);
     await store.close();
   }

@@ -19,6 +19,7 @@ interface Shape {
   readonly trimmed?: number;
   readonly segmentBytes?: number;
   readonly padding?: number;
+  readonly checkpointBytes?: number;
 }
 
 export interface Written {
@@ -39,9 +40,10 @@ export async function written({
   trimmed = 0,
   segmentBytes = 1_500,
   padding = 0,
+  checkpointBytes = Number.POSITIVE_INFINITY,
 }: Shape = {}): Promise<Written> {
   const fileSystem = CrashingFileSystem.empty();
-  const store = await storeOn(fileSystem, { segmentBytes, runIds: 1_000 });
+  const store = await storeOn(fileSystem, { segmentBytes, checkpointBytes, runIds: 1_000 });
   const source = new RecordSource();
   const records = [source.epochRecord()];
   const list = { control: 'members', voters: voters.map((node) => ({ node, store: 's1' })), members: [] } as const;

@@ -75,20 +75,24 @@ test.each(['missing', 'cut short'])('a run that is %s makes every key unknown th
   expect(fileSystem.sizeOf(`${path}.unreadable`)).toBe(how === 'missing' ? 0 : 2_000);
 });
 
-test('one of several voters sets its log aside, to take a snapshot under a new id', async () => {
+test('one of several voters keeps its log and its id, and waits for the index of another', async () => {
   const { store, storeId, fileSystem } = await withDamagedBlock('streams', ['a', 'b', 'c']);
-  expect([store.storeId === storeId, store.durableIndex, store.promised.identity]).toEqual([false, 0, LOG]);
+  expect([store.storeId, store.opened.lastSeq, store.damage]).toEqual([
+    storeId,
+    ENTRIES,
+    { holes: [], lacksIndex: true },
+  ]);
+  expect(() => store.streamAt('old', END)).toThrow(expect.objectContaining({ code: 'repairing' }));
   expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(11));
-  expect(fileSystem.paths()).toContainEqual(expect.stringMatching(/damaged-1000\/streams\/.*\.ids$/));
 });
 
 test.each([
-  ['a', ENTRIES],
-  ['b', 0],
-])('where only "a" votes, node %p keeps %d entries', async (nodeId, lastSeq) => {
+  ['a', false],
+  ['b', true],
+])('where only "a" votes, node %p asks for an index: %p', async (nodeId, lacksIndex) => {
   const { store, fileSystem } = await withDamagedBlock('streams');
   await store.close();
-  expect((await repaired(fileSystem, { nodeId })).opened.lastSeq).toBe(lastSeq);
+  expect((await repaired(fileSystem, { nodeId })).damage.lacksIndex).toBe(lacksIndex);
 });
 
 test('a snapshot that meets corruption reports it', async () => {

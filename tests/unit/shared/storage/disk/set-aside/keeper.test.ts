@@ -171,7 +171,7 @@ test('a node that needs room frees exactly what its peer holds', async () => {
 test('a snapshot is installed only when the folders have left it the room', async () => {
   const shape = { trimmed: 2, voters: ['a', 'b', 'c'], padding: 2_000 };
   const [{ fileSystem }, master] = [await written(shape), await repaired((await written(shape)).fileSystem)];
-  await fileSystem.remove(fileSystem.paths().find((path) => path.endsWith('.ids')) ?? '');
+  for (const name of ['base.json', 'base.spare.json']) await fileSystem.remove(`${DIRECTORY}/${name}`);
   const store = await repaired(fileSystem);
   await store.takeSnapshot((await master.readSnapshot(master.baseIndex, 0)) as SnapshotPiece);
   fileSystem.room = 2_000;

@@ -1,0 +1,143 @@
+/**
+ * Overwrites damaged bytes of a segment in place. A power loss can tear a sector that is being written,
+ * and with it the intact records beside the damage. So the new content of the affected sectors is
+ * first made durable in `patch.json`, from which the next open repeats the write.
+ */
+import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
+import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { pointOf, readBase } from '../base';
+import { type OpenFile, readRange } from '../file-system';
+import { MARKER, readManifest, type StorePlace } from '../files';
+import { type ScanPlace, scanFile } from '../segments/frame-scan';
+import { decodeSegmentHeader, encodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
+import { readSynced } from '../segments/sync-marker';
+import { readSmallFile, removeSmallFile, replaceSmallFile } from '../small-file';
+
+const JOURNAL = 'patch.json';
+/** A page of the kernel, and the largest common sector. */
+const SECTOR_BYTES = 4096;
+
+/** Logs what a repair has found or done. */
+export type RepairReport = (event: 'store.record-damaged' | 'store.repaired', facts: { readonly what: string }) => void;
+
+interface Patch {
+  /** Of the segment. */
+  readonly name: string;
+  readonly offset: number;
+  readonly bytes: Buffer;
+  /** The end of the log. */
+  readonly lastIndex: number;
+}
+
+/** The content of patch.json. An older release ignores it, so `size` and `lastIndex` tell whether it still applies. */
+interface Journal extends Omit<Patch, 'bytes'> {
+  readonly size: number;
+  /** As base64. */
+  readonly sectors: string;
+}
+
+/** Nothing else may write to the log meanwhile. Rejects with a `StorageError`; after `full` nothing has changed. */
+export async function patchSegment(place: StorePlace, { name, offset, bytes, lastIndex }: Patch): Promise<void> {
+  const { fileSystem, directory } = place;
+  const what = `${name} could not be repaired`;
+  const file = await fileSystem
+    .open(join(directory, name), 'write')
+    .catch((cause) => Promise.reject(storageFault(what, cause)));
+  try {
+    const size = await file.size();
+    const [start, end] = [offset - (offset % SECTOR_BYTES), offset + bytes.length];
+    const sectorEnd = Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
+    const sectors = await readRange(file, start, Math.max(end, Math.min(sectorEnd, size)) - start);
+    sectors.set(bytes, offset - start);
+    const journal: Journal = { name, offset: start, size, lastIndex, sectors: sectors.toString('base64') };
+    await replaceSmallFile(fileSystem, { directory, name: JOURNAL }, journal);
+    try {
+      await file.write(sectors, start);
+      await file.sync();
+      await removeSmallFile(fileSystem, { directory, name: JOURNAL });
+    } catch (cause) {
+      throw fatalFault(what, cause);
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Repeats a patch that a crash has interrupted. Rejects with the system error. */
+export async function finishPatch(place: StorePlace): Promise<void> {
+  const { fileSystem, directory } = place;
+  const names = (await fileSystem.list(directory)).filter((name) => name.startsWith(JOURNAL));
+  if (names.length === 0) return;
+  // After a kill the journal's name may not be durable yet.
+  await fileSystem.syncDirectory(directory);
+  const journal = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: JOURNAL }))) as Journal | null;
+  const synced = await readSynced(fileSystem, join(directory, MARKER));
+  if (journal !== null && (synced?.index ?? 0) <= journal.lastIndex) {
+    const sectors = Buffer.from(journal.sectors, 'base64');
+    await withSegment(place, journal.name, 'write', async (file) => {
+      const size = await file.size();
+      if (size < journal.size || size > Math.max(journal.size, journal.offset + sectors.length)) return;
+      await file.write(sectors, journal.offset);
+      await file.sync();
+    }).catch(nullIfMissing);
+  }
+  for (const name of names) await removeSmallFile(fileSystem, { directory, name });
+}
+
+/**
+ * Rewrites the damaged segment headers of a closed store, each at the cost of reading the segment before.
+ * A header stays as it is unless its first record follows that segment. Rejects like `patchSegment`.
+ */
+export async function patchHeaders(place: StorePlace, report: RepairReport): Promise<void> {
+  const names = (await place.fileSystem.list(place.directory)).filter((name) => firstIndexOf(name) !== null).sort();
+  for (const [at, name] of names.entries()) {
+    const header = await withSegment(place, name, 'read', (file) => readRange(file, 0, SEGMENT_HEADER_BYTES));
+    if (decodeSegmentHeader(header) !== null) continue;
+    const manifest = await unlessDamaged(readManifest(place));
+    const start = await endBefore(place, names[at - 1]);
+    if (manifest === null || start === null || start.index + 1 !== firstIndexOf(name)) continue;
+    const first = await withSegment(place, name, 'read', async (file) => {
+      const size = await file.size();
+      return size < SEGMENT_HEADER_BYTES ? null : scanFile(file, start, size, () => false);
+    });
+    if (first?.stop !== 'enough' && first?.stop !== 'end') continue;
+    const bytes = encodeSegmentHeader({
+      storeId: manifest.storeId,
+      firstIndex: start.index + 1,
+      running: start.running,
+    });
+    await patchSegment(place, { name, offset: 0, bytes, lastIndex: Number.MAX_SAFE_INTEGER });
+    report('store.repaired', { what: `the header of ${join(place.directory, name)}` });
+  }
+}
+
+/** Where the frames begin that follow this segment, or the base. Null when that is damaged too. */
+async function endBefore(place: StorePlace, name: string | undefined): Promise<ScanPlace | null> {
+  const offset = SEGMENT_HEADER_BYTES;
+  if (name === undefined) {
+    const base = await unlessDamaged(readBase(place));
+    return base === null ? null : { ...pointOf(base), offset };
+  }
+  return withSegment(place, name, 'read', async (file) => {
+    const start = decodeSegmentHeader(await readRange(file, 0, offset));
+    if (start === null) return null;
+    const from = { offset, index: start.firstIndex - 1, running: start.running };
+    const { stop, index, running } = await scanFile(file, from, await file.size(), () => true);
+    return stop === 'end' ? { offset, index, running } : null;
+  });
+}
+
+async function withSegment<T>(
+  { fileSystem, directory }: StorePlace,
+  name: string,
+  mode: 'read' | 'write',
+  use: (file: OpenFile) => Promise<T>,
+): Promise<T> {
+  const file = await fileSystem.open(join(directory, name), mode);
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Verifies the frames of a segment, and adds their read points.
+ *
+ * A truncation may change the bytes under a scan. A scan counts only if its segment is there and
+ * was not truncated meanwhile; bytes that look damaged are judged after the truncation under way.
+ */
+import type { OpenFile } from '../file-system';
+import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
+import type { Segment } from './segment';
+
+/** Bytes that are verified at a time: half a millisecond. */
+const CHUNK_BYTES = 256 * 1024;
+
+/** Awaited after so many bytes were verified. The work ends when it resolves with false. */
+export type Pace = (bytes: number) => Promise<boolean>;
+
+export interface VerifiedLog {
+  has(segment: Segment): boolean;
+  pathOf(segment: Segment): string;
+  /** Opens the segment's file for `read`. Rejects with a `StorageError`. */
+  withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
+  /** Resolves when no truncation is under way. */
+  cutEnds(): Promise<void>;
+}
+
+/**
+ * Verifies the frames from `from` to the present end. Resolves with false when `pace` has ended it.
+ * Rejects with a `DamagedFrame`, or with another `StorageError`.
+ */
+export async function verifyFrames(log: VerifiedLog, segment: Segment, from: ScanPlace, pace: Pace): Promise<boolean> {
+  const { cuts, end: to, lastIndex, running } = segment;
+  let [goesOn, reached] = [true, from.offset];
+  const visit: FrameVisitor = (frame) => {
+    if (segment.cuts !== cuts) return false;
+    segment.noteFrame(frame);
+    return goesOn;
+  };
+  const onChunk = async (offset: number): Promise<void> => {
+    goesOn = await pace(offset - reached);
+    reached = offset;
+  };
+  let [end, error]: [ScanEnd | null, unknown] = [null, null];
+  try {
+    end = await log.withSegment(segment, (file) => scanFile(file, from, to, visit, onChunk, CHUNK_BYTES));
+  } catch (cause) {
+    error = cause;
+  }
+  if (!goesOn) return false;
+  if (end?.stop === 'end' && end.index === lastIndex && end.running === running) return true;
+  await log.cutEnds();
+  if (segment.cuts !== cuts || !log.has(segment)) return true;
+  throw end === null ? error : new DamagedFrame(log.pathOf(segment), end);
+}

@@ -1,0 +1,102 @@
+/**
+ * Sends the snapshot of one base straight from the indexes, so that it takes no room on the disk.
+ *
+ * Its size comes first, so one pass divides it into parts, each a range of hashes, and notes their sizes and
+ * checksums. A piece is made by merging those ranges again. Merges of the index do not change the result,
+ * because a snapshot has only each key's newest place.
+ */
+import { crc32 } from 'node:zlib';
+import { partitionPoint } from '#protocol/partition-point';
+import type { SnapshotPiece } from '#storage/log-store';
+import { encodeBase, type LogBase } from '../base';
+import { isUpgraded } from '../files';
+import type { PlaceIndex } from '../ids/place-index';
+import { ALL_HASHES, type HashRange } from '../ids/run';
+import { mergedPlaces } from '../ids/run-writer';
+import type { StoreIndexes } from '../indexes';
+import { encodeHead, encodeTail } from './snapshot';
+
+/** Places in a range of hashes: a little less than a piece. */
+const PART_PLACES = 10_000;
+
+interface Part {
+  readonly offset: number;
+  readonly size: number;
+  readonly crc: number;
+  readonly load: () => Promise<Buffer>;
+}
+
+export class OutgoingSnapshot {
+  private readonly parts: Part[] = [];
+  private size = 0;
+  private crc = 0;
+
+  private constructor(private readonly baseIndex: number) {}
+
+  /**
+   * The runs must reach the base. Resolves with null once `isOutdated`. Rejects with the system error, or
+   * with a `StorageError` for a damaged block.
+   */
+  static async of(base: LogBase, indexes: StoreIndexes, isOutdated: () => boolean): Promise<OutgoingSnapshot | null> {
+    const { lastIndex } = base.outline;
+    const snapshot = new OutgoingSnapshot(lastIndex);
+    const head = encodeHead(base, await encodeBase(base));
+    await snapshot.add(async () => head);
+    let streamsFrom = 0;
+    for (const index of isUpgraded(base) ? [indexes.ids, indexes.streams] : [indexes.ids]) {
+      streamsFrom = snapshot.size;
+      for (const hashes of await rangesOf(index, lastIndex)) {
+        if (isOutdated()) return null;
+        await snapshot.add(() => placesOf(index, lastIndex, hashes));
+      }
+    }
+    const tail = encodeTail(base, snapshot.size - streamsFrom, snapshot.crc);
+    await snapshot.add(async () => tail);
+    return isOutdated() ? null : snapshot;
+  }
+
+  /** Null when a later trim has changed the indexes. Rejects like `of`. */
+  async read(offset: number, bytesMax: number): Promise<SnapshotPiece | null> {
+    const { parts, baseIndex, size } = this;
+    const end = offset + bytesMax;
+    const loaded: Buffer[] = [];
+    for (let at = partitionPoint(1, parts.length, (each) => (parts[each] as Part).offset <= offset) - 1; ; at += 1) {
+      const part = parts[at];
+      // A piece ends between two parts if it can, so that none is merged twice.
+      if (part === undefined || (loaded.length > 0 && part.offset + part.size > end)) break;
+      const bytes = await part.load();
+      if (bytes.length !== part.size || crc32(bytes) !== part.crc) return null;
+      loaded.push(bytes.subarray(Math.max(0, offset - part.offset), end - part.offset));
+    }
+    const bytes = Buffer.concat(loaded);
+    return { baseIndex, offset, size, crc: crc32(bytes), bytes };
+  }
+
+  private async add(load: Part['load']): Promise<void> {
+    const bytes = await load();
+    if (bytes.length === 0) return;
+    this.parts.push({ offset: this.size, size: bytes.length, crc: crc32(bytes), load });
+    this.size += bytes.length;
+    this.crc = crc32(bytes, this.crc);
+  }
+}
+
+/** Hashes are uniform, so equal ranges have about equal numbers of keys. */
+function rangesOf(index: PlaceIndex, upTo: number): Promise<HashRange[]> {
+  return index.withRuns(async (runs) => {
+    const places = runs.reduce((sum, { from, trailer }) => sum + (from <= upTo ? trailer.count : 0), 0);
+    const length = Math.ceil(places / PART_PLACES);
+    const width = Math.ceil(ALL_HASHES.end / length);
+    return Array.from({ length }, (_, at) => ({ from: at * width, end: (at + 1) * width }));
+  });
+}
+
+function placesOf(index: PlaceIndex, upTo: number, hashes: HashRange): Promise<Buffer> {
+  return index.withRuns(async (runs) => {
+    const pieces: Buffer[] = [];
+    const within = runs.filter(({ from }) => from <= upTo);
+    for (const run of within) await run.loadFilter();
+    for await (const some of mergedPlaces(within, upTo, upTo, hashes)) pieces.push(Buffer.from(some));
+    return Buffer.concat(pieces);
+  });
+}

@@ -1,0 +1,257 @@
+/** Damaged committed records: found, read around, and patched in place. */
+import { entryRecord, type LogRecord } from '#protocol/record';
+import type { DiskLogStore } from '#storage/disk/store';
+import { NO_LIMITS } from '#tests/contract/log-records';
+import { plain, readAll } from '#tests/contract/log-store';
+import type { CrashingFileSystem } from '../crashing-file-system';
+import { countReads, DIRECTORY } from '../disk-harness';
+import { CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, written } from './damaged-store';
+
+const VOTERS = ['a', 'b', 'c'];
+const END = Number.MAX_SAFE_INTEGER;
+const REPAIRING = expect.objectContaining({ code: 'repairing' });
+const TURN = async () => undefined;
+const WAYS = [
+  ['the open', {}],
+  ['the scrub', { checkpointBytes: 1 }],
+] as const;
+
+const segmentsOf = (fileSystem: CrashingFileSystem) =>
+  fileSystem
+    .paths()
+    .filter((path) => /^\/log\/\d+\.log$/.test(path))
+    .sort();
+const contentOf = (fileSystem: CrashingFileSystem) =>
+  Buffer.concat(segmentsOf(fileSystem).map((path) => fileSystem.contentOf(path)));
+
+async function scrubbed(fileSystem: CrashingFileSystem): Promise<DiskLogStore> {
+  const store = await repaired(fileSystem);
+  await store.verify(TURN);
+  return store;
+}
+
+/** As a voter would, one record at a time. */
+async function patchAll(store: DiskLogStore, records: readonly LogRecord[]): Promise<void> {
+  for (
+    let left = 100, [hole] = store.damage.holes;
+    hole !== undefined && left > 0;
+    left -= 1, [hole] = store.damage.holes
+  )
+    await store.patch(records.slice(hole.next - 1, hole.next));
+}
+
+describe.each(WAYS)('damage that %s finds', (_, shape) => {
+  test('any flipped bit of a segment is repaired, with the same id and the same records', async () => {
+    const { fileSystem, records, storeId } = await written({ voters: VOTERS, segmentBytes: 2 ** 20, ...shape });
+    const [path = ''] = segmentsOf(fileSystem);
+    // The header of the last record has no intact frame behind it.
+    const end = fileSystem.sizeOf(path) - (records.at(-1)?.bytes.length ?? 0) - 40;
+    for (let byte = 0; byte < end; byte += byte < 700 ? 3 : 41) {
+      const flipped = fileSystem.copy();
+      flipped.flipBit(path, byte, byte % 8);
+      const store = await scrubbed(flipped);
+      expect([byte, store.storeId, store.durableIndex]).toEqual([byte, storeId, records.length]);
+      await patchAll(store, records);
+      expect(plain(await readAll(store))).toEqual(plain(records));
+      expect(records.slice(CONTROLS).map(({ id }) => store.seqOfId(id ?? ''))).toEqual(
+        records.slice(CONTROLS).map(({ seq }) => seq),
+      );
+      expect([
+        store.streamAt('old', END)?.version,
+        store.streamPlaces('busy', { from: 1, to: END, limit: 99, order: 'asc' }).length,
+      ]).toEqual([5, 35]);
+      expect(store.losses).toEqual([]);
+    }
+  });
+
+  test('only the reads that need the record fail, appends continue, and the patch restores the bytes', async () => {
+    const { fileSystem, records, source } = await written({ voters: VOTERS, ...shape });
+    const intact = contentOf(fileSystem);
+    flipEntry(fileSystem, 20);
+    const store = await scrubbed(fileSystem);
+    const at = CONTROLS + 20;
+    expect(store.losses).toEqual([expect.stringContaining('cannot read entry 20')]);
+    await expect(store.read(at, NO_LIMITS)).rejects.toEqual(REPAIRING);
+    await expect(store.readAt([at - 1, at], 1e6)).rejects.toEqual(REPAIRING);
+    expect((await store.read(at - 1, NO_LIMITS)).map(({ index }) => index)).toEqual([at - 1]);
+    expect((await store.readAt([at + 1, at - 1], 1e6)).map(({ index }) => index)).toEqual([at + 1, at - 1]);
+    await store.patch(records.slice(at - 1, at));
+    expect(contentOf(fileSystem).equals(intact)).toBe(true);
+    await store.append([source.entry()]);
+    expect(await readAll(store)).toHaveLength(records.length + 1);
+  });
+
+  test('every crash of a patch leaves the records, repaired or still to be', async () => {
+    const { fileSystem, records, storeId } = await written({ voters: VOTERS, ...shape });
+    flipEntry(fileSystem, 20, 9);
+    const work = async (copy: CrashingFileSystem) => patchAll(await scrubbed(copy), records);
+    for await (const { left } of crashesOf(fileSystem, 'power loss', work)) {
+      const store = await scrubbed(left);
+      await patchAll(store, records);
+      expect([store.storeId, store.seqOfId('id-20'), plain(await readAll(store))]).toEqual([
+        storeId,
+        20,
+        plain(records),
+      ]);
+      expect(left.paths().filter((path) => path.includes('patch'))).toEqual([]);
+    }
+  });
+});
+
+test('a journal restores the intact records that a torn patch has destroyed', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS, segmentBytes: 2 ** 20 });
+  const [intact, [path = '']] = [contentOf(fileSystem), segmentsOf(fileSystem)];
+  flipEntry(fileSystem, 5);
+  let torn = 0;
+  for await (const { left } of crashesOf(fileSystem, 'power loss', async (copy) =>
+    patchAll(await repaired(copy), records),
+  )) {
+    if (!left.paths().includes(`${DIRECTORY}/patch.json`)) continue;
+    torn += 1;
+    await (await left.open(path, 'write')).write(Buffer.alloc(4096, 7), 0);
+    await repaired(left);
+    expect(contentOf(left).equals(intact)).toBe(true);
+  }
+  expect(torn).toBeGreaterThan(1);
+});
+
+test('a read finds the damage, and the checkpoint stays', async () => {
+  const { fileSystem } = await written({ voters: VOTERS, checkpointBytes: 1 });
+  flipEntry(fileSystem, 20);
+  const store = await repaired(fileSystem);
+  await expect(readAll(store)).rejects.toEqual(REPAIRING);
+  expect(store.damage.holes).toEqual([{ next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: true, mismatches: 0 }]);
+  expect(fileSystem.paths()).toContain(`${DIRECTORY}/checkpoint.json`);
+});
+
+test('a copy that does not match the checksums is not written', async () => {
+  const { fileSystem } = await written({ voters: VOTERS });
+  flipEntry(fileSystem, 20);
+  const [store, damaged] = [await repaired(fileSystem), contentOf(fileSystem)];
+  const other = {
+    seq: 20,
+    epoch: 1,
+    id: 'id-20',
+    ts: '2026-01-01T00:00:00.000Z',
+    stream: 'busy',
+    version: 15,
+    message: '<text 99>',
+  };
+  await store.patch([entryRecord(CONTROLS + 20, other)]);
+  expect([store.damage.holes[0]?.mismatches, contentOf(fileSystem).equals(damaged)]).toEqual([1, true]);
+});
+
+test('while the indexes lack a record, no lookup that it could change is answered, and nothing is flushed past it', async () => {
+  const { fileSystem, records, source } = await written({ voters: VOTERS });
+  flipEntry(fileSystem, 5);
+  const store = await repaired(fileSystem, { runIds: 4, checkpointBytes: 1 });
+  for (const look of [() => store.seqOfId('id-5'), () => store.seqOfId('new'), () => store.streamAt('old', END)])
+    expect(look).toThrow(REPAIRING);
+  expect([store.seqOfId('id-6'), store.streamAt('busy', END)?.version]).toEqual([6, 35]);
+  await store.append([source.entry({ id: 'later' })]);
+  await expect(store.dropUpTo(CONTROLS + 30)).rejects.toEqual(REPAIRING);
+  await store.close();
+  const again = await repaired(fileSystem, { runIds: 4 });
+  expect(again.damage.holes).toMatchObject([{ isIndexed: false }]);
+  await patchAll(again, records);
+  await again.dropUpTo(CONTROLS + 30, true);
+  await again.close();
+  const last = await repaired(fileSystem);
+  expect([last.seqOfId('id-5'), last.seqOfId('later'), last.streamAt('old', END)?.version]).toEqual([
+    5,
+    ENTRIES + 1,
+    5,
+  ]);
+});
+
+test('a purge waits for a hole among the records that it has to move, and not for one that it drops', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS, segmentBytes: 2 ** 20, checkpointBytes: 1 });
+  for (const seq of [9, 20]) flipEntry(fileSystem, seq);
+  const store = await repaired(fileSystem);
+  await expect(store.dropUpTo(CONTROLS + 10, true)).rejects.toEqual(REPAIRING);
+  await store.patch(records.slice(CONTROLS + 19, CONTROLS + 20));
+  await store.dropUpTo(CONTROLS + 10, true);
+  expect([store.losses, (await store.read(CONTROLS + 11, NO_LIMITS)).length]).toEqual([[], 30]);
+});
+
+test.each([
+  ['is not known to be committed', VOTERS, CONTROLS + 19],
+  ['has no other voter', ['a'], CONTROLS + ENTRIES],
+])('a store keeps only its prefix, under a new id, if the record %s', async (_, voters, commit) => {
+  const { fileSystem, storeId } = await written({ voters });
+  const before = await repaired(fileSystem);
+  await before.savePromise({ ...before.promised, commit });
+  await before.close();
+  flipEntry(fileSystem, 20);
+  const store = await repaired(fileSystem);
+  expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([false, 19]);
+});
+
+test('a store that gives up on a hole keeps its prefix, under a new id', async () => {
+  const { fileSystem, storeId } = await written({ voters: VOTERS });
+  flipEntry(fileSystem, 20);
+  const before = await repaired(fileSystem);
+  await before.renew('no other voter has it');
+  await before.close();
+  const store = await repaired(fileSystem);
+  expect([store.storeId === storeId, store.opened.lastSeq, store.damage.holes]).toEqual([false, 19, []]);
+});
+
+describe('a sole voter that has trimmed to entry 31 without dropping it', () => {
+  async function trimmed() {
+    const made = await written({ segmentBytes: 2 ** 20 });
+    const store = await repaired(made.fileSystem);
+    await store.append([made.source.trimRecord(31)]);
+    await store.savePromise({ ...store.promised, commit: made.source.index });
+    await store.close();
+    return made;
+  }
+
+  test('loses nothing to damage in a trimmed entry', async () => {
+    const { fileSystem, storeId } = await trimmed();
+    flipEntry(fileSystem, 5);
+    const store = await repaired(fileSystem);
+    await store.dropUpTo(CONTROLS + 30, true);
+    expect([store.storeId, store.opened.lastSeq, store.losses]).toEqual([storeId, ENTRIES, []]);
+    expect([store.seqOfId('id-5'), store.streamAt('old', END)?.version]).toEqual([5, 5]);
+  });
+
+  test('drops the trimmed entries when its trim record is set aside', async () => {
+    const { fileSystem } = await trimmed();
+    flipEntry(fileSystem, 35);
+    const store = await repaired(fileSystem);
+    expect([store.baseIndex, store.opened.lastSeq]).toEqual([CONTROLS + 30, 34]);
+  });
+});
+
+test('a damaged segment header costs the segment before it', async () => {
+  const { fileSystem, storeId } = await written({ checkpointBytes: 1, padding: 1_000, segmentBytes: 3_000 });
+  const [intact, paths] = [contentOf(fileSystem), segmentsOf(fileSystem)];
+  fileSystem.flipBit(paths[5] ?? '', 30, 1);
+  const counts = countReads(fileSystem);
+  expect((await repaired(fileSystem)).storeId).toBe(storeId);
+  expect(contentOf(fileSystem).equals(intact)).toBe(true);
+  expect(counts.bytes).toBeLessThan(intact.length / 2);
+});
+
+test.each(['store.json', 'promise.json', 'base.json', 'base.spare.json', '0000000000000014.log'])(
+  'the scrub writes %s again from memory',
+  async (name) => {
+    const { fileSystem } = await written({ trimmed: 10 });
+    const store = await repaired(fileSystem);
+    const intact = Buffer.from(fileSystem.contentOf(`${DIRECTORY}/${name}`));
+    fileSystem.flipBit(`${DIRECTORY}/${name}`, 20, 1);
+    expect(store.scrubbedAt).toBeNull();
+    await store.verify(TURN);
+    expect([fileSystem.contentOf(`${DIRECTORY}/${name}`).toString(), store.scrubbedAt]).toEqual([
+      intact.toString(),
+      expect.any(Number),
+    ]);
+  },
+);
+
+test('the scrub finds a damaged block of an index', async () => {
+  const { fileSystem } = await written({ trimmed: 10 });
+  fileSystem.flipBit(fileSystem.paths().find((path) => path.endsWith('.ids')) ?? '', 3, 1);
+  await expect(scrubbed(fileSystem)).rejects.toMatchObject({ code: 'damaged' });
+});
