@@ -297,6 +297,11 @@ export class Simulation {
     const { acknowledged } = this.history;
     yield* this.until('L2: a last append is acknowledged by all', () => this.appendsAfter(acknowledged));
     yield* this.until('L1: the logs are equal', () => this.isConverged());
+    const isWhole = (node = ''): boolean => this.world.disks.get(node)?.holes.length === 0;
+    if ('flip a bit' in this.nemesis.counts)
+      yield* this.until('R1: every damaged record is repaired', () =>
+        [this.holder()?.node, ...this.members].every(isWhole),
+      );
     if (this.profile.isPromotable) yield* this.restAsItIs();
   }
 

@@ -13,7 +13,7 @@ test('30 seeds of promotable nodes keep every guarantee on slow disks and links'
   expect(failureOf('--seed', FIRST_SEED, '--runs', 30, '--promotable', '--slow')).toBeNull();
 });
 
-test.each(['restarts', 'restarts after failover'])(
+test.each(['restarts', 'restarts after failover', 'bit rot'])(
   '40 seeds of the schedule "%s" keep every guarantee',
   (schedule) => {
     expect(failureOf('--seed', FIRST_SEED, '--runs', 40, '--schedule', schedule)).toBeNull();

@@ -10,6 +10,7 @@
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
 import type { DropEffect } from '#protocol/log/drops';
 import { LogOutline } from '#protocol/log/outline';
+import type { Hole } from '#protocol/log/repair';
 import { wholeIndexAt } from '#protocol/log/units';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { entryOf, type LogRecord } from '#protocol/record';
@@ -76,6 +77,8 @@ export class DiskModel {
    */
   platter: LogRecord[] = [];
   base = 0;
+  /** Committed records on the platter that cannot be read. They stay in the stream and id indexes. */
+  readonly damaged = new Set<number>();
   /** What the process has handed over, durable or not. */
   view: LogRecord[] = [];
   /** The memory store's index, over the view. */
@@ -119,6 +122,21 @@ export class DiskModel {
 
   get hasRoom(): boolean {
     return !this.full && (this.size === null || this.entries < this.size.entries);
+  }
+
+  /** As in `LogStore.damage`. */
+  get holes(): Hole[] {
+    const indexes = [...this.damaged].filter((index) => index > this.base).sort((a, b) => a - b);
+    return indexes.map((index) => ({ next: index, last: index, isIndexed: true, mismatches: 0 }));
+  }
+
+  /** As `LogStore.patch`. Where the store would find a wrong checksum, a repair has fetched another record. */
+  patch(records: readonly LogRecord[]): void {
+    for (const { index, bytes } of records) {
+      if (crc32(bytes, this.checksumAt(index - 1)) !== this.checksumAt(index))
+        throw new BrokenInvariant(`${this.node} has fetched another record for index ${index}`);
+      this.damaged.delete(index);
+    }
   }
 
   /** Running checksum of the first `index` records of the platter. */

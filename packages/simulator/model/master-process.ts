@@ -9,6 +9,7 @@ import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
 import { takeName } from '#protocol/exclusive-names';
+import type { Sender } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BrokenInvariant } from '../checks/broken-invariant';
 import type { Connection } from './connection';
@@ -179,6 +180,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
     return this.control?.replyTo ?? this.lock;
   }
 
+  protected get sender(): Sender {
+    const { epoch, identity } = this.machine.view;
+    return { ...epoch, log: identity };
+  }
+
+  protected routeTo(): string {
+    return 'control exchange';
+  }
+
   override get recordsOutbox(): Connection | null {
     return this.control === null || this.isBlocked ? super.recordsOutbox : (this.connection ?? super.recordsOutbox);
   }
@@ -250,7 +260,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
     const message = unpack(parcel);
     const { world } = this;
     if (message?.type === 'heartbeat') this.clocks.record(message.node, world.clockOf(message.node), world.now);
-    if (message !== null) this.dispatch({ type: 'wire', message, replyTo: parcel.replyTo, mayBeOvertaken });
+    if (message !== null && !this.takeRepairMessage(message, parcel.replyTo))
+      this.dispatch({ type: 'wire', message, replyTo: parcel.replyTo, mayBeOvertaken });
   }
 
   private perform(effect: MasterEffect): void {

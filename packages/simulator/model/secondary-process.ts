@@ -3,7 +3,7 @@
  * around the machine.
  */
 
-import { type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
+import { type Sender, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondaryView } from '#secondary/core/view';
@@ -90,6 +90,15 @@ export class SecondaryProcess extends SimProcess {
     return this.control.replyTo;
   }
 
+  protected get sender(): Sender {
+    return this.machine.sender;
+  }
+
+  protected routeTo(node: string): string {
+    const { machine, world } = this;
+    return machine.leaderAt(world.now)?.node === node ? (machine.masterQueue ?? REPLIES) : 'control exchange';
+  }
+
   protected settle(connection: Connection): void {
     if (this.isWanted) this.consume();
     const { exclusive } = this.world.broker;
@@ -124,8 +133,8 @@ export class SecondaryProcess extends SimProcess {
 
   receiveControl(parcel: Envelope): void {
     const message = this.decode(parcel);
-    if (message === null) return;
     const { replyTo } = parcel;
+    if (message === null || this.takeRepairMessage(message, replyTo)) return;
     this.take(message.type, {
       hand: (fail) => this.dispatch({ type: 'wire', message, replyTo, fail }),
       lose: () => undefined,

@@ -6,11 +6,13 @@
 import type { Identity } from '#protocol/identity';
 import type { DropEffect, Dropped } from '#protocol/log/drops';
 import { LogOutline, type OutlineView } from '#protocol/log/outline';
+import { Repair, type RepairEffect, type RepairFacts } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { fittingRecords } from '#protocol/wire/batch-size';
-import type { WireMessage } from '#protocol/wire/messages';
+import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
+import { Violation } from '../checks/violation';
 import type { BrokerModel } from './broker';
 import type { Connection } from './connection';
 import type { ControlSession, ControlUser } from './control-session';
@@ -89,6 +91,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   private isConnectDue = false;
   private backlog: (() => void)[] = [];
   private readonly serving = new Set<string>();
+  private readonly repair = new Repair();
   /** Base of the snapshot that is on its way; null: none. */
   private awaited: number | null = null;
   /** Records that the last snapshot stands for. */
@@ -138,6 +141,11 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
   protected abstract becomeDown(): void;
   /** The queue that this node wants answers in. */
   protected abstract readonly replyTo: string;
+
+  /** The epoch that it follows. */
+  protected abstract readonly sender: Sender;
+  /** The queue that the fetch of a repair has to go to, to reach this node. */
+  protected abstract routeTo(node: string): string;
 
   begin(): void {
     this.ticking();
@@ -250,7 +258,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       const { recordsOutbox: connection, replyTo, disk } = this;
       // Dropped meanwhile: whoever asks again is told so.
       if (connection === null || header.prevIndex < disk.base) return;
-      const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit));
+      const hole = disk.holes.find(({ next }) => next > header.prevIndex)?.next ?? Number.POSITIVE_INFINITY;
+      const read = disk.view.slice(header.prevIndex, Math.min(lastIndex, header.prevIndex + limit, hole - 1));
       const records = fittingRecords(read, this.world.options.messageBytesMax ?? Number.POSITIVE_INFINITY);
       const message = withChecksum
         ? { ...header, records, prevChecksum: disk.checksumAt(header.prevIndex) }
@@ -260,6 +269,28 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
       for (const { bytes } of records) this.servedBytes += bytes.length;
       this.post(connection, to, pack(message, replyTo, asBytes));
     });
+  }
+
+  /** As services/node/repairer.ts. @returns false for a message that the machine takes */
+  protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
+    if (message.type === 'fetch') return message.node === this.node;
+    const effects = this.repair.receive(message, replyTo, this.repairFacts);
+    for (const effect of effects ?? []) this.performRepair(effect);
+    return effects !== null;
+  }
+
+  private get repairFacts(): RepairFacts {
+    const { node, sender, shown, disk } = this;
+    const { holes, store, base: baseIndex, promised } = disk;
+    const ofStore = { holes, lacksIndex: false, baseIndex, commit: promised.commit, isTakingSnapshot: false };
+    return { ...ofStore, self: { node, store }, sender, outline: shown.outline, first: shown.first };
+  }
+
+  private performRepair(effect: RepairEffect): void {
+    if (effect.do === 'ask') this.send(this.routeTo(effect.node), effect.message);
+    else if (effect.do === 'patch') this.soon(() => this.disk.patch(effect.records));
+    else if (effect.do === 'drop') this.drop(effect);
+    else throw new Violation('R1', `${this.node} does not repair a record in place: ${JSON.stringify(effect)}`);
   }
 
   protected drop(effect: DropEffect): void {
@@ -328,6 +359,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     this.world.timeline.after(this.world.options.tickMs, () => {
       if (!this.isAlive) return;
       if (!this.frozen) {
+        if (this.disk.damaged.size > 0)
+          for (const effect of this.repair.tick(this.world.now, this.repairFacts)) this.performRepair(effect);
         this.tick();
         if (this.isAlive) this.world.ticked(this);
       }

@@ -13,7 +13,7 @@ const TAME_SCHEDULES = ['random', 'swizzle', 'short reigns', 'chosen order', 'wi
 const BORDER_SCHEDULES = ['list changes', 'births', 'split votes', 'lost majority'] as const;
 /** Runs in memory with fixed roles. No seed draws them, so that the seeds that once failed keep their runs. */
 const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
-export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...MEMORY_SCHEDULES] as const;
+export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...MEMORY_SCHEDULES, 'bit rot'] as const;
 export type Schedule = (typeof SCHEDULES)[number];
 
 const ACTIONS = [
@@ -150,7 +150,8 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 }
 
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
-  const tame = drawTame(random, wish);
+  const drawn = drawTame(random, wish);
+  const tame = wish.schedule === 'bit rot' ? withLastingDisks(drawn) : drawn;
   if (MEMORY_SCHEDULES.some((each) => each === wish.schedule))
     return inMemoryWithStandby(tame, random.split('restarts'));
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
@@ -159,6 +160,14 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const isWild = wild.chance(WILD_SHARE);
   const fitsWild = !profile.inMemory && profile.name !== 'amnesia' && profile.name !== 'calm';
   return fitsWild && (wish.wild ?? (isWild && wish.schedule === undefined)) ? drawWild(profile, wild) : profile;
+}
+
+/** No disk is lost and no member leaves, so that each record keeps the copy that the schedule has spared. */
+function withLastingDisks(profile: Profile): Profile {
+  const others: readonly Action[] = ['wipe', 'damage', 'remove', 'admit'];
+  const secondaries = profile.secondaries.length < 2 ? ['s1', 's2'] : profile.secondaries;
+  const actions = profile.actions.filter((action) => !others.includes(action));
+  return { ...profile, secondaries, actions, inMemory: false, openMembership: false };
 }
 
 /** For the schedules that restart most secondaries at once. */

@@ -44,6 +44,7 @@ import type { PlantedBug } from './planted-bug';
 import { replace, secondariesThat } from './planting';
 import { PLANTED_READINESS_BUGS } from './readiness';
 import { PLANTED_READ_BUGS } from './reads';
+import { PLANTED_REPAIR_BUGS } from './repair';
 import { PLANTED_ROLE_BUGS } from './roles';
 import { PLANTED_SLOWNESS_BUGS } from './slowness';
 import { PLANTED_STREAM_BUGS } from './streams';
@@ -244,4 +245,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_READINESS_BUGS,
   ...PLANTED_STREAM_BUGS,
   ...PLANTED_MEMORY_BUGS,
+  ...PLANTED_REPAIR_BUGS,
 ];

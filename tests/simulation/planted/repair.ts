@@ -1,0 +1,33 @@
+/** Planted bugs in the repair of damaged records. */
+import { Repair, type RepairFacts } from '#protocol/log/repair';
+import type { PlantedBug } from './planted-bug';
+import { replace } from './planting';
+
+function withFacts(change: (facts: RepairFacts, repair: Repair) => RepairFacts): () => void {
+  const { tick } = Repair.prototype;
+  return replace(Repair.prototype, 'tick', {
+    value(now: number, facts: RepairFacts) {
+      return tick.call(this, now, change(facts, this));
+    },
+  });
+}
+
+export const PLANTED_REPAIR_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a repair asks only one voter',
+    seeds: 20,
+    schedule: 'bit rot',
+    plant: () =>
+      withFacts((facts, repair) => {
+        Object.assign(repair, { turn: 0, turnsInVain: 0 });
+        return facts;
+      }),
+  },
+  {
+    name: 'a repair drops a damaged record that is retained',
+    seeds: 20,
+    schedule: 'bit rot',
+    rule: 'S2',
+    plant: () => withFacts((facts) => ({ ...facts, first: facts.outline.seqAt(facts.holes[0]?.last ?? 0) + 1 })),
+  },
+];
