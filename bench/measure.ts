@@ -31,6 +31,7 @@ import { overload } from './rows/overload';
 import { catchUp, events, wholeLog } from './rows/reading';
 import { relay } from './rows/relay';
 import { retention } from './rows/retention';
+import { scale } from './rows/scale';
 import { sizing } from './rows/sizing';
 import { slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
@@ -65,6 +66,7 @@ const NAMED_ROWS: readonly Row[] = [
   soak,
   retention,
   sizing,
+  scale,
   backup,
   importCpu,
   consolePage,

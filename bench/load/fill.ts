@@ -17,7 +17,11 @@ export async function fill(cluster: BenchCluster, entries: number, say: (text: s
 }
 
 /** At least so many, as fast as they are taken. */
-export async function appendLines(cluster: BenchCluster, entries: number, shape: AppendShape = {}): Promise<void> {
+export async function appendLines(
+  cluster: Pick<BenchCluster, 'master'>,
+  entries: number,
+  shape: AppendShape = {},
+): Promise<void> {
   const next = appendRequests({ ...shape, lines: LINES });
   const connections = await openAll(targetOf(cluster.master.url), CLIENTS);
   let left = entries;

@@ -25,6 +25,7 @@ import { type Run, shown, tableLines } from './report';
 
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
+const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
 
 /** HTTP and the client library do about the same in these. */
@@ -37,6 +38,7 @@ const IN_README = ['read', 'update', 'bulk', 'append', 'append-one'];
  * @param root of the checkout
  */
 export function writeDocs(run: Run, saved: Run | null, root: string): void {
+  if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
   const images = join(root, 'docs', 'images');
   mkdirSync(images, { recursive: true });
   const plots = allPlots(run, saved);
@@ -49,6 +51,22 @@ export function writeDocs(run: Run, saved: Run | null, root: string): void {
     ...budget,
     ...(pictures === '' ? [] : [pictures]),
   ]);
+}
+
+function isOfScale({ id }: RowResult): boolean {
+  return id.startsWith('scale:');
+}
+
+/** One line for each operation, whose three quantities are consecutive rows. Other rows follow in a table of their own. */
+function writeScaleDocs(run: Run, root: string): void {
+  const [rows, others] = [run.rows.filter(isOfScale), run.rows.filter((row) => !isOfScale(row))];
+  const cellOf = ({ limit, value }: RowResult): string => `${shown(limit?.value ?? 0)} → ${shown(value)}`;
+  const body = rows.flatMap(({ id }, at) =>
+    at % 3 === 0 ? [[id.split(':')[1] ?? '', ...rows.slice(at, at + 3).map(cellOf)]] : [],
+  );
+  const tables = [tableLines(['Operation', 'CPU, ms', 'Read, kB', 'Written, kB'], body)];
+  if (others.length > 0) tables.push(resultsTable(others));
+  replace(join(root, 'docs', 'performance.md'), SCALE_PLACE, [factsOf(run), ...tables]);
 }
 
 /** Every plot of a run, by the name of its file. */
