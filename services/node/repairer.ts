@@ -92,7 +92,9 @@ export class Repairer {
   /** After a fault that passes, such as a full disk, a later tick asks for the same again. */
   private work(operation: () => Promise<unknown>): void {
     this.working += 1;
-    const done = operation().catch((error: unknown) => (isPassing(error) ? undefined : Promise.reject(error)));
+    const done = operation().catch((error: unknown) => {
+      if (!isPassing(error)) throw error;
+    });
     this.parts.run(done.finally(() => (this.working -= 1)));
   }
 }

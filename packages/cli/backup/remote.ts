@@ -42,8 +42,10 @@ export async function committedHeader(context: Context, retryMs: number, since?:
   };
   // This read also waits until appends that were acknowledged with w=1 are committed.
   await nodes.json({ path: '/messages', query: { linearizable: true, limit: 1 }, isForMaster: true }, options);
-  const orElse = (kind: string, query: NonNullable<Ask['query']>) => (error: unknown) =>
-    error instanceof RefusedError && error.kind === kind ? headerFor(query) : Promise.reject(error);
+  const orElse = (kind: string, query: NonNullable<Ask['query']>) => (error: unknown) => {
+    if (error instanceof RefusedError && error.kind === kind) return headerFor(query);
+    throw error;
+  };
   // A master up to 0.4.0 has to begin a full backup. One without `linearizable` was confirmed by the read.
   return headerFor({ linearizable: true, since: 'commit' })
     .catch(orElse('invalid-request', { linearizable: true }))

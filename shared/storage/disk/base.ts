@@ -97,7 +97,9 @@ export async function writeBase({ fileSystem, directory }: StorePlace, base: Log
   const write = (): Promise<void> => replaceSmallFile(fileSystem, { directory, name: BASE }, content);
   await write().catch(async (error: unknown) => {
     if (!isOutOfSpace(error)) throw error;
-    await fileSystem.remove(join(directory, SPARE_BASE)).catch(() => Promise.reject(error));
+    await fileSystem.remove(join(directory, SPARE_BASE)).catch(() => {
+      throw error;
+    });
     await write();
   });
 }

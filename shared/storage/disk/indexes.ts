@@ -150,7 +150,8 @@ export class StoreIndexes implements StreamLookups {
     const findHead = (stream: string): unknown => this.streamAt(stream, Number.MAX_SAFE_INTEGER);
     const isOnDisk = streams.length > 0 && this.streams.completeTo > 0;
     const fetching = [this.ids.prefetch(ids), isOnDisk ? this.blocks.prefetch(streams, findHead) : null];
-    return fetching[0] === null && fetching[1] === null ? null : Promise.all(fetching).then(() => undefined);
+    const waits = fetching.filter((wait) => wait !== null);
+    return waits.length === 0 ? null : Promise.all(waits).then(() => undefined);
   }
 
   /** The entry with this id. Throws like `PlaceIndex.find`, or `repairing` if it may be in a gap. */

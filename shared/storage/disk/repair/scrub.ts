@@ -75,7 +75,10 @@ async function scrubSegment(parts: ScrubParts, segment: Segment, pace: Pace): Pr
   const header = encodeSegmentHeader({ storeId: files.storeId, firstIndex, running: start.running });
   const found = await openSegments
     .withSegment(segment, (file) => readRange(file, 0, SEGMENT_HEADER_BYTES))
-    .catch(async (error: unknown) => ((await log.isGone(segment)) ? null : Promise.reject(error)));
+    .catch(async (error: unknown) => {
+      if (await log.isGone(segment)) return null;
+      throw error;
+    });
   if (found === null) return true;
   if (!found.equals(header)) {
     await patchHeader(segment, header);
