@@ -254,6 +254,24 @@ tests:
               runbook: docs/operations/monitoring.md#a-disk-is-full
       - { eval_time: 4m, alertname: RlogDiskFull, exp_alerts: [] }
 
+  - name: one node repairs its damage at once, the other much later
+    interval: 1m
+    input_series:
+      - series: rlog_store_losses{log="orders", node="master"}
+        values: 0 1 0x12
+      - series: rlog_store_losses{log="orders", node="secondary-1"}
+        values: 0 1x8 0x4
+    alert_rule_test:
+      - { eval_time: 3m, alertname: RlogStoreDamaged, exp_alerts: [] }
+      - eval_time: 8m
+        alertname: RlogStoreDamaged
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders, node: secondary-1 }
+            exp_annotations:
+              summary: Corruption in the log orders on secondary-1 is not repaired.
+              runbook: docs/operations/monitoring.md#a-store-is-damaged
+      - { eval_time: 12m, alertname: RlogStoreDamaged, exp_alerts: [] }
+
   - name: the broker has an alarm, then is gone
     interval: 15s
     input_series:

@@ -105,6 +105,14 @@ groups:
           summary: 'The disk of {{ $labels.node }} is full, so it takes no entries of {{ $labels.log }}.'
           runbook: docs/operations/monitoring.md#a-disk-is-full
 
+      - alert: RlogStoreDamaged
+        expr: rlog_store_losses > 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: 'Corruption in the log {{ $labels.log }} on {{ $labels.node }} is not repaired.'
+          runbook: docs/operations/monitoring.md#a-store-is-damaged
+
       - alert: RlogBrokerBlocked
         expr: max by (log) (rlog_broker_blocked) == 1
         for: 15s
