@@ -25,7 +25,7 @@ import type { Found } from './ids/places';
 import { IDS, STREAMS } from './ids/runs';
 import { textHashOf } from './ids/text-hash';
 import { type Frame, FrameKind, type KindedRecords } from './segments/frame';
-import type { FoundFrame } from './segments/frame-search';
+import type { SkippedFrame } from './segments/frame-search';
 
 /** No stream name contains it. */
 const POSITION_PREFIX = '#';
@@ -110,13 +110,13 @@ export class StoreIndexes implements StreamLookups {
     return (this.gaps[0]?.first ?? Number.POSITIVE_INFINITY) - 1;
   }
 
-  /** Whether the damaged records that end with this one have their places. */
-  hasPlacesOf(last: number): boolean {
-    return !this.gaps.some((gap) => gap.last === last);
+  /** Whether all these records have their places. */
+  hasPlacesOf(first: number, last: number): boolean {
+    return !this.gaps.some((gap) => gap.first <= last && gap.last >= first);
   }
 
   /** Notes records that recovery cannot read. `frame` is the header of the last one. */
-  skip(first: number, frame: FoundFrame): void {
+  skip(first: number, frame: SkippedFrame): void {
     const { index: last, kind, hasStream } = frame;
     const lacksIds = last > this.ids.completeTo && (first < last || kind === FrameKind.namedEntry);
     const mayHaveStream = first < last ? this.outline.formatAt(last) === 3 : hasStream;
@@ -124,20 +124,22 @@ export class StoreIndexes implements StreamLookups {
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 
-  /** Indexes the repaired records of a gap. Any others are indexed already. */
+  /** Indexes those of the repaired records that lie in gaps. Their hole may have grown since the open. */
   fill({ records, kinds }: KindedRecords): void {
-    const gap = this.gaps.find(({ last }) => last === records.at(-1)?.index);
-    if (gap === undefined) return;
     const { ids, streams } = this;
-    this.heads.clear();
-    ids.insertAfter(gap.last, () => {
-      for (const [at, record] of records.entries())
-        if (kinds[at] === FrameKind.namedEntry && record.index > ids.completeTo) this.addId(record);
-    });
-    streams.insertAfter(gap.last, () => {
-      for (const record of records) if (record.index > streams.completeTo) this.addStream(record);
-    });
-    this.gaps = this.gaps.filter((each) => each !== gap);
+    const from = records[0]?.index ?? 0;
+    for (const gap of this.gaps.filter(({ first, last }) => first >= from && last < from + records.length)) {
+      const lacking = records.slice(gap.first - from, gap.last - from + 1);
+      this.heads.clear();
+      ids.insertAfter(gap.last, () => {
+        for (const record of lacking)
+          if (kinds[record.index - from] === FrameKind.namedEntry && record.index > ids.completeTo) this.addId(record);
+      });
+      streams.insertAfter(gap.last, () => {
+        for (const record of lacking) if (record.index > streams.completeTo) this.addStream(record);
+      });
+      this.gaps = this.gaps.filter((each) => each !== gap);
+    }
   }
 
   /** As `LogStore.prefetch`. */
@@ -158,8 +160,10 @@ export class StoreIndexes implements StreamLookups {
   findId(id: string): Found | null {
     try {
       const found = this.ids.find(id);
-      const gap = found === null ? this.gaps.find(({ lacksIds }) => lacksIds) : undefined;
-      if (gap !== undefined) throw gapFault(gap);
+      const gap = this.gaps.find(({ lacksIds, last }) => lacksIds && last > (found?.index ?? 0));
+      // An id that has expired may have been used again.
+      if (gap !== undefined && (found?.index ?? 0) <= forgottenIndexOf(this.outline, this.outline.lastIndex))
+        throw gapFault(gap);
       return found;
     } catch (error) {
       throw this.unknown(error, `whether the id ${JSON.stringify(id)} was used`);

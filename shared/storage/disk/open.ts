@@ -182,7 +182,7 @@ async function recoverStore(
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
   const isRepairable = (last: number): boolean =>
     last <= files.promised.commit &&
-    (hasPeers() || (last <= trimmedIndexOf(outline, files.promised) && indexes.hasPlacesOf(last)));
+    (hasPeers() || (last <= trimmedIndexOf(outline, files.promised) && indexes.hasPlacesOf(1, last)));
   for (const { after, fault } of holes) if (!isRepairable(after.index)) throw fault;
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();

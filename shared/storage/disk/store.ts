@@ -166,7 +166,7 @@ export class DiskLogStore implements LogStore {
       },
     });
     this.snapshots = new Snapshots({ ...parts, flushableIndex, checksumAt, isClosing: () => this.closing !== null });
-    this.writer = new GroupWriter(groupTargetOf(parts), {
+    this.writer = new GroupWriter(groupTargetOf(parts, this.reads), {
       onDurable: () => this.becomeDurable(),
       onRefused: (index) => this.takeBack(index),
     });
@@ -607,7 +607,7 @@ function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutli
  * Truncates the indexes before the records, so that a key never answers for a record that took
  * another's place, and removes before both a checkpoint of what is truncated.
  */
-function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts): GroupTarget {
+function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, reads: StoreReads): GroupTarget {
   return {
     get lastIndex() {
       return log.lastIndex;
@@ -626,6 +626,8 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts): 
       checkpoints.note(group.bytes.length);
     },
     async truncateAfter(index) {
+      // This makes a hole of any damage on the way. The truncation reports other faults itself.
+      if (index > log.base.index && index < log.lastIndex) await reads.runningAt(index).catch(() => undefined);
       await checkpoints.dropAbove(index);
       await indexes.saveCut();
       await checkpoints.watch(() => log.truncateAfter(index));

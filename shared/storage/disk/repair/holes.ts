@@ -60,7 +60,7 @@ export class Holes {
     return this.retained.map(({ before, after, fetched, mismatches }) => ({
       next: before.index + 1 + fetched.length,
       last: after.index,
-      isIndexed: this.parts.indexes.hasPlacesOf(after.index),
+      isIndexed: this.parts.indexes.hasPlacesOf(before.index + 1, after.index),
       mismatches,
     }));
   }

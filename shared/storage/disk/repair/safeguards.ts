@@ -10,7 +10,7 @@ import type { Promised } from '#protocol/promised';
 import { isPassing, unlessDamaged } from '#storage/storage-fault';
 import type { StoreFiles, StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
-import type { FoundFrame } from '../segments/frame-search';
+import type { SkippedFrame } from '../segments/frame-search';
 import type { SegmentedLog } from '../segments/segmented-log';
 import { readSmallFile, replaceSmallFile } from '../small-file';
 
@@ -30,7 +30,7 @@ export async function readControls({ fileSystem, directory }: StorePlace, storeI
 }
 
 /** Continues the outline over damaged records, up to this frame. False when the saved controls do not explain it. */
-export function bridge(outline: LogOutline, frame: FoundFrame, saved: SavedControls): boolean {
+export function bridge(outline: LogOutline, frame: SkippedFrame, saved: SavedControls): boolean {
   const controls = new Map(saved.controls.map(({ index, control }) => [index, control]));
   const epochs = new Map(saved.epochs.map(({ index, epoch }) => [index, epoch]));
   for (let index = outline.lastIndex + 1; index <= frame.index; index += 1) {
@@ -41,7 +41,7 @@ export function bridge(outline: LogOutline, frame: FoundFrame, saved: SavedContr
     if (!outline.isFollowedBy(record)) return false;
     outline.append(record);
   }
-  return outline.lastSeq === frame.seq && outline.lastEpoch === frame.epoch;
+  return outline.lastSeq === frame.seq && outline.lastEpoch === (frame.epoch ?? outline.lastEpoch);
 }
 
 /** The last record that the saved hard state calls trimmed; 0: none. */

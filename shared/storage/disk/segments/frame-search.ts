@@ -3,13 +3,18 @@
  * of a frame, and each header has its own CRC, its index and the running CRC. So any intact header
  * gives the place behind its frame.
  */
-import type { OpenFile } from '../file-system';
-import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
+import { type OpenFile, readRange } from '../file-system';
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, FrameKind, readFrameHeader } from './frame';
 import type { ScanPlace } from './frame-scan';
-import type { Segment, Span } from './segment';
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment, type Span } from './segment';
 
 /** An intact header. As a place, it is the one behind its frame. */
 export interface FoundFrame extends ScanPlace, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
+
+/** What is known of the last frame of a stretch. Its epoch is null if only the next frame tells of it. */
+export interface SkippedFrame extends Pick<FoundFrame, 'index' | 'seq' | 'kind' | 'hasStream'> {
+  readonly epoch: number | null;
+}
 
 /** Holds the headers of some small records. */
 const WINDOW_BYTES = 2 * 1024;
@@ -114,4 +119,16 @@ export async function findStretch(file: OpenFile, before: ScanPlace, end: ScanPl
   const [last = null] = await framesFrom(file, span, before.offset, STRETCH_BYTES_MAX);
   const after = last ?? end;
   return after === null || after.offset - before.offset > STRETCH_BYTES_MAX ? null : { before, after, last };
+}
+
+/** What the beginning of a segment tells of the frame before it; null unless both its headers are intact. */
+export async function frameBefore(file: OpenFile): Promise<(SkippedFrame & Pick<ScanPlace, 'running'>) | null> {
+  const bytes = await readRange(file, 0, Math.min(await file.size(), SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES));
+  const start = decodeSegmentHeader(bytes);
+  const next = new Frame();
+  const isWhole = bytes.length === SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
+  if (start === null || !isWhole || !readFrameHeader(bytes, SEGMENT_HEADER_BYTES, next)) return null;
+  const seq = next.seq - Number(next.kind !== FrameKind.control);
+  const { firstIndex, running } = start;
+  return { index: firstIndex - 1, running, seq, epoch: null, kind: FrameKind.namedEntry, hasStream: true };
 }

@@ -17,7 +17,7 @@ import type { FileSystem, OpenFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
 import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
-import { type FoundFrame, findStretch, type Stretch } from './frame-search';
+import { findStretch, frameBefore, type SkippedFrame, type Stretch } from './frame-search';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import { NOTHING_SYNCED, type SyncedUpTo } from './sync-marker';
@@ -53,7 +53,7 @@ interface RecoveryOptions {
    * Continues the outlines over the damaged records from `first` up to this frame. Returns false when
    * they are not known to be committed, or cannot be skipped.
    */
-  readonly onHole: (first: number, last: FoundFrame) => boolean;
+  readonly onHole: (first: number, last: SkippedFrame) => boolean;
   /** Awaited between chunks of some MiB. */
   readonly onChunk: () => Promise<void>;
   readonly onProgress: (progress: RecoveryProgress) => void;
@@ -105,7 +105,7 @@ class LogRecovery {
     await this.takeCovered(names);
     for (const [at, name] of names.entries()) {
       const size = sizes.get(name) ?? 0;
-      if (this.segments[at] === undefined) await this.recoverSegment(name, size, name === names.at(-1));
+      if (this.segments[at] === undefined) await this.recoverSegment(name, size, names[at + 1]);
       this.bytesBefore += size;
     }
     if (this.lastIndex < this.synced.index) {
@@ -148,11 +148,11 @@ class LogRecovery {
     onCovered();
   }
 
-  private async recoverSegment(name: string, size: number, isLast: boolean): Promise<void> {
+  private async recoverSegment(name: string, size: number, next: string | undefined): Promise<void> {
     const { resumed } = this;
     this.resumed = null;
     if (resumed !== null) {
-      return this.withFile(name, 'write', (file) => this.recoverFrames(file, resumed, size, isLast));
+      return this.withFile(name, 'write', (file) => this.recoverFrames(file, resumed, size, next));
     }
     const firstIndex = firstIndexOf(name);
     if (firstIndex !== this.lastIndex + 1) {
@@ -163,12 +163,12 @@ class LogRecovery {
     const isTorn = await this.withFile(name, 'write', async (file) => {
       const header = Buffer.alloc(Math.min(size, SEGMENT_HEADER_BYTES));
       await file.read(header, 0);
-      if (!this.isHeaderGood(header, name, isLast)) return true;
+      if (!this.isHeaderGood(header, name, next === undefined)) return true;
       const segment = new Segment(
         { firstIndex: this.lastIndex + 1, running: this.running },
         spacingFor(this.bytesTotal),
       );
-      await this.recoverFrames(file, segment, size, isLast);
+      await this.recoverFrames(file, segment, size, next);
       return false;
     });
     if (!isTorn) return;
@@ -195,7 +195,7 @@ class LogRecovery {
   }
 
   /** Reads the frames after the end of `segment`, which is then that of the file. */
-  private async recoverFrames(file: OpenFile, segment: Segment, size: number, isLast: boolean): Promise<void> {
+  private async recoverFrames(file: OpenFile, segment: Segment, size: number, next: string | undefined): Promise<void> {
     const { name, end: offset, lastIndex: index, running } = segment;
     const scanFrom = (place: ScanPlace): Promise<ScanEnd> =>
       scanFile(
@@ -215,12 +215,15 @@ class LogRecovery {
     let end = await scanFrom({ offset, index, running });
     while (end.stop === 'bad') {
       const fault = this.faultAt(name, end);
-      const stretch = await findStretch(file, end, null);
-      if (stretch?.last == null || !this.options.onHole(end.index + 1, stretch.last)) break;
+      const final = next === undefined ? null : await this.withFile(next, 'read', frameBefore);
+      const stretch = await findStretch(file, end, final && { ...final, offset: size });
+      const last = stretch?.last ?? final;
+      if (stretch === null || last === null || last.index <= end.index) break;
+      if (!this.options.onHole(end.index + 1, last)) break;
       this.holes.push({ ...stretch, fault });
       end = await scanFrom(stretch.after);
     }
-    if (end.stop !== 'end') await this.cutTorn(file, { name, size, isLast, end });
+    if (end.stop !== 'end') await this.cutTorn(file, { name, size, isLast: next === undefined, end });
     segment.endAt(end);
     this.readBytes += end.offset - offset;
     this.lastIndex = end.index;

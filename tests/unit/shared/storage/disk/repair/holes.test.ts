@@ -5,7 +5,7 @@ import { NO_LIMITS } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import { countReads, DIRECTORY } from '../disk-harness';
-import { CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, written } from './damaged-store';
+import { CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, textOf, written } from './damaged-store';
 
 const VOTERS = ['a', 'b', 'c'];
 const END = Number.MAX_SAFE_INTEGER;
@@ -254,4 +254,56 @@ test('the scrub finds a damaged block of an index', async () => {
   const { fileSystem } = await written({ trimmed: 10 });
   fileSystem.flipBit(fileSystem.paths().find((path) => path.endsWith('.ids')) ?? '', 3, 1);
   await expect(scrubbed(fileSystem)).rejects.toMatchObject({ code: 'damaged' });
+});
+
+test.each([19, 20])('a hole that grows by the header of entry %i indexes each record once', async (seq) => {
+  const { fileSystem, records } = await written({ voters: VOTERS, segmentBytes: 2 ** 20 });
+  flipEntry(fileSystem, 20);
+  const store = await repaired(fileSystem);
+  flipEntry(fileSystem, seq, 9);
+  await store.verify(TURN);
+  expect(store.damage.holes).toMatchObject([{ next: CONTROLS + seq, last: CONTROLS + seq + 1, isIndexed: false }]);
+  await patchAll(store, records);
+  const places = store.streamPlaces('busy', { from: 1, to: END, limit: 99, order: 'asc' });
+  expect(places.map(({ version }) => version)).toEqual(Array.from({ length: 35 }, (_, at) => at + 1));
+  expect([store.seqOfId('id-20'), store.seqOfId('new')]).toEqual([20, null]);
+});
+
+test('an expired id is not called unused while a hole may have used it again', async () => {
+  const { fileSystem, source } = await written({ voters: VOTERS });
+  const before = await repaired(fileSystem);
+  const records = [source.trimRecord(21, 11), source.entry({ id: 'id-5', message: textOf(41) }), source.entry()];
+  await before.append(records);
+  await before.savePromise({ ...before.promised, commit: source.index });
+  await before.close();
+  flipEntry(fileSystem, 41);
+  const store = await repaired(fileSystem);
+  expect(() => store.seqOfId('id-5')).toThrow(REPAIRING);
+  expect(store.seqOfId('id-15')).toBe(15);
+  await store.patch(records.slice(1, 2));
+  expect(store.seqOfId('id-5')).toBe(41);
+});
+
+test("the open repairs the header of each segment's last record, by the beginning of the next one", async () => {
+  const { fileSystem, records, storeId } = await written({ voters: VOTERS });
+  const lasts = segmentsOf(fileSystem)
+    .slice(1)
+    .map((path) => Number.parseInt(path.slice(`${DIRECTORY}/`.length), 10) - 1 - CONTROLS);
+  expect(lasts.length).toBeGreaterThan(2);
+  const intact = contentOf(fileSystem);
+  for (const seq of lasts) flipEntry(fileSystem, seq, 9);
+  const store = await repaired(fileSystem);
+  expect([store.storeId, store.damage.holes.length]).toEqual([storeId, lasts.length]);
+  await patchAll(store, records);
+  expect(contentOf(fileSystem).equals(intact)).toBe(true);
+  expect(lasts.map((seq) => store.seqOfId(`id-${seq}`))).toEqual(lasts);
+});
+
+test('a truncation makes a hole of the damage that it meets', async () => {
+  const { fileSystem } = await written({ voters: VOTERS, segmentBytes: 2 ** 20 });
+  const [store, commit] = [await repaired(fileSystem), CONTROLS + 3];
+  await store.savePromise({ ...store.promised, commit });
+  flipEntry(fileSystem, 3);
+  await store.truncateAfter(commit + 1);
+  expect([store.durableIndex, store.damage.holes]).toMatchObject([commit + 1, [{ last: commit }]]);
 });
