@@ -199,8 +199,9 @@ async function flipAndRepair(cluster: RealCluster, id: string, which: 'last' | '
   const seq = flipBit(cluster.dataDirOf(id), which);
   if (!isMaster) await clients.append('majority');
   const again = isMaster ? await cluster.startMaster() : await cluster.startSecondary(id);
-  await expectNamed(again, seq);
-  expect((await openedBy(again)).store).not.toBe(store);
+  // It depends on whether the node had saved the record's commit before it was killed.
+  const isInPlace = (await expectNamed(again, seq)).event === 'store.record-damaged';
+  expect((await openedBy(again)).store === store).toBe(isInPlace);
   await clients.append('majority');
   await clients.append('all');
   await expectConverged(cluster, clients);
@@ -236,7 +237,10 @@ function openedBy(node: RealNode): Promise<LogLine> {
 }
 
 /** A warning or an error says which seq is damaged. */
-async function expectNamed(node: RealNode, seq: number): Promise<void> {
+function expectNamed(node: RealNode, seq: number): Promise<LogLine> {
   const named = new RegExp(`seq ${seq}\\b`);
-  await node.process.line(`that seq ${seq} is damaged`, (line) => line.level >= 40 && named.test(JSON.stringify(line)));
+  return node.process.line(
+    `that seq ${seq} is damaged`,
+    (line) => line.level >= 40 && named.test(JSON.stringify(line)),
+  );
 }

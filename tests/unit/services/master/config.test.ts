@@ -70,6 +70,7 @@ describe('the settings of a master', () => {
       inFlightBytesMax: 64 * MEBIBYTE,
       historyEntries: 10_000,
       retention: null,
+      scrubBytesPerSecond: 4 * 2 ** 20,
       queueType: 'classic',
       queueBytesMax: 256 * MEBIBYTE,
       appendQueue: false,

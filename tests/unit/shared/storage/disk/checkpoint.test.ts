@@ -283,7 +283,7 @@ test('records in the middle of a long unread segment are read, checked and found
   expect(plain(await readAll(again))).toEqual(plain(records));
 });
 
-test('damage on the way to a record in a long unread segment is found by the read', async () => {
+test('damage in a long unread segment fails only the reads that need the record', async () => {
   const sizes = { segmentBytes: 64 * 2 ** 20, checkpointBytes: 1_000 };
   const fileSystem = CrashingFileSystem.empty();
   const source = new RecordSource();
@@ -292,7 +292,8 @@ test('damage on the way to a record in a long unread segment is found by the rea
   await store.close();
   fileSystem.flipBit(logFiles(fileSystem)[0] ?? '', 1_000_000, 1);
   const again = await storeOn(fileSystem, sizes);
-  await expect(again.read(1_200, NO_LIMITS)).rejects.toMatchObject({ code: 'damaged' });
+  expect((await again.read(1_200, NO_LIMITS))[0]?.index).toBe(1_200);
+  await expect(readAll(again)).rejects.toMatchObject({ code: 'damaged' });
 });
 
 test('a short log gets no checkpoint when it is closed', async () => {

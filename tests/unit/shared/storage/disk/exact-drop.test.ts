@@ -92,6 +92,8 @@ test('a segment far larger than the free space is split piece by piece, also aft
 
 test('without any room it fails as full, and works later', async () => {
   const { fileSystem, store, records } = await written({ segmentBytes: 2 ** 20 });
+  // A merge would free its inputs.
+  await store.settled();
   fileSystem.room = 500;
   await expect(store.dropUpTo(20, true)).rejects.toMatchObject({ code: 'full', fatal: false });
   expect(fileSystem.paths().filter((path) => path.includes('split'))).toEqual([]);

@@ -105,13 +105,11 @@ test('a snapshot that is damaged on the disk of its sender is written again', as
   expect((await transfer(master, (await behind(records)).store)).lastIndex).toBe(master.baseIndex);
 });
 
-test('a snapshot that finds no room leaves what there is to the log', async () => {
+test('a snapshot is sent from a full disk, and leaves no file', async () => {
   const { store: master, fileSystem } = await trimmed();
-  fileSystem.room = 500;
-  await expect(master.readSnapshot(master.baseIndex, 0)).rejects.toMatchObject({ code: 'full' });
-  expect(fileSystem.paths().filter((path) => path.includes('snapshot'))).toEqual([]);
-  fileSystem.room = Number.POSITIVE_INFINITY;
+  fileSystem.room = 0;
   expect(await master.readSnapshot(master.baseIndex, 0)).toMatchObject({ offset: 0 });
+  expect(fileSystem.paths().filter((path) => path.includes('snapshot'))).toEqual([]);
 });
 
 test('pieces that are lost, repeated, damaged or of another snapshot do no harm', async () => {
