@@ -13,6 +13,7 @@ import { exposureNow } from './metrics/exposure-now';
 import { masterReadings } from './metrics/readings';
 import { createAppendQueue, createParts, type MasterParts } from './parts';
 import type { MasterPort } from './ports';
+import { withDamage } from './requests/damaged-force';
 import { masterHealth, masterReadiness, memberHealth } from './status/health';
 import { MasterReporter } from './status/report';
 
@@ -55,8 +56,13 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     whatIf: (lost) => view.whatIf(performance.now(), lost, broker.standbys.names),
     removeMember: (node) => operators.changeMember('remove', node),
     admitMember: (node) => operators.changeMember('admit', node),
-    forcePlan: (begin) => view.forcePlan(performance.now(), begin),
-    force: (begin, approved) => operators.force(begin, approved),
+    ...withDamage(
+      {
+        forcePlan: (begin) => view.forcePlan(performance.now(), begin),
+        force: (begin, approved) => operators.force(begin, approved),
+      },
+      context,
+    ),
     trim,
     leases: () => parts.leases.current(),
     upgrade: () => operators.upgrade(),

@@ -34,7 +34,7 @@ Examples:
     if (operands.length > 0) return verifyBackups(operands, context);
     const committed = values['--committed'];
     const nodes = await findNodes(context);
-    const compared = await compareLogs(
+    const read = await compareLogs(
       nodes.map(({ name, url, health, trouble, isBalanced }) => ({
         name,
         trouble: isBalanced ? `${url} is a load balancer: name each node in --url` : trouble,
@@ -42,6 +42,11 @@ Examples:
       })),
       progressOf(nodes, context),
     );
+    // A node can only cut its response at a damaged entry, and names the cause in its health.
+    const compared = read.map((node, at) => {
+      const loss = node.trouble === '' ? undefined : nodes[at]?.health?.losses?.[0];
+      return { ...node, fault: node.fault ?? loss ?? null };
+    });
     const last = Math.max(0, ...compared.map((node) => node.last));
     const rows = compared.map((node) => [node.name, node.count, node.last, verdictOf(node, last)]);
     const isSound = compared.every(({ fault }) => fault === null);

@@ -11,6 +11,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { trimmedRange } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { type FrameBytes, type LogStore, type SnapshotPiece, StorageError, TrimmedError } from '../log-store';
+import { repairingFault } from '../storage-fault';
 import { type BackupPlace, encodeEnd, encodeHeader } from './format';
 
 /** Bytes of records in a chunk, and the number at which it is closed. */
@@ -100,6 +101,8 @@ export class BackupSource {
     if (since !== null && since.index < baseIndex) return { refused: 'trimmed' };
     const from = since?.index ?? baseIndex;
     const last = Math.max(committed, from);
+    if (store.damage.holes.some((hole) => hole.last > from && hole.next <= last))
+      throw repairingFault(store.losses.join('; '));
     const { index, seq, epoch } = this.placeAt(last, 0);
     const first = Math.min(firstVisible, seq + 1);
     const unrecorded = first > outline.firstSeqAt(last) && trimmedRange({ first, lastInput });

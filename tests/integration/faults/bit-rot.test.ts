@@ -212,6 +212,46 @@ it(
   }),
 );
 
+it(
+  'a force on the last voter, which has a damaged record, says what it sets aside, and keeps what it then promises',
+  onCluster({}, async (cluster) => {
+    await cluster.start();
+    await cluster.untilAllVote();
+    await fill(cluster);
+    for (const id of NODES) await cluster.node(id).stop();
+    flipEntry(cluster.dataDirOf('master'), 300);
+    const master = await cluster.startMaster();
+    const force = (...args: string[]) => runRlog(['force', ...args, '--url', master.url], {});
+    await eventually(
+      'the plan names the entry',
+      async () => {
+        await master.get('/messages/300');
+        expect((await force('--dry-run')).out).toContain('cannot read entry 300');
+      },
+      LONG,
+    );
+    expect(await force(cluster.log, '--yes')).toMatchObject({ code: 0, out: expect.stringContaining('1 to 299') });
+    expect(await master.health()).toMatchObject({ commit: 299 });
+  }),
+);
+
+it(
+  'backup and verify name an entry that is damaged on every node, and a trim beyond it ends the damage',
+  onCluster({}, async (cluster) => {
+    await cluster.start();
+    await cluster.untilAllVote();
+    await fill(cluster, { padding: 4_000 });
+    for (const id of NODES) flipEntry(cluster.dataDirOf(id), 100);
+    for (const node of cluster.nodes) expect((await node.get('/messages/100')).status).toBe(503);
+    const [file, named] = [`${cluster.dataDirOf('master')}.backup`, expect.stringContaining('cannot read entry 100')];
+    expect(await rlog(cluster, 'verify')).toMatchObject({ code: 1, out: named });
+    expect(await rlog(cluster, 'backup', file, '--retry', '1000')).toMatchObject({ code: 1, complaints: named });
+    expect(await rlog(cluster, 'trim', '101', '--purge', '--yes')).toMatchObject({ code: 0 });
+    for (const node of cluster.nodes) await untilWhole(node, 101);
+    expect(await rlog(cluster, 'backup', file)).toMatchObject({ code: 0 });
+  }),
+);
+
 describe('a single node that has trimmed to entry 901', () => {
   async function restartedWith(cluster: RealCluster, seq: number): Promise<RealNode> {
     await cluster.start();

@@ -70,7 +70,9 @@ export class Holes {
     const [first, ...others] = this.retained;
     if (first === undefined) return [];
     const more = others.length > 0 ? `, and ${others.length} more stretches` : '';
-    return [`this node cannot read ${this.describe(first)}${more}, and waits for an intact copy from another voter`];
+    return [
+      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy from another voter. If none has one, trim beyond the damage or restore a backup`,
+    ];
   }
 
   /** The records around this one that no hole interrupts. Throws `repairing` if it is in one. */
@@ -161,7 +163,7 @@ export class Holes {
 
   /** A read that began inside the damage has found only its end, which the new hole replaces. */
   private add(stretch: Stretch): Stretch {
-    const { log, invalidateReads, report } = this.parts;
+    const { log, outline, invalidateReads, report } = this.parts;
     const { before, after } = stretch;
     const segment = log.segmentOf(after.index);
     // Reads end and begin there.
@@ -174,7 +176,8 @@ export class Holes {
       (a, b) => a.before.index - b.before.index,
     );
     invalidateReads();
-    report('store.record-damaged', { what: `${this.describe(hole)} at byte ${before.offset} of ${segment.name}` });
+    const where = `record ${before.index + 1} (seq ${outline.seqAt(before.index + 1)}) at byte ${before.offset}`;
+    report('store.record-damaged', { what: `${this.describe(hole)}, from ${where} of ${segment.name}` });
     return hole;
   }
 

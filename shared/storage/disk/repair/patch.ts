@@ -10,6 +10,7 @@ import { pointOf, readBase } from '../base';
 import { type OpenFile, readRange } from '../file-system';
 import { MARKER, readManifest, type StorePlace } from '../files';
 import { type ScanPlace, scanFile } from '../segments/frame-scan';
+import { findStretch } from '../segments/frame-search';
 import { decodeSegmentHeader, encodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
 import { readSynced } from '../segments/sync-marker';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../small-file';
@@ -87,7 +88,7 @@ export async function finishPatch(place: StorePlace): Promise<void> {
 
 /**
  * Rewrites the damaged segment headers of a closed store, each at the cost of reading the segment before.
- * A header stays as it is unless its first record follows that segment. Rejects like `patchSegment`.
+ * A header stays as it is unless its records follow that segment. Rejects like `patchSegment`.
  */
 export async function patchHeaders(place: StorePlace, report: RepairReport): Promise<void> {
   const names = (await place.fileSystem.list(place.directory)).filter((name) => firstIndexOf(name) !== null).sort();
@@ -97,11 +98,7 @@ export async function patchHeaders(place: StorePlace, report: RepairReport): Pro
     const manifest = await unlessDamaged(readManifest(place));
     const start = await endBefore(place, names[at - 1]);
     if (manifest === null || start === null || start.index + 1 !== firstIndexOf(name)) continue;
-    const first = await withSegment(place, name, 'read', async (file) => {
-      const size = await file.size();
-      return size < SEGMENT_HEADER_BYTES ? null : scanFile(file, start, size, () => false);
-    });
-    if (first?.stop !== 'enough' && first?.stop !== 'end') continue;
+    if (!(await withSegment(place, name, 'read', (file) => follows(file, start)))) continue;
     const bytes = encodeSegmentHeader({
       storeId: manifest.storeId,
       firstIndex: start.index + 1,
@@ -110,6 +107,15 @@ export async function patchHeaders(place: StorePlace, report: RepairReport): Pro
     await patchSegment(place, { name, offset: 0, bytes, lastIndex: Number.MAX_SAFE_INTEGER });
     report('store.repaired', { what: `the header of ${join(place.directory, name)}` });
   }
+}
+
+/** A lost sector takes the first frames too. They are a hole, whose repair verifies the checksum behind it. */
+async function follows(file: OpenFile, start: ScanPlace): Promise<boolean> {
+  const size = await file.size();
+  if (size < SEGMENT_HEADER_BYTES) return false;
+  const { stop } = await scanFile(file, start, size, () => false);
+  if (stop === 'enough' || stop === 'end') return true;
+  return ((await findStretch(file, start, null))?.after.index ?? 0) > start.index + 1;
 }
 
 /** Where the frames begin that follow this segment, or the base. Null when that is damaged too. */

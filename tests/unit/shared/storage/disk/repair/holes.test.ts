@@ -307,3 +307,15 @@ test('a truncation makes a hole of the damage that it meets', async () => {
   await store.truncateAfter(commit + 1);
   expect([store.durableIndex, store.damage.holes]).toMatchObject([commit + 1, [{ last: commit }]]);
 });
+
+test.each([0, 1])('a lost first sector of segment %i is repaired in place', async (at) => {
+  for (const [, shape] of WAYS) {
+    const { fileSystem, records, storeId } = await written({ voters: VOTERS, segmentBytes: 3_000, ...shape });
+    await (await fileSystem.open(segmentsOf(fileSystem)[at] ?? '', 'write')).write(Buffer.alloc(512), 0);
+    const store = await scrubbed(fileSystem);
+    await patchAll(store, records);
+    await store.close();
+    const again = await scrubbed(fileSystem);
+    expect([again.storeId, again.losses, plain(await readAll(again))]).toEqual([storeId, [], plain(records)]);
+  }
+});
