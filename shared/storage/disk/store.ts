@@ -393,7 +393,7 @@ export class DiskLogStore implements LogStore {
 
   /**
    * Scrubs the store once. `pause` is awaited after each chunk, with its bytes. Resolves with false when the
-   * store is closed before the end. Rejects with a `StorageError`: `damaged`, which the next open repairs;
+   * store closes or fails before the end. Rejects with a `StorageError`: `damaged`, which the next open repairs;
    * `failed`, or `full` when no descriptor is free.
    */
   async verify(pause: (bytes: number) => Promise<void>): Promise<boolean> {
@@ -409,7 +409,7 @@ export class DiskLogStore implements LogStore {
       const parts = { ...this.parts, holes: this.holes, keep: this.keepIfRoom, patchHeader };
       if (!(await scrub(parts, pace))) return false;
     } catch (cause) {
-      if (this.closing === null) throw storageFault('the store could not be scrubbed', cause);
+      if (this.closing === null && this.failure === null) throw storageFault('the store could not be scrubbed', cause);
       return false;
     }
     this.scrubbedAt = Date.now();

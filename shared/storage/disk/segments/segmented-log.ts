@@ -443,10 +443,14 @@ export class SegmentedLog {
   }
 
   private async cut(kept: Segment, place: ScanPlace): Promise<void> {
-    await this.active?.truncate(place.offset);
-    await this.active?.sync();
-    this.activeBytes = place.offset;
-    kept.endAt(place);
+    try {
+      await this.active?.truncate(place.offset);
+      await this.active?.sync();
+    } finally {
+      // After a failure too, so that the scrub does not take the shorter file for damage.
+      this.activeBytes = place.offset;
+      kept.endAt(place);
+    }
   }
 
   /** Throws a `TrimmedError` for a record that was dropped. */
