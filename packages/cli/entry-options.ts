@@ -37,6 +37,11 @@ const headersField = settingField<Record<string, string> | null>((text) => {
   return fault === null ? { value } : { fault };
 }, null);
 
+export const HEADER_FILTER = option('NAME=VALUE', 'only the entries with this header; may be repeated', headersField, {
+  isList: true,
+  separator: SEPARATOR,
+});
+
 export const STREAM_FILTER = selector(
   'NAME',
   'only the committed entries of this stream',

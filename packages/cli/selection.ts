@@ -4,13 +4,14 @@ import { isRefusal } from '#client/errors';
 import { isFiltering } from '#client/read/filter';
 import { flag, selector } from '#process/cli/program';
 import { given, numberField } from './command';
-import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn } from './entry-options';
+import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn, HEADER_FILTER } from './entry-options';
 import { WrongUse } from './outcome';
 
 export const SELECTION_OPTIONS = {
   '--from': selector('SEQ', 'start at this entry', numberField(1)),
   '--from-version': FROM_VERSION,
   ...FILTER_OPTIONS,
+  '--header': HEADER_FILTER,
   '--no-positions': flag('omit the positions and fences of consumers'),
   '--committed': flag('only committed entries, which survive any failover'),
 };
@@ -18,11 +19,13 @@ export const SELECTION_OPTIONS = {
 interface SelectionValues extends FilterValues {
   readonly '--from': number | null;
   readonly '--from-version': number | 'oldest' | null;
+  readonly '--header': Record<string, string> | null;
   readonly '--no-positions': boolean;
   readonly '--committed': boolean;
 }
 
-interface Selection extends Filter {
+export interface Selection extends Filter {
+  readonly headers?: Record<string, string>;
   readonly from?: number;
   readonly fromVersion?: number | 'oldest';
   readonly positions?: false;
@@ -46,6 +49,7 @@ export function startIn(
 export function selectionIn(values: SelectionValues): Selection {
   return {
     ...filterIn(values),
+    ...given({ headers: values['--header'] }),
     ...startIn(values),
     ...(values['--no-positions'] && { positions: false }),
     committed: values['--committed'] || values['--stream'] !== null,

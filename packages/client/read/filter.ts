@@ -8,20 +8,27 @@ export interface Filter {
   readonly prefix?: string | undefined;
   /** Only entries that have one of these types; at most 32. */
   readonly types?: readonly string[] | undefined;
+  /** Only entries that have all these headers, with exactly these values; at most 32. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** `false`: omit the positions and fences that consumers write. */
   readonly positions?: boolean | undefined;
 }
 
-export const FILTER: Names<Filter> = { prefix: true, types: true, positions: true };
+export const FILTER: Names<Filter> = { prefix: true, types: true, headers: true, positions: true };
 
 /** The parameters of `GET /messages` for a filter. Empty if the filter selects every entry. */
-export type FilterQuery = { readonly prefix?: string; readonly type?: readonly string[]; readonly positions?: false };
+export type FilterQuery = {
+  readonly prefix?: string;
+  readonly type?: readonly string[];
+  readonly header?: readonly string[];
+  readonly positions?: false;
+};
 
 const TYPES_MAX = 32;
-const NEW_PARAMETERS = ['prefix', 'type', 'positions', 'fromVersion', 'partial'];
+const NEW_PARAMETERS = ['prefix', 'type', 'header', 'positions', 'fromVersion', 'partial'];
 
 /** The node checks which characters a prefix or a type may have. @throws TypeError */
-export function filterQuery({ prefix, types, positions }: Filter): FilterQuery {
+export function filterQuery({ prefix, types, headers, positions }: Filter): FilterQuery {
   if (prefix !== undefined && !isText(prefix))
     throw new TypeError(`prefix must be a non-empty string, not ${JSON.stringify(prefix)}`);
   if (types !== undefined && !(Array.isArray(types) && types.length > 0 && [...types].every(isText)))
@@ -31,7 +38,24 @@ export function filterQuery({ prefix, types, positions }: Filter): FilterQuery {
     throw new TypeError(`types must have at most ${TYPES_MAX} members, not ${type.length}`);
   if (positions !== undefined && typeof positions !== 'boolean')
     throw new TypeError(`positions must be true or false, not ${JSON.stringify(positions)}`);
-  return { ...(prefix && { prefix }), ...(type && { type }), ...(positions === false && { positions }) };
+  const header = headers === undefined ? [] : headerPairs(headers);
+  return {
+    ...(prefix && { prefix }),
+    ...(type && { type }),
+    ...(header.length > 0 && { header }),
+    ...(positions === false && { positions }),
+  };
+}
+
+/** A `Map`, or a value that is undefined by mistake, must not select every entry. */
+function headerPairs(headers: Readonly<Record<string, string>>): string[] {
+  if (Object.prototype.toString.call(headers) !== '[object Object]')
+    throw new TypeError('headers must be an object of strings, such as { customer: "c-7" }');
+  return Object.entries(headers).map(([name, value]) => {
+    if (typeof value !== 'string') throw new TypeError(`headers must have a string as the value of "${name}"`);
+    if (name.includes(':')) throw new TypeError(`the name of a header cannot contain ":", as "${name}" does`);
+    return `${name}:${value}`;
+  });
 }
 
 function isText(value: unknown): boolean {
@@ -39,8 +63,8 @@ function isText(value: unknown): boolean {
 }
 
 /** Whether the filter can omit an entry. */
-export function isFiltering({ prefix, types, positions }: Filter): boolean {
-  return prefix !== undefined || types !== undefined || positions === false;
+export function isFiltering({ prefix, types, headers = {}, positions }: Filter): boolean {
+  return prefix !== undefined || types !== undefined || Object.keys(headers).length > 0 || positions === false;
 }
 
 /** @throws TypeError unless `fromVersion` is left out, or is a version of `stream` and the only start */

@@ -3,13 +3,12 @@
  * resume token (#protocol/resume-token).
  */
 import { isBookkeeping, trimmedRange } from '#protocol/bookkeeping';
-import type { EntryFields } from '#protocol/line/scanner';
 import type { LogRecord } from '#protocol/record';
 import { type ReignRun, type ResetReason, reignRunAt, tokenAt, tokenRest, tokenText } from '#protocol/resume-token';
 import { escapeLineBreaks } from '../line-breaks';
 import { type Problem, problemBody } from '../problem';
 import type { Progress } from './filters/progress';
-import type { Slice } from './filters/slices';
+import type { Slice, SliceEntry } from './filters/slices';
 import type { LogReader, ReaderPosition } from './log-reader';
 import { CHUNK_BYTES } from './reads';
 import { type EntryScan, joinLines, readScan } from './scan';
@@ -61,14 +60,15 @@ export async function readStreamEvents(reader: LogReader, scan: EntryScan): Prom
 export function matchingEvents(
   reader: LogReader,
   { bytes, entries }: Slice,
-  { isMatch, limit }: { readonly isMatch: (fields: EntryFields) => boolean; readonly limit: number },
+  { isMatch, limit }: { readonly isMatch: (line: SliceEntry) => boolean; readonly limit: number },
 ): EventChunk {
   const records = [];
   const scanned = { seq: 0, input: 0 };
-  for (const { fields, start, end } of entries) {
+  for (const line of entries) {
+    const { fields, start, end } = line;
     scanned.seq = fields.seq;
     if (!isBookkeeping(fields)) scanned.input = fields.seq;
-    if (isMatch(fields)) records.push({ seq: fields.seq, bytes: bytes.subarray(start, end) });
+    if (isMatch(line)) records.push({ seq: fields.seq, bytes: bytes.subarray(start, end) });
     if (records.length === limit) break;
   }
   if (records.length === 0) return { ...NOTHING, scanned };

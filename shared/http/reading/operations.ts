@@ -46,7 +46,7 @@ export const READING_OPERATIONS: Operations = {
   'GET /messages': {
     summary: 'The entries of the log or of one stream, in order',
     description:
-      'Streamed, whatever the size of the log. `text/event-stream` sends the existing entries, and then every new entry as it becomes visible; the id of an event resumes it at any node. With `prefix`, `type` or `positions=false` it also sends `progress` events.',
+      'Streamed, whatever the size of the log. `text/event-stream` sends the existing entries, and then every new entry as it becomes visible; the id of an event resumes it at any node. With `prefix`, `type`, `header` or `positions=false` it also sends `progress` events.',
     query: READING_QUERY,
     headers: { 'Last-Event-ID': 'The id of the last event that was seen, or a seq: the stream resumes after it.' },
     answers: {

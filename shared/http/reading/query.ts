@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { idFault } from '#protocol/entry';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import { type Position, parsePosition } from '#protocol/position';
-import { STREAM_NAME, streamNameFault } from '#protocol/stream';
+import { HEADER_NAME, HEADERS_MAX, STREAM_NAME, streamNameFault } from '#protocol/stream';
 import type { RequestFault } from '../problem';
 import { idField, isTrue, once, parseQuery, wholeNumber } from '../query';
 
@@ -53,6 +53,27 @@ const typesField = z.union([z.string(), z.array(z.string())]).transform((given, 
   return z.NEVER;
 });
 
+/** A header must have one of the values. */
+interface WantedHeader {
+  readonly name: string;
+  readonly values: readonly string[];
+}
+
+const HEADER_RULE = `must be NAME:VALUE, at most ${HEADERS_MAX} times; a name has 1 to 64 characters from a-z 0-9 . _ - and begins with a letter`;
+
+const headersField = z.union([z.string(), z.array(z.string())]).transform((given, context): readonly WantedHeader[] => {
+  const pairs = [given].flat();
+  const names = pairs.map((pair) => pair.slice(0, Math.max(0, pair.indexOf(':'))));
+  if (pairs.length > HEADERS_MAX || !names.every((name) => HEADER_NAME.test(name))) {
+    context.addIssue({ code: 'custom', message: HEADER_RULE });
+    return z.NEVER;
+  }
+  return [...new Set(names)].map((name) => ({
+    name,
+    values: pairs.filter((_, at) => names[at] === name).map((pair) => pair.slice(name.length + 1)),
+  }));
+});
+
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
 export const READING_QUERY = z.strictObject({
   /** Null: the default. */
@@ -74,6 +95,11 @@ export const READING_QUERY = z.strictObject({
   stream: streamField.nullable().default(null).describe('Only the entries of this stream.'),
   prefix: prefixField.nullable().default(null).describe('Only the entries of streams whose name begins with this.'),
   type: typesField.default([]).describe(`Only the entries of this type. Repeatable, up to ${TYPES_MAX} times.`),
+  header: headersField
+    .default([])
+    .describe(
+      `\`NAME:VALUE\`: only the entries with this header. Repeatable, up to ${HEADERS_MAX} times: every name must have one of its values.`,
+    ),
   positions: isTrue.default(true).describe('`false`: omit the positions and fences of consumers.'),
   partial: isTrue
     .default(false)
@@ -128,6 +154,7 @@ const REFUSED_BY_TAILS = {
   stream: null,
   prefix: null,
   type: null,
+  header: null,
   positions: null,
   partial: 'is for a finite read; text/event-stream follows the log',
   order: 'must be asc: text/event-stream follows the log',

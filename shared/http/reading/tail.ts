@@ -11,7 +11,6 @@
  */
 import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
-import type { EntryFields } from '#protocol/line/scanner';
 import { judge, judgeSeq, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
 import { overloaded } from '../places';
 import { PROBLEM_KINDS, type Problem } from '../problem';
@@ -28,7 +27,7 @@ import {
 } from './events';
 import { ignoresTrim, matches } from './filters/filter';
 import type { Progress } from './filters/progress';
-import { type Slice, Slices } from './filters/slices';
+import { type Slice, type SliceEntry, Slices } from './filters/slices';
 import { type ForeignLog, type LogReader, windowOf } from './log-reader';
 import type { EntryScan } from './scan';
 import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
@@ -149,8 +148,8 @@ export class EntryTails {
       return cuts === this.cuts ? chunk : null;
     }
     const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan));
-    const isMatch = (fields: EntryFields): boolean =>
-      (fields.version ?? 0) >= (fromVersion ?? 0) && (filter === null || matches(filter, fields));
+    const isMatch = (line: SliceEntry): boolean =>
+      (line.fields.version ?? 0) >= (fromVersion ?? 0) && (filter === null || matches(filter, line, slice.bytes));
     return cuts === this.cuts ? matchingEvents(this.options.reader, slice, { isMatch, limit: left }) : null;
   };
 

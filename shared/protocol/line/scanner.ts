@@ -80,7 +80,28 @@ export function scanFields(bytes: Uint8Array, start: number): EntryFields | null
 
 /** The offsets of the member `headers` with the comma before it. Null: the line has none where writer.ts puts it. */
 export function headersSpan(bytes: Uint8Array): { readonly start: number; readonly end: number } | null {
+  const line = beforeHeaders(bytes, 0);
+  const start = line.at;
+  if (!line.skip(KEYS.headers)) return null;
+  line.skipHeaders();
+  return line.at === FAILED ? null : { start, end: line.at };
+}
+
+/**
+ * The value of a header in the valid line at offset `start`; undefined if it has none. Null when the
+ * line does not begin as writer.ts encodes it.
+ */
+export function scanHeader(bytes: Uint8Array, start: number, name: string): string | undefined | null {
+  const line = beforeHeaders(bytes, start);
+  let value: string | undefined;
+  if (line.skip(KEYS.headers)) value = line.skipHeaders(name);
+  if (line.skip(KEYS.position)) line.count();
+  return line.skip(KEYS.message) ? value : null;
+}
+
+function beforeHeaders(bytes: Uint8Array, start: number): Cursor {
   const line = new Cursor(bytes);
+  line.at = start;
   line.after(KEYS.seq).count();
   line.after(KEYS.epoch).count();
   line.after(KEYS.id).skipString();
@@ -89,10 +110,7 @@ export function headersSpan(bytes: Uint8Array): { readonly start: number; readon
   if (line.skip(KEYS.stream)) line.skipString();
   if (line.skip(KEYS.version)) line.count();
   if (line.skip(KEYS.type)) line.skipString();
-  const start = line.at;
-  if (!line.skip(KEYS.headers)) return null;
-  line.skipHeaders();
-  return line.at === FAILED ? null : { start, end: line.at };
+  return line;
 }
 
 class Cursor {
@@ -149,15 +167,21 @@ class Cursor {
     this.at = stringEnd(this.bytes, this.at);
   }
 
-  skipHeaders(): void {
+  /** @returns the value of the header `wanted`, which is the only one that is decoded */
+  skipHeaders(wanted?: string): string | undefined {
+    let value: string | undefined;
     this.expect(OPEN_OBJECT);
     for (let isFirst = true; this.at !== FAILED && this.bytes[this.at] !== CLOSE_OBJECT; isFirst = false) {
       if (!isFirst) this.expect(COMMA);
-      this.skipString();
+      let isWanted = false;
+      if (wanted === undefined) this.skipString();
+      else isWanted = this.string() === wanted;
       this.expect(COLON);
-      this.skipString();
+      if (isWanted) value = this.string();
+      else this.skipString();
     }
     this.expect(CLOSE_OBJECT);
+    return value;
   }
 }
 

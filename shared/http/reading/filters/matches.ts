@@ -44,13 +44,15 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
   const found = { count: 0, known: [] as number[], last: 0, rest: scan };
   let bytes = 0;
   while (found.rest.limit > 0) {
-    const { entries } = await search.slices.read(found.rest);
+    const slice = await search.slices.read(found.rest);
+    const { entries } = slice;
     if (entries.length === 0 || !search.mayContinue()) return null;
     const scanned = { count: 0, last: 0 };
-    for (const { fields, start, end } of entries) {
+    for (const line of entries) {
+      const { fields, start, end } = line;
       scanned.count += 1;
       scanned.last = fields.seq;
-      if (!matches(search.filter, fields)) continue;
+      if (!matches(search.filter, line, slice.bytes)) continue;
       if (found.count < KNOWN_MAX) found.known.push(fields.seq);
       found.count += 1;
       found.last = fields.seq;

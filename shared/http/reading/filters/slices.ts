@@ -22,7 +22,7 @@ const BUSY_MS = 10;
 const PAID = { ms: 0, entries: 0 };
 
 /** An entry's fields, and the offsets of its line in the slice. */
-interface SliceEntry {
+export interface SliceEntry {
   readonly fields: EntryFields;
   readonly start: number;
   readonly end: number;
@@ -57,6 +57,11 @@ export class Slices {
     const isBusy = nowMs - this.appendedAtMs < BUSY_MS;
     this.unpaid = { ms: isBusy ? nowMs - startMs : 0, entries: entries.length };
     return { bytes, entries };
+  }
+
+  /** Adds to the cost of the last slice the time that was spent on its entries. */
+  charge(ms: number): void {
+    if (this.unpaid.ms > 0) this.unpaid = { ...this.unpaid, ms: this.unpaid.ms + ms };
   }
 
   /**
