@@ -76,8 +76,9 @@ export class StreamLookup {
     return place === null ? UNWRITTEN : { version: place.version, seq: this.outline.seqAt(place.index) };
   }
 
-  summary(stream: string, window: ReadWindow): StreamSummary {
-    const { version, seq } = this.headAt(stream, window.end);
+  /** @param head saves a lookup, if the caller knows it */
+  summary(stream: string, window: ReadWindow, head: StreamHead = this.headAt(stream, window.end)): StreamSummary {
+    const { version, seq } = head;
     const firstVersion = this.lastTrimmed(stream, window).version + 1;
     return { stream, version, seq, firstVersion, position: this.index.positionAt(stream, this.indexAt(window.end)) };
   }

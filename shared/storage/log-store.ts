@@ -17,6 +17,7 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StoreKind } from '#protocol/store-kind';
 import type { StreamLookups } from '#protocol/stream-index';
+import type { ConsumerNames } from './consumer-names';
 
 /** Limits of a read, which stops at the first one that it meets. */
 export interface ReadLimits {
@@ -121,6 +122,8 @@ export interface LogStore extends StreamLookups {
   readonly damage: Damage;
   /** When the last complete scrub since the open ended, in milliseconds since 1970; null: none has. */
   readonly scrubbedAt: number | null;
+  /** Sees every appended record, like the stream lookups. */
+  readonly consumers: ConsumerNames;
   /** Highest index that is durable here. */
   readonly durableIndex: number;
   /** Last record that was dropped from the beginning of the log: reads begin after it. 0 for none. */

@@ -13,6 +13,7 @@ import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
+import { ConsumerNames } from './consumer-names';
 import { type LogBase, NO_BASE } from './disk/base';
 import type { Found } from './disk/ids/places';
 import { messageHashOf, textHashOf } from './disk/ids/text-hash';
@@ -74,6 +75,7 @@ export class MemoryLogStore implements LogStore {
   /** The entries whose ids clients chose. */
   private readonly named = new Map<string, Found>();
   private readonly streams: StreamIndex;
+  readonly consumers = new ConsumerNames();
   private closed = false;
 
   /** @param kept of a closed store of this process; left out: the log is empty */
@@ -144,6 +146,7 @@ export class MemoryLogStore implements LogStore {
       this.running.push(crcOf(record.bytes, 0, record.bytes.length, this.checksum));
       this.records.push(record);
       this.streams.add(record);
+      this.consumers.add(record);
       if (kinds[at] === FrameKind.namedEntry && record.id !== null)
         this.named.set(record.id, { index: record.index, value: textHashOf(record.bytes) });
     });
@@ -189,6 +192,7 @@ export class MemoryLogStore implements LogStore {
     const running = this.running[count - 1] ?? this.base.running;
     this.base = { running, outline: this.outline.factsUpTo(index) };
     this.streams.dropUpTo(index);
+    this.consumers.dropUpTo(this.outline.seqAt(index));
     this.records.splice(0, count);
     this.running.splice(0, count);
   }

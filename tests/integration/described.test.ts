@@ -42,6 +42,8 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
   'GET /nodes/{node}/messages/{seq}/replication': [{ path: '/nodes/master/messages/1/replication' }],
   'GET /nodes/{node}/messages/{seq}/history': [{ path: '/nodes/master/messages/1/history' }],
   'GET /nodes/{node}/members/what-if': [{ path: '/nodes/master/members/what-if?lose=secondary-1' }],
+  'GET /nodes/{node}/streams': [{ path: '/nodes/master/streams' }],
+  'GET /nodes/{node}/consumers': [{ path: '/nodes/master/consumers' }],
   'GET /nodes/{node}/streams/{name}': [{ path: '/nodes/master/streams/orders' }],
   'GET /nodes/{node}/faults': [{ path: '/nodes/secondary-1/faults' }],
   'POST /nodes/{node}/messages': [sent('POST', '/nodes/master/messages', { message: 'passed on', w: 1 })],
@@ -72,6 +74,8 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
     { path: '/messages?log=other' },
     { path: '/messages', headers: { Accept: 'image/png' } },
   ],
+  'GET /streams': [{ path: '/streams' }, { path: '/streams?prefix=-' }],
+  'GET /consumers': [{ path: '/consumers' }, { path: '/consumers?log=other' }],
   'GET /streams/{name}': [{ path: '/streams/orders' }, { path: '/streams/-' }],
   'GET /messages/{seq}': [
     { path: '/messages/1' },

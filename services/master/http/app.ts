@@ -26,7 +26,7 @@ import type { MasterPort } from '../ports';
 import { addAppendRoute } from './append/route';
 import { confirmRead } from './confirm-read';
 import { addHistoryRoute } from './history-route';
-import { addLeaseRoutes } from './lease-routes';
+import { addLeaseRoutes, isConsumerActive } from './lease-routes';
 import { addMemberRoutes } from './member-routes';
 import { addReplicationRoute } from './replication-route';
 import { addTrimRoute } from './trim-route';
@@ -64,7 +64,16 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const waits = waitingPlaces(readersMax);
   addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
-  addReadingRoutes(router, { role: 'master', reader: master.reader, stopping, waits, linearize, ...http.limits });
+  const isActive = (name: string): boolean | null => isConsumerActive(master, name);
+  addReadingRoutes(router, {
+    role: 'master',
+    reader: master.reader,
+    stopping,
+    waits,
+    linearize,
+    isActive,
+    ...http.limits,
+  });
   addBackupRoute(router, {
     backups: master.backups,
     reader: master.reader,

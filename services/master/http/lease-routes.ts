@@ -65,6 +65,12 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
   );
 }
 
+/** Whether an instance of the consumer is running; null: this node cannot know. */
+export function isConsumerActive(master: Leasing, name: string): boolean | null {
+  const table = master.leases();
+  return 'outcome' in table ? null : table.isHeld(performance.now(), name);
+}
+
 function nameFaults(name: string): readonly RequestFault[] {
   const message = streamNameFault(name);
   return message === null ? [] : [{ path: 'name', message }];

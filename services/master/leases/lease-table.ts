@@ -61,6 +61,14 @@ export class LeaseTable {
     return true;
   }
 
+  /** Whether the name has a holder; null while one from the previous reign may not have renewed yet. */
+  isHeld(now: number, name: string): boolean | null {
+    this.sweep(now);
+    const lease = this.leases.get(name);
+    if (lease !== undefined) return !lease.isReleased;
+    return now < this.openedAt + LEASE_MS ? null : false;
+  }
+
   private sweep(now: number): void {
     for (const [name, { grantedAt }] of this.leases) {
       if (now < grantedAt + LEASE_MS) return;

@@ -39,6 +39,7 @@ export const SECTIONS: readonly Section[] = [
       'POST /messages': { json: EXAMPLE_APPEND, lines: LINES },
       'GET /messages': { parameters: { limit: 100 } },
       'GET /messages/:seq': { parameters: { seq: 1 } },
+      'GET /streams': {},
       'GET /streams/:name': { parameters: { name: 'greetings' } },
       'GET /messages/:seq/replication': { parameters: { seq: 1 } },
       'GET /messages/:seq/history': { parameters: { seq: 1 } },
@@ -46,8 +47,9 @@ export const SECTIONS: readonly Section[] = [
   },
   {
     name: 'Consumers',
-    description: 'Leases for standby instances.',
+    description: 'Positions and lag, and leases for standby instances.',
     examples: {
+      'GET /consumers': {},
       'PUT /leases/:name': { parameters: { name: 'example' }, json: { holder: 'instance-1', mode: 'take' } },
       'DELETE /leases/:name': { parameters: { name: 'example', holder: 'instance-1' } },
     },
@@ -104,6 +106,8 @@ export const SECTIONS: readonly Section[] = [
       'POST /nodes/:node/messages': { parameters: MASTER, json: EXAMPLE_APPEND },
       'GET /nodes/:node/messages': { parameters: SECONDARY },
       'GET /nodes/:node/messages/:seq': { parameters: { ...SECONDARY, seq: 1 } },
+      'GET /nodes/:node/streams': { parameters: SECONDARY },
+      'GET /nodes/:node/consumers': { parameters: MASTER },
       'GET /nodes/:node/streams/:name': { parameters: { ...SECONDARY, name: 'greetings' } },
       'GET /nodes/:node/messages/:seq/replication': { parameters: { ...MASTER, seq: 1 } },
       'GET /nodes/:node/messages/:seq/history': { parameters: { ...MASTER, seq: 1 } },

@@ -7,6 +7,7 @@ import type { Identity } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
 import type { LogShape } from '#protocol/resume-token';
 import type { ReadWindow, StreamLookup } from '#protocol/stream-lookup';
+import type { ConsumerNames } from '#storage/consumer-names';
 import type { EntryBytes } from '#storage/log-store';
 import type { Staleness } from './staleness';
 
@@ -89,6 +90,9 @@ export interface LogReader {
 
   /** Lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces the log. */
   readonly streams: StreamLookup;
+
+  /** The names that may be those of consumers. */
+  readonly consumers: ConsumerNames;
 
   /** Runs lookups of `streams` so that the event loop does not wait for the disk. See `LogStore.lookUp`. */
   lookUp<T>(find: () => T): Promise<T>;

@@ -5,7 +5,8 @@ import type { StreamSummary } from '#protocol/stream-lookup';
 import type { Operations } from '../openapi/operation';
 import { ENTRY, READ_HEADERS, SEQ_PATH, WHOLE } from '../openapi/schemas';
 import { PROBLEM_KINDS } from '../problem-kinds';
-import { LOG_QUERY, READING_QUERY, STREAM_PATH, STREAM_QUERY } from './query';
+import type { ConsumerSummary } from './lists/consumers';
+import { CONSUMERS_QUERY, LOG_QUERY, READING_QUERY, STREAM_PATH, STREAM_QUERY, STREAMS_QUERY } from './query';
 
 const HEADERS = {
   ...READ_HEADERS,
@@ -42,6 +43,25 @@ const STREAM = z
   } satisfies EveryField<StreamSummary>)
   .meta({ id: 'Stream', description: 'The state of a stream.' });
 
+const CONSUMER = z
+  .strictObject({
+    name: z.string(),
+    input: z
+      .strictObject({
+        stream: z.string().optional(),
+        prefix: z.string().optional(),
+        types: z.array(z.string()).optional(),
+      })
+      .nullable()
+      .describe('What it reads; without members, the whole log. Null: the entry that named it was trimmed.'),
+    position: WHOLE.describe('The last seq that it has processed.'),
+    lag: WHOLE.describe('Committed entries of its input after the position.'),
+    lagExact: z.boolean().describe('False: `lag` is an upper bound, or with `trimmed` an estimate.'),
+    trimmed: z.boolean().describe('Entries after the position that may have been its input were trimmed.'),
+    active: z.boolean().nullable().describe('An instance holds its lease. Null: only an established master knows.'),
+  } satisfies EveryField<ConsumerSummary>)
+  .meta({ id: 'Consumer', description: 'The state of a consumer.' });
+
 export const READING_OPERATIONS: Operations = {
   'GET /messages': {
     summary: 'The entries of the log or of one stream, in order',
@@ -66,6 +86,43 @@ export const READING_OPERATIONS: Operations = {
       },
     },
     problems: [...READ_PROBLEMS, PROBLEM_KINDS.trimmed, PROBLEM_KINDS.notAcceptable],
+  },
+  'GET /streams': {
+    summary: 'The streams, most recently written first',
+    description:
+      'All pages describe one commit, so each stream with a retained entry appears once. A page may be short or empty; the list is complete when there is no `Link`.',
+    query: STREAMS_QUERY,
+    answers: {
+      200: {
+        description: 'One page.',
+        content: { 'application/json': z.array(STREAM) },
+        headers: {
+          ...HEADERS,
+          'Rlog-Position': 'Resume token of the commit that the listing describes.',
+          'Rlog-Next': 'The seq from which the scan continues backwards; 0 if it is complete.',
+          Link: 'The next page, which any node serves.',
+        },
+      },
+    },
+    problems: [...READ_PROBLEMS, PROBLEM_KINDS.trimmed],
+  },
+  'GET /consumers': {
+    summary: 'The consumers, with position and lag',
+    description: 'Sorted by name. A consumer whose entries are all trimmed is not listed.',
+    query: CONSUMERS_QUERY,
+    answers: {
+      200: {
+        description: 'The consumers.',
+        content: { 'application/json': z.array(CONSUMER) },
+        headers: {
+          ...HEADERS,
+          'Rlog-Incomplete':
+            'Consumers may be missing. rebuilding: the node is searching the log for their names. too-many: it keeps 10,000.',
+          'Rlog-Next': 'While rebuilding: the seq from which the search continues backwards.',
+        },
+      },
+    },
+    problems: READ_PROBLEMS,
   },
   'GET /streams/:name': {
     summary: 'The version and consumer position of a stream',

@@ -133,6 +133,25 @@ export const STREAM_QUERY = READING_QUERY.pick({
   log: true,
 });
 
+/** The query of `GET /consumers`. Lists describe only what is committed. */
+export const CONSUMERS_QUERY = STREAM_QUERY.omit({ committed: true });
+
+/** About 1 MB. */
+export const STREAMS_LIMIT_MAX = 10_000;
+
+/** The query of `GET /streams`. */
+export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
+  prefix: prefixField.nullable().default(null).describe('Only the streams whose name begins with this.'),
+  limit: wholeNumber(1)
+    .default(100)
+    .describe(`Maximum number of streams in a page. No page has more than ${STREAMS_LIMIT_MAX}.`),
+  at: wholeNumber(0).nullable().default(null).describe('From `Link`: the commit that the listing describes.'),
+  from: wholeNumber(1)
+    .nullable()
+    .default(null)
+    .describe('From `Link`: the seq from which the log is scanned backwards.'),
+});
+
 /** The path of `GET /streams/:name`. */
 export const STREAM_PATH = z.strictObject({ name: streamField.describe('The name of the stream.') });
 

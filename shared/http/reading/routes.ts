@@ -1,6 +1,6 @@
 /**
- * Serves the log over HTTP, in the same way on every node: `GET /messages`, `GET /messages/:seq`
- * and `GET /streams/:name`. A reader gets the log as it was when its request was taken, and the
+ * Serves the log over HTTP, in the same way on every node: `GET /messages`, `GET /messages/:seq`,
+ * `GET /streams/:name` and the lists. A reader gets the log as it was when its request was taken, and the
  * headers (Rlog-Head, Rlog-Commit …) say which state that was. As server-sent events (tail.ts) the
  * answer continues from there.
  */
@@ -19,6 +19,7 @@ import { Slices } from './filters/slices';
 import { sendPage, viewOf } from './finite-read';
 import { positionHeaders, setHeaders } from './headers';
 import { type Pin, pinHistory } from './history-check';
+import { addListRoutes, type ListParts } from './lists/routes';
 import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { trimmed } from './page';
 import {
@@ -38,7 +39,7 @@ import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
 import { waitUntilShown } from './wait';
 
 /** Limits that are left out are the defaults. */
-interface ReadingOptions extends Partial<ClientLimits> {
+interface ReadingOptions extends Partial<ClientLimits>, Pick<ListParts, 'isActive'> {
   readonly reader: LogReader;
   /** Aborts when the server stops: waiting clients get a problem. */
   readonly stopping: AbortSignal;
@@ -91,6 +92,15 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): void 
     '/streams/:name',
     readsQuery((ctx) => sendStream(ctx, reading)),
   );
+  addListRoutes(router, { ...reading, shown: (ctx, query) => shown(ctx, query, reading) });
+}
+
+/** The state of the log, once it shows what the query requires. Throws a `ProblemError`. */
+async function shown(ctx: Context, asked: ReadingQuery, reading: Reading): Promise<ReaderPosition> {
+  checkLog(asked.log, reading.reader);
+  const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
+  const isStillHeld = await required(ctx, query, reading);
+  return isStillHeld() ? positionFor(ctx, query, reading.reader) : shown(ctx, asked, reading);
 }
 
 /** The stream name in a path. Throws a `ProblemError` (400) when it is invalid. */

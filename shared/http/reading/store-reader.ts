@@ -4,6 +4,7 @@
 import type { OutlineView } from '#protocol/log/outline';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { StreamLookup, type StreamSource } from '#protocol/stream-lookup';
+import type { ConsumerNames } from '#storage/consumer-names';
 import { type EntryBytes, type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { ProblemError } from '../problem';
 import type { ForeignLog, LogReader, ReaderPosition, ReadRange } from './log-reader';
@@ -39,6 +40,10 @@ export class StoreReader implements LogReader {
     readonly staleness: () => Staleness | null = () => null,
   ) {
     this.streams = new StreamLookup(this.streamIndex(), outline);
+  }
+
+  get consumers(): ConsumerNames {
+    return this.store.consumers;
   }
 
   position(): ReaderPosition {

@@ -10,7 +10,7 @@
  *   that cannot be patched: the next open then reads the whole log and repairs the store.
  *
  * The content is JSON and not a binary format, because it is small: a few numbers for each segment
- * of 64 MiB, the control records, and the places that are not in a run yet.
+ * of 64 MiB, the control records, the places that are not in a run yet, and the consumers' names.
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { StorageError } from '../log-store';

@@ -65,13 +65,18 @@ export class Dropping {
   }
 
   private async dropExactly(index: number): Promise<void> {
-    const { log, outline, setAside, checkpoints, makeCheckpoint } = this.parts;
+    const { log, outline, setAside } = this.parts;
     await this.dropSegments(index);
     await setAside.purge(outline.seqAt(index));
     if (log.base.index >= index) return;
     await this.split(index);
     await this.dropSegments(index);
     // The old one describes other files, and one of version 2 has ids in clear text.
+    await this.replaceCheckpoint();
+  }
+
+  private async replaceCheckpoint(): Promise<void> {
+    const { log, checkpoints, makeCheckpoint } = this.parts;
     await checkpoints.dropAbove(-1);
     checkpoints.note(log.bytes);
     checkpoints.saveIfDue(makeCheckpoint);
@@ -120,5 +125,7 @@ export class Dropping {
       await log.beginAfter(base);
       await keepSpare(place);
     });
+    // The name of a consumer is erased with its last entry.
+    if (indexes.consumers.dropUpTo(outline.seqAt(base.index))) await this.replaceCheckpoint();
   }
 }

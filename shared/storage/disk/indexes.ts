@@ -13,6 +13,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamLookups, StreamRange } from '#protocol/stream-index';
+import { ConsumerNames, type SavedConsumers } from '../consumer-names';
 import type { LogStore, StorageError } from '../log-store';
 import { isLost, lostFault, repairingFault } from '../storage-fault';
 import type { LogBase } from './base';
@@ -38,6 +39,8 @@ export interface SavedIndexes {
   readonly ids: SavedPlaces;
   /** Absent in a checkpoint of version 2. */
   readonly streams?: SavedPlaces;
+  /** Absent in a checkpoint of 0.4.0 or earlier. */
+  readonly consumers?: SavedConsumers;
 }
 
 /** Consecutive records that the open could not read, so that an index may lack their places. */
@@ -50,6 +53,9 @@ interface Gap {
 
 /** Methods without a comment do for both indexes what `PlaceIndex` documents. */
 export class StoreIndexes implements StreamLookups {
+  readonly consumers = new ConsumerNames();
+  /** The last record that the open has not decoded, and that may have a consumer's name. */
+  private undecodedIndex = 0;
   /** The newest places of recently used streams, which each flush would otherwise move to disk. */
   private readonly heads = new Map<string, { index: number; version: number; readonly hash: KeyHash }>();
   /** Ascending. Nothing from the first one on may be written to a run or a checkpoint. */
@@ -121,6 +127,7 @@ export class StoreIndexes implements StreamLookups {
     const lacksIds = last > this.ids.completeTo && (first < last || kind === FrameKind.namedEntry);
     const mayHaveStream = first < last ? this.outline.formatAt(last) === 3 : hasStream;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
+    if (mayHaveStream && !lacksStreams) this.undecodedIndex = last;
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 
@@ -182,10 +189,21 @@ export class StoreIndexes implements StreamLookups {
   recover(frame: Frame): void {
     const lacksId = frame.kind === FrameKind.namedEntry && frame.index > this.ids.completeTo;
     const lacksStream = frame.hasStream && frame.index > this.streams.completeTo;
+    if (frame.hasStream && !lacksStream) this.undecodedIndex = frame.index;
     if (!lacksId && !lacksStream) return;
     const record = decodeRecord(frame.index, frame.bytes);
     if (lacksId) this.addId(record);
     if (lacksStream) this.addStream(record);
+  }
+
+  /** Notes what recovery has left unknown of the consumers, and forgets those that were dropped. */
+  endRecovery(baseIndex: number): void {
+    const { consumers, outline } = this;
+    consumers.unknownTo = Math.max(
+      consumers.unknownTo,
+      outline.seqAt(Math.min(this.undecodedIndex, outline.lastIndex)),
+    );
+    consumers.dropUpTo(outline.seqAt(baseIndex));
   }
 
   streamAt(stream: string, upToIndex: number): StreamPlace | null {
@@ -216,7 +234,8 @@ export class StoreIndexes implements StreamLookups {
   }
 
   recentUpTo(index: number): SavedIndexes {
-    return { ids: this.ids.recentUpTo(index), streams: this.streams.recentUpTo(index) };
+    const { ids, streams, consumers } = this;
+    return { ids: ids.recentUpTo(index), streams: streams.recentUpTo(index), consumers: consumers.saved };
   }
 
   /** Whether the runs that a checkpoint relies on are still there. */
@@ -224,15 +243,19 @@ export class StoreIndexes implements StreamLookups {
     return ids.completeTo <= this.ids.completeTo && (streams?.completeTo ?? 0) <= this.streams.completeTo;
   }
 
-  restore({ ids, streams }: SavedIndexes): void {
+  /** The outline must end where the checkpoint does. */
+  restore({ ids, streams, consumers }: SavedIndexes): void {
     this.ids.restore(ids);
     if (streams !== undefined) this.streams.restore(streams);
+    if (consumers !== undefined) this.consumers.restore(consumers);
+    else if (this.outline.formatAt(this.outline.lastIndex) === 3) this.undecodedIndex = this.outline.lastIndex;
   }
 
   cutAfter(index: number): void {
     this.heads.clear();
     this.ids.cutAfter(index);
     this.streams.cutAfter(index);
+    this.consumers.truncateAfter(this.outline.seqAt(index));
   }
 
   async saveCut(): Promise<void> {
@@ -312,8 +335,10 @@ export class StoreIndexes implements StreamLookups {
     if (id !== null) this.ids.add(id, { index, value: textHashOf(bytes) });
   }
 
-  private addStream({ index, stream, version, position }: LogRecord): void {
+  private addStream(record: LogRecord): void {
+    const { index, stream, version, position } = record;
     if (stream === undefined || version === undefined) return;
+    this.consumers.add(record);
     const head = this.heads.size === 0 ? undefined : this.heads.get(stream);
     this.streams.add(stream, { index, value: version }, head?.hash);
     if (position !== undefined) this.streams.add(POSITION_PREFIX + stream, { index, value: position });

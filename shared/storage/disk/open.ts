@@ -184,6 +184,7 @@ async function recoverStore(
     last <= files.promised.commit &&
     (hasPeers() || (last <= trimmedIndexOf(outline, files.promised) && indexes.hasPlacesOf(1, last)));
   for (const { after, fault } of holes) if (!isRepairable(after.index)) throw fault;
+  indexes.endRecovery(base.index);
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
   await markEnd(marker, segments.at(-1), base);

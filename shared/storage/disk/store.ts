@@ -41,6 +41,7 @@ import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
+import type { ConsumerNames } from '../consumer-names';
 import {
   type DropPoint,
   type EntryBytes,
@@ -121,6 +122,7 @@ export class DiskLogStore implements LogStore {
   readonly kind = 'disk';
   readonly storeId: string;
   readonly opened: LogOutline;
+  readonly consumers: ConsumerNames;
   mayBegin: boolean;
   scrubbedAt: number | null = null;
 
@@ -146,6 +148,9 @@ export class DiskLogStore implements LogStore {
     this.opened = parts.opened;
     this.mayBegin = parts.mayBegin;
     this.outline = parts.outline;
+    this.consumers = parts.indexes.consumers;
+    // A checkpoint saves the next start that reading, as it does for appended bytes.
+    this.consumers.onSearched = (bytes) => parts.checkpoints.note(bytes);
     this.cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
     this.backlog = new IndexBacklog(parts.indexes);
     const { flushableIndex } = this;

@@ -7,6 +7,7 @@ import type { Identity } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
 import { entryRecord } from '#protocol/record';
 import { StreamLookup } from '#protocol/stream-lookup';
+import { ConsumerNames } from '#storage/consumer-names';
 import { joinEntries } from '#storage/disk/tail-cache';
 
 const FIRST_REIGN = '1a';
@@ -28,6 +29,7 @@ export class FakeLogReader implements LogReader {
     { baseIndex: 0, streamAt: () => null, positionAt: () => null, streamPlaces: () => [] },
     this.outline,
   );
+  readonly consumers = new ConsumerNames();
   /** Text of every entry. */
   messageOf = (seq: number): string => `Msg${seq}`;
   /** Ids by seq, where they are not `id-<seq>`. */

@@ -1,0 +1,88 @@
+/** Lists the consumers that have a retained entry, with their lag at the commit. */
+import { setImmediate as yieldTurn } from 'node:timers/promises';
+import type { ConsumerInput } from '#protocol/consumer-input';
+import type { ReadWindow } from '#protocol/stream-lookup';
+import type { LogReader } from '../log-reader';
+import { CHUNK_BYTES } from '../reads';
+import { type Backlog, backlogOf, readOn } from './backlog';
+import { lookUpEach } from './look-up-each';
+
+/** Input that one request reads for all consumers together. */
+const READ_BYTES_MAX = 3 * CHUNK_BYTES;
+/** What a read costs besides its bytes, so that many small ones are bounded too. */
+const READ_COST_BYTES = 2 * 1024;
+/** Consumers that are measured side by side, in one turn of the event loop. */
+const AT_ONCE = 64;
+
+/** One member of the answer to `GET /consumers`. */
+export interface ConsumerSummary {
+  readonly name: string;
+  readonly input: ConsumerInput | null;
+  readonly position: number;
+  readonly lag: number;
+  readonly lagExact: boolean;
+  readonly trimmed: boolean;
+  readonly active: boolean | null;
+}
+
+/** The consumers of one node. */
+export class ConsumerList {
+  /** Of the last request, so that the next one continues to count. */
+  private backlogs = new Map<string, Backlog>();
+
+  /** @param isActive whether an instance of the consumer holds its lease; null: this node cannot know */
+  constructor(
+    private readonly reader: LogReader,
+    private readonly isActive: (name: string) => boolean | null,
+  ) {}
+
+  /** Sorted by name. Rejects like a lookup or a read. */
+  async list(window: ReadWindow): Promise<ConsumerSummary[]> {
+    const backlogs = await this.measured(window);
+    await this.readInput(backlogs, window);
+    this.backlogs = backlogs;
+    return [...backlogs].map(([name, { input, position, count, unread, isCounted, isTrimmed }]) => ({
+      name,
+      input,
+      position: position as number,
+      lag: count + unread,
+      lagExact: isCounted && !isTrimmed && (input !== null || count + unread === 0),
+      trimmed: isTrimmed,
+      active: this.isActive(name),
+    }));
+  }
+
+  private async measured(window: ReadWindow): Promise<Map<string, Backlog>> {
+    const { reader } = this;
+    const names = reader.consumers.names.sort();
+    const backlogs = new Map<string, Backlog>();
+    for (let at = 0; at < names.length; at += AT_ONCE) {
+      const summaries = await lookUpEach(reader, names.slice(at, at + AT_ONCE), (name) => {
+        const { first } = reader.position();
+        return reader.streams.summary(name, { first, end: window.end });
+      });
+      const measuring = summaries
+        .filter(({ position, version, firstVersion }) => position !== null && firstVersion <= version)
+        .map(async (summary) => {
+          const known = this.backlogs.get(summary.stream);
+          return [summary.stream, await backlogOf(reader, window, { summary, known })] as const;
+        });
+      for (const [name, backlog] of await Promise.all(measuring)) backlogs.set(name, backlog);
+      await yieldTurn();
+    }
+    return backlogs;
+  }
+
+  /** The shortest backlogs come first: an upper bound misleads most for a consumer that keeps up. */
+  private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<void> {
+    let bytesLeft = READ_BYTES_MAX;
+    for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
+      while (!backlog.isCounted && bytesLeft > 0) {
+        const read = await readOn(backlog, this.reader, window);
+        bytesLeft -= read.bytes + READ_COST_BYTES;
+        ({ backlog } = read);
+        backlogs.set(name, backlog);
+      }
+    }
+  }
+}

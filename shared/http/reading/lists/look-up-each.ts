@@ -1,0 +1,17 @@
+/** Runs many lookups of the stream index without blocking on the disk. */
+import type { LogReader } from '../log-reader';
+
+/** Their blocks are fetched together, and must all fit into the block cache. */
+const AT_ONCE = 64;
+
+/** The results in the order of the items. `find` is as for `LogReader.lookUp`. */
+export async function lookUpEach<Item, Found>(
+  reader: LogReader,
+  items: readonly Item[],
+  find: (item: Item) => Found,
+): Promise<Found[]> {
+  const found: Found[] = [];
+  for (let at = 0; at < items.length; at += AT_ONCE)
+    found.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map((item) => reader.lookUp(() => find(item))))));
+  return found;
+}

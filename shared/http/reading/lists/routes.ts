@@ -1,0 +1,120 @@
+/** Serves `GET /streams` and `GET /consumers`, in the same way on every node. */
+import type Router from '@koa/router';
+import type { Context } from 'koa';
+import type { z } from 'zod';
+import { tokenAt, tokenText } from '#protocol/resume-token';
+import { invalidRequest, PROBLEM_KINDS, ProblemError } from '../../problem';
+import { parseQuery, queryIn, readsQuery } from '../../query';
+import type { Slices } from '../filters/slices';
+import { positionHeaders, setHeaders } from '../headers';
+import { pinHistory } from '../history-check';
+import { type LogReader, type ReaderPosition, windowOf } from '../log-reader';
+import { trimmed } from '../page';
+import { CONSUMERS_QUERY, EVERYTHING, type ReadingQuery, STREAMS_LIMIT_MAX, STREAMS_QUERY } from '../query';
+import type { Reads } from '../reads';
+import { staleNode } from '../staleness';
+import { ConsumerList } from './consumers';
+import { NameSearch } from './name-search';
+import { StreamLists } from './streams';
+
+/** A request waits so long for a search for names, in which that of a small log ends. */
+const SEARCH_WAIT_MS = 500;
+
+export interface ListParts {
+  readonly reader: LogReader;
+  readonly slices: Slices;
+  readonly reads: Reads;
+  readonly stopping: AbortSignal;
+  /** Left out: this node knows no leases. */
+  readonly isActive?: ((consumer: string) => boolean | null) | undefined;
+  /** Waits for what the query requires. Resolves with the state of the log then, or throws a `ProblemError`. */
+  readonly shown: (ctx: Context, query: ReadingQuery) => Promise<ReaderPosition>;
+}
+
+export function addListRoutes(router: Router, parts: ListParts): void {
+  const { reader, slices, stopping, isActive = () => null } = parts;
+  const streams = new StreamLists(reader, slices);
+  const consumers = new ConsumerList(reader, isActive);
+  const search = new NameSearch(reader, slices, stopping);
+  router.get(
+    '/streams',
+    readsQuery((ctx) => sendStreams(ctx, streams, parts)),
+  );
+  router.get(
+    '/consumers',
+    readsQuery((ctx) => sendConsumers(ctx, { consumers, search }, parts)),
+  );
+}
+
+async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts): Promise<void> {
+  const { reader, stopping } = parts;
+  const { prefix, limit, ...asked } = parsed(ctx, STREAMS_QUERY);
+  const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
+  const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, committed: true, minSeq });
+  const at = asked.at ?? position.commit;
+  const from = Math.min(asked.from ?? at, at);
+  if ((asked.from ?? asked.at) !== null && from > 0 && from < position.first) throw trimmed(from, position);
+  const token = tokenAt(at, { ...position, commit: at }, reader.outline);
+  const anchor = token === null ? '' : tokenText(token);
+  const isIntact = pinHistory(reader, at);
+  const read = parts.reads.begin(ctx.res);
+  const page = await lists.page({
+    key: `${anchor} ${prefix}`,
+    at,
+    from,
+    prefix: prefix ?? '',
+    limit: Math.min(limit, STREAMS_LIMIT_MAX),
+    mayContinue: () => isIntact() && !ctx.res.closed && !stopping.aborted,
+  });
+  if (ctx.res.closed) return;
+  if (page === null) throw interrupted(stopping);
+  ctx.set('Rlog-Next', String(page.next));
+  if (token !== null) ctx.set('Rlog-Position', anchor);
+  if (page.next > 0) {
+    const query = new URLSearchParams(ctx.querystring);
+    for (const name of ['linearizable', 'minSeq']) query.delete(name);
+    for (const [name, value] of Object.entries({ at, from: page.next, holds: anchor })) query.set(name, String(value));
+    ctx.set('Link', `</streams?${query.toString()}>; rel="next"`);
+  }
+  read.hold(sendList(ctx, { ...position, commit: at }, page.streams));
+}
+
+async function sendConsumers(
+  ctx: Context,
+  { consumers, search }: { readonly consumers: ConsumerList; readonly search: NameSearch },
+  parts: ListParts,
+): Promise<void> {
+  const { reader, stopping } = parts;
+  const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY), committed: true };
+  const read = parts.reads.begin(ctx.res);
+  await search.advance(SEARCH_WAIT_MS);
+  const position = await parts.shown(ctx, query);
+  const isIntact = pinHistory(reader, position.commit);
+  const { left } = search;
+  const list = await consumers.list(windowOf(position, query));
+  if (!isIntact()) throw interrupted(stopping);
+  if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
+  else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
+  read.hold(sendList(ctx, position, list));
+}
+
+function parsed<Schema extends z.ZodObject>(ctx: Context, schema: Schema): z.output<Schema> {
+  const read = parseQuery(schema, queryIn(ctx));
+  if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
+  return read.data;
+}
+
+/** Committed entries change under a list only when a snapshot or a force replaces the log. */
+function interrupted(stopping: AbortSignal): ProblemError {
+  const detail = 'this node is shutting down; read at another node';
+  return new ProblemError(stopping.aborted ? { kind: PROBLEM_KINDS.shuttingDown, detail } : staleNode('catching-up'));
+}
+
+/** @returns the size of the body */
+function sendList(ctx: Context, position: ReaderPosition, list: readonly object[]): number {
+  const body = JSON.stringify(list);
+  setHeaders(ctx, positionHeaders(position));
+  ctx.set({ 'Cache-Control': 'no-cache', 'Content-Type': 'application/json; charset=utf-8' });
+  ctx.body = body;
+  return body.length;
+}

@@ -1,0 +1,125 @@
+/**
+ * Lists streams, most recently written first. It scans the log backwards from one commit, and emits a
+ * stream at its last entry up to that commit. A page depends only on the commit and a cursor, so any node
+ * can serve the next one.
+ */
+import type { EntryFields } from '#protocol/line/scanner';
+import type { StreamSummary } from '#protocol/stream-lookup';
+import type { Slices } from '../filters/slices';
+import type { LogReader } from '../log-reader';
+import { lookUpEach } from './look-up-each';
+
+/** A page ends with the slice that passes this time, even if it is short or empty. */
+const PAGE_MS_MAX = 1_000;
+/** Of all listings that a node remembers: about 25 MB. */
+const NAMES_MAX = 250_000;
+const LISTINGS_MAX = 8;
+const IDLE_MS = 60_000;
+
+export interface StreamsRequest {
+  /** Names the listing: its commit in one history, and its prefix. */
+  readonly key: string;
+  /** The seq of the commit. */
+  readonly at: number;
+  /** The highest seq to scan. */
+  readonly from: number;
+  readonly prefix: string;
+  readonly limit: number;
+  /** Checked after each read: the history is intact, and the answer is still wanted. */
+  readonly mayContinue: () => boolean;
+}
+
+export interface StreamsPage {
+  readonly streams: readonly StreamSummary[];
+  /** `from` of the next page; 0: this is the last one. */
+  readonly next: number;
+}
+
+/** Streams that were met above the cursor. Remembering them only saves lookups. */
+interface Met {
+  readonly names: Set<string>;
+  /** No stream above the cursor is missing, so a new name is at its last entry. */
+  isComplete: boolean;
+}
+
+type StreamEntry = EntryFields & { readonly stream: string; readonly version: number };
+
+/** The listings of one node. */
+export class StreamLists {
+  /** By the key and cursor of the page that is expected next, oldest first. */
+  private readonly paused = new Map<string, Met>();
+  private idle: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly reader: LogReader,
+    private readonly slices: Slices,
+    private readonly namesMax = NAMES_MAX,
+  ) {}
+
+  /** Null when it may not continue, or a snapshot is replacing the log. Rejects like a lookup or a read. */
+  async page(request: StreamsRequest): Promise<StreamsPage | null> {
+    const { reader, slices } = this;
+    const { key, at, from, limit, mayContinue } = request;
+    const met = this.paused.get(`${key} ${from}`) ?? { names: new Set<string>(), isComplete: from === at };
+    this.paused.delete(`${key} ${from}`);
+    const deadlineMs = performance.now() + PAGE_MS_MAX;
+    const streams: StreamSummary[] = [];
+    let next = from;
+    do {
+      const { first } = reader.position();
+      if (next < first) break;
+      const { entries } = await slices.read({ stream: null, from: first, to: next, limit: next, order: 'desc' });
+      if (!mayContinue() || (entries.length === 0 && reader.position().first === first)) return null;
+      const startMs = performance.now();
+      const found = await this.newIn(entries, met, { ...request, limit: limit - streams.length });
+      streams.push(...found.streams);
+      next = found.next ?? next;
+      slices.charge(performance.now() - startMs);
+      await slices.pause();
+    } while (streams.length < limit && performance.now() < deadlineMs);
+    if (!mayContinue()) return null;
+    if (next < reader.position().first) return { streams, next: 0 };
+    this.remember(`${key} ${next}`, met);
+    return { streams, next };
+  }
+
+  /** The first `limit` streams that end in a slice, and the seq at which the scan continues. */
+  private async newIn(
+    entries: readonly { readonly fields: EntryFields }[],
+    met: Met,
+    { at, prefix, limit }: StreamsRequest,
+  ): Promise<{ readonly streams: readonly StreamSummary[]; readonly next: number | undefined }> {
+    if (met.names.size >= this.namesMax) Object.assign(met, { names: new Set(), isComplete: false });
+    const candidates: StreamEntry[] = [];
+    let next: number | undefined;
+    for (const { fields } of entries) {
+      const { stream, seq } = fields;
+      if (stream?.startsWith(prefix) && !met.names.has(stream)) {
+        if (candidates.length === limit) break;
+        met.names.add(stream);
+        candidates.push(fields as StreamEntry);
+      }
+      next = seq - 1;
+    }
+    const { reader } = this;
+    const summaries = await lookUpEach(reader, candidates, ({ stream, version, seq }) => {
+      const { first } = reader.position();
+      if (seq < first || !(met.isComplete || reader.streams.headAt(stream, at).seq === seq)) return null;
+      return reader.streams.summary(stream, { first, end: at }, { version, seq });
+    });
+    return { streams: summaries.filter((summary) => summary !== null), next };
+  }
+
+  private remember(key: string, met: Met): void {
+    const { paused } = this;
+    paused.set(key, met);
+    let names = [...paused.values()].reduce((sum, each) => sum + each.names.size, 0);
+    for (const [oldest, { names: own }] of paused) {
+      if (paused.size <= LISTINGS_MAX && names <= this.namesMax) break;
+      paused.delete(oldest);
+      names -= own.size;
+    }
+    clearTimeout(this.idle);
+    this.idle = setTimeout(() => paused.clear(), IDLE_MS).unref();
+  }
+}
