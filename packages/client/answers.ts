@@ -35,6 +35,22 @@ export interface StreamInfo {
   readonly position: number | null;
 }
 
+/** The state of a consumer. */
+export interface ConsumerInfo {
+  readonly name: string;
+  /** What it reads; without members, the whole log. Null: the entry that named it was trimmed. */
+  readonly input: { readonly stream?: string; readonly prefix?: string; readonly types?: readonly string[] } | null;
+  readonly position: number;
+  /** Committed entries of its input after the position. */
+  readonly lag: number;
+  /** False: `lag` is an upper bound, or with `trimmed` an estimate. */
+  readonly lagExact: boolean;
+  /** Entries after the position that may have been its input were trimmed. */
+  readonly trimmed: boolean;
+  /** Whether an instance is running. Null: only a master knows, from 3.5 s after its election. */
+  readonly active: boolean | null;
+}
+
 /** An append that is done. */
 export interface Receipt extends Partial<Omit<Entry, 'seq' | 'id'>> {
   readonly seq: number;

@@ -10,7 +10,17 @@
  * sent if it does not know an option.
  */
 
-import type { BulkReceipt, Entry, Health, History, Member, Receipt, Replication, StreamInfo } from './answers';
+import type {
+  BulkReceipt,
+  ConsumerInfo,
+  Entry,
+  Health,
+  History,
+  Member,
+  Receipt,
+  Replication,
+  StreamInfo,
+} from './answers';
 import { Appender } from './append/appender';
 import { APPEND, BULK, linesOf } from './append/arguments';
 import type { BulkLine } from './append/check-lines';
@@ -27,6 +37,7 @@ import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
 import { findId } from './read/find-id';
 import { holding } from './read/holding';
+import { CONSUMERS, type ConsumersOptions, consumersOf, STREAMS, type StreamsOptions, streamsOf } from './read/lists';
 import { fromOldest } from './read/oldest';
 import { type RangeOptions, RangeRead, READ, type ReadOptions, type Suffices } from './read/read';
 import { ReadRouter } from './read/read-router';
@@ -164,9 +175,22 @@ export class RlogClient {
 
   /** The version of a stream, and the position of a consumer. Committed, unless `committed` is false. */
   async streamInfo(name: string, options: StreamInfoOptions = {}): Promise<StreamInfo> {
-    const { minSeq } = checked('streamInfo', options, STREAM_INFO);
-    const position = minSeq === undefined ? undefined : this.own.positionOf(minSeq);
-    return streamInfoOf(this.router, name, { ...options, minSeq: position });
+    return streamInfoOf(this.router, name, this.located(checked('streamInfo', options, STREAM_INFO)));
+  }
+
+  /**
+   * Yields the streams that have a retained entry, most recently written first: each once, as of one commit.
+   * @throws RefusedError `trimmed` when a trim overtakes the listing
+   */
+  streams(options: StreamsOptions = {}): AsyncGenerator<StreamInfo, void> {
+    return Iteration.of((iteration) =>
+      streamsOf(this.router, this.located(checked('streams', options, STREAMS)), iteration),
+    );
+  }
+
+  /** The consumers that have a retained entry, by name. With `linearizable` the master says which are active. */
+  async consumers(options: ConsumersOptions = {}): Promise<ConsumerInfo[]> {
+    return consumersOf(this.router, this.located(checked('consumers', options, CONSUMERS)));
   }
 
   /**
@@ -321,6 +345,13 @@ export class RlogClient {
       read: (options, required) => this.readHolding(options, required),
       positionOf: (ref) => this.own.positionOf(ref),
     });
+  }
+
+  private located<Options extends Pick<ReadOptions, 'minSeq'>>(
+    options: Options,
+  ): Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined } {
+    const { minSeq } = options;
+    return { ...options, minSeq: minSeq === undefined ? undefined : this.own.positionOf(minSeq) };
   }
 
   private readHolding(options: ReadOptions, required: readonly Position[]): AsyncGenerator<Entry, void> {

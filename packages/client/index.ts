@@ -1,6 +1,7 @@
 /** Lists what the package `replicated-log` exports; package.json's `exports` leads here. */
 export type {
   BulkReceipt,
+  ConsumerInfo,
   Entry,
   Health,
   History,
@@ -32,6 +33,7 @@ export {
 } from './errors';
 export type { EntryRef, Position } from './position';
 export type { ProblemKind } from './problem-kind';
+export type { ConsumersOptions, StreamsOptions } from './read/lists';
 export type { ReadOptions } from './read/read';
 export type { Session } from './read/session';
 export type { StreamInfoOptions } from './read/stream-info';

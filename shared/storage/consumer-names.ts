@@ -21,7 +21,7 @@ export class ConsumerNames {
   omittedTo = 0;
   /** Called with the bytes that a search has read. */
   onSearched: (bytes: number) => void = () => undefined;
-  /** No entry of a consumer is above its seq here. */
+  /** The seq of each consumer's last entry, which may have been truncated since. */
   private readonly newest = new Map<string, number>();
 
   get names(): string[] {
@@ -43,7 +43,7 @@ export class ConsumerNames {
     if (stream !== undefined && (position !== undefined || this.newest.has(stream))) this.note(stream, seq);
   }
 
-  /** Takes a name that a search has found, with the seq of the consumer's last entry or a higher one. */
+  /** Takes the name of a consumer, and the seq of one of its entries. */
   note(name: string, seq: number): void {
     const known = this.newest.get(name);
     if (known === undefined && this.newest.size >= CONSUMER_NAMES_MAX) this.omittedTo = Math.max(this.omittedTo, seq);

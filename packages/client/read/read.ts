@@ -69,7 +69,7 @@ export type Suffices = (headers: ResponseHeaders) => boolean;
 
 const HEADERS = { Accept: 'application/x-ndjson' };
 /** A node that lags by more than this is left for the next one. */
-const RESUME_WAIT_MS = 2_000;
+export const RESUME_WAIT_MS = 2_000;
 
 /** What an answer promises. */
 interface Range {
@@ -287,7 +287,7 @@ export class RangeRead {
   }
 }
 
-function numberIn({ base, headers }: Reply, name: string): number {
+export function numberIn({ base, headers }: Reply, name: string): number {
   const text = headers.get(name);
   if (text !== null) return Number(text);
   throw new UnreachableError(`the answer of ${base} has no header ${name}; a proxy must pass on Rlog-*`, false);

@@ -133,8 +133,13 @@ export const STREAM_QUERY = READING_QUERY.pick({
   log: true,
 });
 
-/** The query of `GET /consumers`. Lists describe only what is committed. */
-export const CONSUMERS_QUERY = STREAM_QUERY.omit({ committed: true });
+/** The query of `GET /consumers`. */
+export const CONSUMERS_QUERY = STREAM_QUERY.extend({
+  committed: isTrue
+    .refine((value) => value, 'must be true: a list describes a commit')
+    .default(true)
+    .describe('Always true: a list describes a commit.'),
+});
 
 /** About 1 MB. */
 export const STREAMS_LIMIT_MAX = 10_000;

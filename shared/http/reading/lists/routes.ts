@@ -19,6 +19,8 @@ import { StreamLists } from './streams';
 
 /** A request waits so long for a search for names, in which that of a small log ends. */
 const SEARCH_WAIT_MS = 500;
+/** A first page that a trim overtakes starts again. */
+const ATTEMPTS_MAX = 3;
 
 export interface ListParts {
   readonly reader: LogReader;
@@ -46,14 +48,15 @@ export function addListRoutes(router: Router, parts: ListParts): void {
   );
 }
 
-async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts): Promise<void> {
+async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, attempt = 1): Promise<void> {
   const { reader, stopping } = parts;
   const { prefix, limit, ...asked } = parsed(ctx, STREAMS_QUERY);
   const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
-  const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, committed: true, minSeq });
+  const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
   const at = asked.at ?? position.commit;
   const from = Math.min(asked.from ?? at, at);
-  if ((asked.from ?? asked.at) !== null && from > 0 && from < position.first) throw trimmed(from, position);
+  const isContinued = (asked.from ?? asked.at) !== null;
+  if (isContinued && from > 0 && from < position.first) throw trimmed(from, position);
   const token = tokenAt(at, { ...position, commit: at }, reader.outline);
   const anchor = token === null ? '' : tokenText(token);
   const isIntact = pinHistory(reader, at);
@@ -68,6 +71,11 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts): 
   });
   if (ctx.res.closed) return;
   if (page === null) throw interrupted(stopping);
+  if (page === 'overtaken') {
+    if (!isContinued && attempt < ATTEMPTS_MAX) return sendStreams(ctx, lists, parts, attempt + 1);
+    const range = reader.position();
+    throw trimmed(Math.min(from, range.first - 1), range);
+  }
   ctx.set('Rlog-Next', String(page.next));
   if (token !== null) ctx.set('Rlog-Position', anchor);
   if (page.next > 0) {
@@ -85,7 +93,7 @@ async function sendConsumers(
   parts: ListParts,
 ): Promise<void> {
   const { reader, stopping } = parts;
-  const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY), committed: true };
+  const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY) };
   const read = parts.reads.begin(ctx.res);
   await search.advance(SEARCH_WAIT_MS);
   const position = await parts.shown(ctx, query);

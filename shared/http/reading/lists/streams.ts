@@ -56,8 +56,11 @@ export class StreamLists {
     private readonly namesMax = NAMES_MAX,
   ) {}
 
-  /** Null when it may not continue, or a snapshot is replacing the log. Rejects like a lookup or a read. */
-  async page(request: StreamsRequest): Promise<StreamsPage | null> {
+  /**
+   * Null when it may not continue, or a snapshot is replacing the log. `overtaken`: a trim has passed the
+   * cursor. Rejects like a lookup or a read.
+   */
+  async page(request: StreamsRequest): Promise<StreamsPage | 'overtaken' | null> {
     const { reader, slices } = this;
     const { key, at, from, limit, mayContinue } = request;
     const met = this.paused.get(`${key} ${from}`) ?? { names: new Set<string>(), isComplete: from === at };
@@ -65,20 +68,23 @@ export class StreamLists {
     const deadlineMs = performance.now() + PAGE_MS_MAX;
     const streams: StreamSummary[] = [];
     let next = from;
-    do {
-      const { first } = reader.position();
-      if (next < first) break;
+    let { first } = reader.position();
+    while (next >= first && streams.length < limit && (next === from || performance.now() < deadlineMs)) {
       const { entries } = await slices.read({ stream: null, from: first, to: next, limit: next, order: 'desc' });
       if (!mayContinue() || (entries.length === 0 && reader.position().first === first)) return null;
       const startMs = performance.now();
       const found = await this.newIn(entries, met, { ...request, limit: limit - streams.length });
       streams.push(...found.streams);
-      next = found.next ?? next;
       slices.charge(performance.now() - startMs);
       await slices.pause();
-    } while (streams.length < limit && performance.now() < deadlineMs);
+      const after = found.next ?? next;
+      const cursor = after < first ? next : after;
+      ({ first } = reader.position());
+      if (cursor < first) return 'overtaken';
+      next = after;
+    }
     if (!mayContinue()) return null;
-    if (next < reader.position().first) return { streams, next: 0 };
+    if (next < first) return { streams, next: 0 };
     this.remember(`${key} ${next}`, met);
     return { streams, next };
   }

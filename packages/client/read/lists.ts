@@ -1,0 +1,131 @@
+/** Lists the streams and the consumers of a log whole, or fails: `GET /streams` and `GET /consumers`. */
+import type { ConsumerInfo, StreamInfo } from '../answers';
+import { isRefusal, RefusedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import type { Names } from '../options';
+import { hasIdentity, type Position } from '../position';
+import type { Ask, Exchange, RequestOptions } from '../transport/nodes';
+import type { Reply } from '../transport/reply';
+import type { Iteration } from './abandon';
+import { filterQuery } from './filter';
+import { holding } from './holding';
+import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
+import type { ReadRouter } from './read-router';
+
+export interface ConsumersOptions extends Pick<ReadOptions, 'linearizable' | 'minSeq' | 'timeoutMs' | 'signal'> {
+  /** Called during a long scan, with the number of entries that are still to be scanned. */
+  readonly onProgress?: ((entriesLeft: number) => void) | undefined;
+}
+
+export interface StreamsOptions extends ConsumersOptions {
+  /** Only the streams whose name begins with this text. */
+  readonly prefix?: string | undefined;
+  /** Maximum number of streams. */
+  readonly limit?: number | undefined;
+}
+
+export const CONSUMERS: Names<ConsumersOptions> = {
+  signal: true,
+  timeoutMs: true,
+  linearizable: true,
+  minSeq: true,
+  onProgress: true,
+};
+export const STREAMS: Names<StreamsOptions> = { ...CONSUMERS, prefix: true, limit: true };
+
+/** The first page is small, so that the first streams come quickly. */
+const PAGE = { first: 100, later: 2_000 };
+
+type Located<Options> = Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined };
+
+interface Page<Item> {
+  readonly items: readonly Item[];
+  readonly reply: Reply;
+}
+
+/** @throws RlogError */
+export async function* streamsOf(
+  router: ReadRouter,
+  options: Located<StreamsOptions>,
+  iteration: Iteration,
+): AsyncGenerator<StreamInfo, void> {
+  const { prefix, limit, signal, onProgress } = options;
+  filterQuery({ prefix });
+  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1))
+    throw new TypeError(`limit must be a whole number of 1 or more, not ${limit}`);
+  let left = limit ?? Number.POSITIVE_INFINITY;
+  try {
+    const query = { prefix, limit: Math.min(left, PAGE.first) };
+    let page = await firstPage<StreamInfo>(router, { path: '/streams', query }, { ...options, iteration });
+    const at = numberIn(page.reply, 'Rlog-Commit');
+    const exchange = resuming(router, page.reply.headers.get('Rlog-Position'));
+    for (;;) {
+      const from = numberIn(page.reply, 'Rlog-Next');
+      yield* page.items;
+      left -= page.items.length;
+      if (from === 0 || left === 0) return;
+      onProgress?.(entriesLeft(page.reply));
+      const next = { prefix, limit: Math.min(left, PAGE.later), at, from, timeoutMs: RESUME_WAIT_MS };
+      page = await pageOf(router, { path: '/streams', query: next }, { signal, iteration, exchange });
+    }
+  } catch (error) {
+    if (!iteration.isAbandoned) throw error;
+  }
+}
+
+/** Waits while the node searches its log for names. @throws RlogError */
+export async function consumersOf(router: ReadRouter, options: Located<ConsumersOptions>): Promise<ConsumerInfo[]> {
+  const deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+  let { timeoutMs } = options;
+  for (;;) {
+    // A node that is searching answers after half a second, which paces this loop.
+    const { items, reply } = await firstPage<ConsumerInfo>(router, { path: '/consumers' }, { ...options, timeoutMs });
+    const incomplete = reply.headers.get('Rlog-Incomplete');
+    if (incomplete === null) return [...items];
+    if (incomplete !== 'rebuilding')
+      throw new RlogError(`the log has more consumers than a node lists; GET /consumers shows ${items.length}`, false);
+    options.onProgress?.(entriesLeft(reply));
+    if (timeoutMs !== undefined) timeoutMs = Math.max(1, Math.ceil(deadline - performance.now()));
+  }
+}
+
+function firstPage<Item>(
+  router: ReadRouter,
+  { path, query }: Ask,
+  options: Located<ConsumersOptions> & Pick<RequestOptions, 'iteration'>,
+): Promise<Page<Item>> {
+  const { linearizable, minSeq, signal, timeoutMs, iteration } = options;
+  const required = { committed: true, linearizable, minSeq: minSeq?.seq };
+  const holds = minSeq !== undefined && hasIdentity(minSeq) ? [minSeq] : [];
+  const exchange = router.routeRead(holding(router.nodes, holds), timeoutMs);
+  const ask = { path, query: { ...query, ...required }, isForMaster: linearizable === true };
+  return pageOf(router, ask, { signal, timeoutMs, iteration, exchange, wait: 'bounded' });
+}
+
+/** Sends a request to a node that has the listing's commit. One that lags is left for the next. */
+function resuming(router: ReadRouter, token: string | null): Exchange {
+  const send = router.route(holding(router.nodes, [], token));
+  return (ask, hangUp) =>
+    send(ask, hangUp).catch((error: unknown) => {
+      if (!(error instanceof TimeoutError)) throw error;
+      throw new UnreachableError(`the listing cannot resume: ${error.message}`, false, { cause: error });
+    });
+}
+
+async function pageOf<Item>({ nodes }: ReadRouter, ask: Ask, options: RequestOptions): Promise<Page<Item>> {
+  async function* read(reply: Reply): AsyncGenerator<Page<Item>, void> {
+    numberIn(reply, 'Rlog-Commit');
+    yield { items: await reply.json<Item[]>(), reply };
+  }
+  try {
+    for await (const page of nodes.stream(() => ask, read, options)) return page;
+  } catch (error) {
+    if (!isRefusal(error, 'not-found')) throw error;
+    const detail = `this node is of an earlier release and does not list ${ask.path.slice(1)}: upgrade it`;
+    throw new RefusedError({ ...error.problem, detail });
+  }
+  throw new Error('an answer has one page');
+}
+
+function entriesLeft(reply: Reply): number {
+  return numberIn(reply, 'Rlog-Next') - numberIn(reply, 'Rlog-First') + 1;
+}
