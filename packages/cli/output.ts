@@ -60,6 +60,11 @@ export class Output {
   }
 }
 
+/** Says on standard error what a result, such as an empty one, does not show. */
+export function notify({ host, output }: { readonly host: Host; readonly output: Output }, notice: string): void {
+  host.complain(output.isJson ? JSON.stringify({ notice }) : `rlog: ${notice}`);
+}
+
 /** A message may hold line ends, and sequences that a terminal obeys. */
 export function inOneLine(text: string): string {
   return text.replace(/\p{Cc}/gu, (unit) =>

@@ -12,7 +12,7 @@ import { BACKUP, RESTORE } from './commands/backup';
 import { BEGIN } from './commands/begin';
 import { BENCH } from './commands/bench';
 import { completionOf } from './commands/completion';
-import { CONSUMER } from './commands/consumer';
+import { CONSUMER, CONSUMERS } from './commands/consumer';
 import { CONTEXT } from './commands/context';
 import { PAUSE, RESUME, START, STOP } from './commands/control';
 import { DOCTOR } from './commands/doctor';
@@ -26,7 +26,7 @@ import { INSPECT } from './commands/inspect';
 import { MEMBERS } from './commands/members';
 import { RELAY } from './commands/relay';
 import { STATUS } from './commands/status';
-import { STREAM } from './commands/stream';
+import { STREAM, STREAMS } from './commands/stream';
 import { TRIM } from './commands/trim';
 import { UPGRADE } from './commands/upgrade';
 import { VERIFY } from './commands/verify';
@@ -41,9 +41,11 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Command>>>> = {
     list: LIST,
     get: GET,
     tail: TAIL,
+    streams: STREAMS,
     stream: STREAM,
     await: AWAIT,
     history: HISTORY,
+    consumers: CONSUMERS,
     consumer: CONSUMER,
     relay: RELAY,
     export: EXPORT,

@@ -1,5 +1,7 @@
-/** `rlog consumer`: shows and rewinds the position of a consumer. */
+/** `rlog consumer`, `rlog consumers`: show and rewind the positions of consumers. */
+import type { ConsumerInfo } from '#client/answers';
 import { type Input, inputOfMessage } from '#client/consume/input';
+import { RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
@@ -8,6 +10,7 @@ import { rewind, rewindable, type Target } from '../consumer/rewind';
 import { inputStart, lagOf, storedConsumer } from '../consumer/stored-consumer';
 import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
+import { entryCount, notify } from '../output';
 import { Waits } from '../waits';
 
 const ACTIONS = ['show', 'rewind'];
@@ -47,6 +50,54 @@ Examples:
   },
   ACTIONS,
 );
+
+export const CONSUMERS = defineCommand(
+  defineProgram({
+    does: 'Lists the consumers, with their position and lag.',
+    synopsis: ['rlog consumers [options]'],
+    options: {},
+    notes: `Prints the name, position, input and lag, and whether an instance is active; with --json one line
+for each consumer. A lag such as <=500 is an upper bound, which rlog consumer NAME counts further.
+A consumer whose entries are all trimmed is not listed.
+
+Example:
+  rlog consumers --json`,
+  }),
+  async (_, context) => {
+    const { host, output } = context;
+    const consumers = await consumersAtBestNode(context);
+    const rows = consumers.map(cellsOf);
+    if (output.isJson) await host.write(consumers.map((each) => output.rowText(each, [])).join(''));
+    else if (rows.length > 0) await output.table(null, ['consumer', 'position', 'input', 'lag', 'active'], rows);
+    if (rows.length === 0) notify(context, 'no consumer has a retained entry');
+    return EXIT.done;
+  },
+);
+
+/** Only the master knows which consumers are active, but any node knows the rest. */
+async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
+  const { host, log } = context;
+  const onProgress = (left: number): void => host.progress(`rlog: searching ${entryCount(left)} for consumers`);
+  try {
+    return await log.consumers({ linearizable: true, onProgress });
+  } catch (error) {
+    if (!(error instanceof UnreachableError || (error instanceof RefusedError && error.status === 503))) throw error;
+    const consumers = await log.consumers({ onProgress });
+    notify(context, 'no master with a quorum answers, so this list may be outdated');
+    return consumers;
+  }
+}
+
+function cellsOf({ name, position, input, lag, lagExact, trimmed, active }: ConsumerInfo): (string | number)[] {
+  const lagText = trimmed ? 'trimmed' : `${lagExact ? '' : '<='}${lag}`;
+  return [
+    name,
+    position,
+    input === null ? '?' : inputText(input),
+    lagText,
+    active === null ? '?' : active ? 'yes' : 'no',
+  ];
+}
 
 function requestIn([first = '', second]: readonly string[]): { readonly action: string; readonly name: string } {
   if (second === undefined && ACTIONS.includes(first)) throw new WrongUse('the name of a consumer is needed');

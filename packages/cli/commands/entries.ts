@@ -1,13 +1,14 @@
 /** `rlog list`, `rlog get`, `rlog tail`: read the log. */
 
 import type { Entry } from '#client/answers';
+import { isFiltering } from '#client/read/filter';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
-import { defineCommand, given, type Local, numberField } from '../command';
+import { type Context, defineCommand, given, type Local, numberField } from '../command';
 import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
-import { inOneLine } from '../output';
-import { SELECTION_OPTIONS, selectionIn, startOfLast } from '../selection';
+import { inOneLine, notify } from '../output';
+import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../selection';
 
 /** As `tail` of the shell. */
 const LAST = 10;
@@ -30,12 +31,18 @@ Examples:
   rlog list --from 100 --limit 10
   rlog list --stream account-7 --reverse --limit 5
   rlog list --prefix order- --type paid --type refunded
+  rlog list --header customer=c-7
   rlog list --json > log.ndjson`,
   }),
   async ({ values }, context) => {
     const { '--limit': limit } = values;
     const order = values['--reverse'] ? ('desc' as const) : null;
-    return print(context.log.read({ ...given({ limit, order }), ...selectionIn(values) }), context);
+    const selection = selectionIn(values);
+    const count = await print(context.log.read({ ...given({ limit, order }), ...selection }), context);
+    const { from: _, ...unbounded } = selection;
+    if (order === null) await explainGaps(selection, count, context);
+    else if (count !== limit) await explainGaps(unbounded, count, context);
+    return EXIT.done;
   },
 );
 
@@ -85,11 +92,16 @@ Examples:
   rlog tail -f --prefix order- -n 100
   rlog tail -f --from 1 --json`,
   }),
-  async ({ values }, { host, log, output, urls, connect }) => {
+  async ({ values }, context) => {
+    const { host, log, output, urls, connect } = context;
     const asked = selectionIn(values);
     const hasStart = asked.from !== undefined || asked.fromVersion !== undefined;
     const selection = hasStart ? asked : { ...asked, from: await startOfLast(values['--lines'], asked, log) };
-    if (!values['--follow']) return print(log.read(selection), { host, output });
+    if (!values['--follow']) {
+      const count = await print(log.read(selection), context);
+      if (count < values['--lines']) await explainGaps(asked, count, context);
+      return EXIT.done;
+    }
     for await (const event of connect(urls, TAIL_RETRY_MS).tail({ ...selection, signal: host.signal })) {
       if (event.type === 'entry') await output.row(event.entry, cellsOf(event.entry, host.isTerminal));
       if (event.type !== 'reset') continue;
@@ -115,10 +127,27 @@ function withBackslashesEscaped(message: string): string {
   return message.replaceAll('\\', '\\\\');
 }
 
+/** Says why a read that has reached the start of the log may show less than a person expects. */
+async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
+  const { host, log } = context;
+  const { stream, from, prefix, types, headers } = selection;
+  if (host.signal.aborted) return;
+  if (stream !== undefined) {
+    if (count === 0 && (await log.streamInfo(stream)).version === 0)
+      notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
+  } else if (from === undefined && isFiltering({ prefix, types, headers })) {
+    const { first = 1 } = await log.health();
+    if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
+  }
+}
+
+/** @returns the number of entries */
 async function print(entries: AsyncIterable<Entry>, { host, output }: Local): Promise<number> {
+  let count = 0;
   for await (const entry of entries) {
     await output.row(entry, cellsOf(entry, host.isTerminal));
+    count += 1;
     if (host.signal.aborted) break;
   }
-  return EXIT.done;
+  return count;
 }
