@@ -2,6 +2,8 @@
 import { capitalLabel, nodeLabel } from '#protocol/node-label';
 import { matchesByReading } from '../model/local-filter';
 import {
+  type ConsumerInfo,
+  type ConsumerList,
   type Entry,
   type EntryFilter,
   type LogReader,
@@ -9,6 +11,8 @@ import {
   readOne,
   type ScanEnd,
   type StreamInfo,
+  type StreamsPage,
+  type StreamsQuery,
 } from '../model/log-reader';
 import { Refusal } from '../model/source';
 import { answerOf, detailOf, type NodeRequests } from './node-requests';
@@ -54,9 +58,35 @@ export class HttpReader implements LogReader {
     }
   }
 
+  async streams(query: StreamsQuery): Promise<StreamsPage> {
+    const { items, headers } = await this.list<StreamsPage['streams'][number]>('streams', query);
+    const from = Number(headers.get('Rlog-Next'));
+    const cursor = { at: Number(headers.get('Rlog-Commit')), holds: headers.get('Rlog-Position') ?? '', from };
+    return { streams: items, next: from === 0 ? null : cursor };
+  }
+
+  async consumers(): Promise<ConsumerList> {
+    const { items, headers } = await this.list<ConsumerInfo>('consumers', {});
+    return { consumers: items, incomplete: headers.get('Rlog-Incomplete') };
+  }
+
+  private async list<Item>(what: string, query: object): Promise<{ items: Item[]; headers: Headers }> {
+    try {
+      const request = { node: this.node, path: `/${what}?${searchOf(query)}`, signal: this.deadline() };
+      const response = await this.requests.send(request, 'application/json');
+      if (response.ok) return { items: (await response.json()) as Item[], headers: response.headers };
+      const answer = answerOf(response, await response.text());
+      if (answer.status === 410) throw Refusal.trimmed((answer.body as { readonly first: number }).first);
+      if (answer.status === 404)
+        throw new Refusal(`${capitalLabel(this.node)} runs an earlier release, which cannot list ${what}. Upgrade it.`);
+      throw new Refusal(`Cannot list the ${what} of ${nodeLabel(this.node)}: ${detailOf(answer)}`);
+    } catch (error) {
+      throw this.refusalOf(error);
+    }
+  }
+
   private send(query: ReadQuery & { readonly partial?: true }): Promise<Response> {
-    const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]));
-    const path = `/messages?${new URLSearchParams(given)}`;
+    const path = `/messages?${searchOf(query)}`;
     return this.requests.send({ node: this.node, path, signal: this.deadline() }, 'application/x-ndjson');
   }
 
@@ -68,8 +98,13 @@ export class HttpReader implements LogReader {
   ): AsyncIterable<Entry | ScanEnd> {
     if (response.ok) await response.body?.cancel();
     const answer = response.ok ? null : answerOf(response, await response.text());
-    const faults = (answer?.body as { readonly errors?: readonly { readonly path: string }[] } | null)?.errors;
+    const faults = (answer?.body as { readonly errors?: readonly Record<'path' | 'message', string>[] } | null)?.errors;
     const isOld = answer === null || faults?.some(({ path }) => path === 'partial') === true;
+    const isHeaderUnknown = faults?.some(({ path, message }) => path === 'header' && !message.startsWith('must '));
+    if (filter.header !== undefined && (isOld || isHeaderUnknown))
+      throw new Refusal(
+        `${capitalLabel(this.node)} runs an earlier release, which cannot filter by header. Upgrade it.`,
+      );
     if (isOld && (filter.prefix ?? filter.type) !== undefined)
       throw new Refusal(
         `${capitalLabel(this.node)} runs an earlier release, which cannot filter by prefix or type. Upgrade it.`,
@@ -104,6 +139,12 @@ export class HttpReader implements LogReader {
     const cause = error instanceof Error ? error.message : String(error);
     return new Refusal(`Cannot read from ${nodeLabel(this.node)}: ${cause}`, 'unreachable');
   }
+}
+
+function searchOf(query: object): URLSearchParams {
+  return new URLSearchParams(
+    Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]])),
+  );
 }
 
 async function* entriesOf({ body, headers }: Response): AsyncIterable<Entry> {

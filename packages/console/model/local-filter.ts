@@ -29,8 +29,10 @@ export async function* matchesByReading(
   yield { next: step < 0 && older > 0 ? 'trimmed' : 'none' };
 }
 
-function isMatch(entry: Entry, { prefix, type, positions }: EntryFilter): boolean {
+function isMatch(entry: Entry, { prefix, type, header, positions }: EntryFilter): boolean {
   if (prefix !== undefined && entry.stream?.startsWith(prefix) !== true) return false;
   if (type !== undefined && entry.type !== type) return false;
+  if (header !== undefined && !Object.entries(entry.headers ?? {}).some((pair) => pair.join(':') === header))
+    return false;
   return positions !== false || (entry.position === undefined && entry.type !== 'rlog.fence');
 }

@@ -1,4 +1,5 @@
 /** The port through which the page reads one node's log. Every method rejects with a `Refusal`. */
+import type { ConsumerInput } from '#protocol/consumer-input';
 
 export interface Entry {
   readonly seq: number;
@@ -29,6 +30,8 @@ export interface ReadQuery {
 export interface EntryFilter {
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
+  /** `NAME:VALUE`. */
+  readonly header?: string | undefined;
   /** False: omit the positions and fences of consumers. */
   readonly positions?: false | undefined;
 }
@@ -47,6 +50,43 @@ export interface StreamInfo {
   readonly position: number | null;
 }
 
+/** One answer of `GET /streams`. */
+export interface StreamsPage {
+  readonly streams: readonly (StreamInfo & { readonly stream: string })[];
+  /** Continues the listing; null: it is complete. */
+  readonly next: StreamsCursor | null;
+}
+
+export interface StreamsCursor {
+  /** The seq of the listing's commit, and its resume token. */
+  readonly at: number;
+  readonly holds: string;
+  /** The seq from which the scan continues backwards. */
+  readonly from: number;
+}
+
+export interface StreamsQuery extends Partial<StreamsCursor> {
+  readonly prefix?: string | undefined;
+  readonly limit: number;
+}
+
+export interface ConsumerInfo {
+  readonly name: string;
+  readonly input: ConsumerInput | null;
+  readonly position: number;
+  readonly lag: number;
+  readonly lagExact: boolean;
+  readonly trimmed: boolean;
+  readonly active: boolean | null;
+}
+
+/** The answer of `GET /consumers`. */
+export interface ConsumerList {
+  readonly consumers: readonly ConsumerInfo[];
+  /** Why some may be missing, as in `Rlog-Incomplete`; null: none is. */
+  readonly incomplete: string | null;
+}
+
 export interface LogReader {
   /**
    * Yields entries as they arrive; leaving the loop cancels the rest. A descending read ends at the
@@ -56,6 +96,8 @@ export interface LogReader {
   /** Yields up to `limit` matches of a bounded scan, and then its end. */
   matches(query: ReadQuery, filter: EntryFilter): AsyncIterable<Entry | ScanEnd>;
   stream(name: string): Promise<StreamInfo>;
+  streams(query: StreamsQuery): Promise<StreamsPage>;
+  consumers(): Promise<ConsumerList>;
 }
 
 /** The first entry of a read; null if there is none. */

@@ -10,6 +10,7 @@ import { Lanes } from './lanes/lanes';
 import { Messages } from './messages/messages';
 import { type ConsoleState, useConsole } from './state/console-state';
 import { route } from './state/route';
+import { Streams } from './streams/streams';
 import { Announcer } from './views/announcer';
 import { Append } from './views/append';
 import { Disturb } from './views/disturb';
@@ -24,7 +25,7 @@ import { TokenDialog } from './views/token-dialog';
 import { Waiting } from './views/waiting';
 import { WhatIf } from './views/what-if';
 
-const VIEWS = { overview: Overview, messages: Messages, cluster: Cluster, lab: Lab };
+const VIEWS = { overview: Overview, messages: Messages, streams: Streams, cluster: Cluster, lab: Lab };
 
 interface PageProps {
   /** Shown above the state of the log. */
@@ -58,7 +59,11 @@ export function Page({ controls }: PageProps) {
           </p>
         ) : (
           <>
-            {state.isOutdated ? <Outdated view={view} /> : name !== 'messages' && <Summary view={view} />}
+            {state.isOutdated ? (
+              <Outdated view={view} />
+            ) : (
+              name !== 'messages' && name !== 'streams' && <Summary view={view} />
+            )}
             <Panels view={view} />
           </>
         )}

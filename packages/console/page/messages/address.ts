@@ -8,6 +8,8 @@ export interface Selection {
   readonly stream?: string | undefined;
   readonly prefix?: string | undefined;
   readonly type?: string | undefined;
+  /** `NAME:VALUE`. */
+  readonly header?: string | undefined;
   /** Shows the positions and fences of consumers. */
   readonly positions?: 'true' | undefined;
 }
@@ -24,7 +26,7 @@ export interface Address extends Selection {
 }
 
 export function currentAddress(): Address | Refusal {
-  const { stream, prefix, type, positions, q, from, seq, id, time }: Partial<Record<string, string>> =
+  const { stream, prefix, type, header, positions, q, from, seq, id, time }: Partial<Record<string, string>> =
     Object.fromEntries([...route.value.query].filter(([, value]) => value !== ''));
   if (seq !== undefined && !/^[1-9]\d{0,14}$/.test(seq)) return new Refusal(`"${seq}" is not a valid seq.`);
   if (from !== undefined && !/^\d{1,15}$/.test(from)) return new Refusal(`"${from}" is not a valid seq.`);
@@ -32,18 +34,18 @@ export function currentAddress(): Address | Refusal {
     return new Refusal(`positions must be true or false, not "${positions}".`);
   if (time !== undefined && Number.isNaN(Date.parse(time))) return new Refusal(`"${time}" is not an ISO 8601 time.`);
   const numberOf = (text: string | undefined): number | undefined => (text === undefined ? undefined : Number(text));
-  const selection = { stream, prefix, type, positions: positions === 'true' ? positions : undefined } as const;
+  const selection = { stream, prefix, type, header, positions: positions === 'true' ? positions : undefined } as const;
   return { ...selection, q, from: numberOf(from), seq: numberOf(seq), id, time };
 }
 
-export function selectionOf({ stream, prefix, type, positions }: Address): Selection {
-  return { stream, prefix, type, positions };
+export function selectionOf({ stream, prefix, type, header, positions }: Address): Selection {
+  return { stream, prefix, type, header, positions };
 }
 
 /** Undefined: no filter. A chosen stream shows its positions, because a consumer's has nothing else. */
-export function filterOf({ stream, prefix, type, positions }: Selection): EntryFilter | undefined {
-  if ((stream ?? positions) === undefined) return { prefix, type, positions: false };
-  return (prefix ?? type) === undefined ? undefined : { prefix, type };
+export function filterOf({ stream, prefix, type, header, positions }: Selection): EntryFilter | undefined {
+  if ((stream ?? positions) === undefined) return { prefix, type, header, positions: false };
+  return (prefix ?? type ?? header) === undefined ? undefined : { prefix, type, header };
 }
 
 export function linkTo(address: Address): string {

@@ -11,7 +11,7 @@ const TARGETS = {
 type Target = keyof typeof TARGETS;
 
 /** The fields of a submitted form; undefined for an empty one. */
-function submitted(event: SubmitEvent): (name: string) => string | undefined {
+export function submitted(event: SubmitEvent): (name: string) => string | undefined {
   event.preventDefault();
   const data = new FormData(event.currentTarget as HTMLFormElement);
   return (name) => String(data.get(name) ?? '') || undefined;
@@ -23,7 +23,9 @@ export function Toolbar({ address, head }: { readonly address: Address; readonly
     const q = field('q');
     // Naming the start makes a search repeatable by its URL, and lets Apply include new entries.
     const names = { stream: field('stream')?.trim(), prefix: field('prefix')?.trim(), type: field('type') };
-    go({ ...names, positions: address.positions, q, from: q === undefined ? undefined : head });
+    // The command line writes NAME=VALUE, and people copy `name: value` from an entry.
+    const header = field('header')?.replace(/^\s*([^:=\s]*)(?:=|: ?)/, '$1:');
+    go({ ...names, header, positions: address.positions, q, from: q === undefined ? undefined : head });
   };
   return (
     <div class="messages-tools">
@@ -31,6 +33,7 @@ export function Toolbar({ address, head }: { readonly address: Address; readonly
         <Filter label="Stream or consumer" name="stream" applied={address.stream} placeholder="All" />
         <Filter label="Prefix" name="prefix" applied={address.prefix} placeholder="Any, or order-" />
         <Filter label="Type" name="type" applied={address.type} placeholder="Any" />
+        <Filter label="Header" name="header" applied={address.header} placeholder="name:value" />
         <Filter label="Search text" name="q" applied={address.q} placeholder="Any" />
         <button type="submit">Apply</button>
       </form>
@@ -56,7 +59,7 @@ interface FilterProps {
   readonly applied: string | undefined;
 }
 
-function Filter({ label, applied = '', ...input }: FilterProps) {
+export function Filter({ label, applied = '', ...input }: FilterProps) {
   const [draft, setDraft] = useState({ applied, text: applied });
   if (draft.applied !== applied) setDraft({ applied, text: applied });
   return (

@@ -1,10 +1,11 @@
 /**
- * Maps the URL's fragment to a view: `#/`, `#/messages?seq=5` or `#/cluster`. A fragment needs no
- * route on the server and works below a sub-path. `#lab…` belongs to the lab and is the overview here.
+ * Maps the URL's fragment to a view: `#/`, `#/messages?seq=5`, `#/streams` or `#/cluster`. A fragment
+ * needs no route on the server and works below a sub-path. `#lab…` belongs to the lab and is the
+ * overview here.
  */
 import { type ReadonlySignal, signal } from '@preact/signals';
 
-export type ViewName = 'overview' | 'messages' | 'cluster';
+export type ViewName = 'overview' | 'messages' | 'streams' | 'cluster';
 
 export interface Route {
   readonly name: ViewName;
@@ -16,7 +17,7 @@ type Query = Readonly<Record<string, string | number | null | undefined>>;
 
 /** An unknown fragment is the overview. */
 export function routeOf(hash: string): Route {
-  const [, name = 'overview', query] = /^#\/(messages|cluster)\/?(?:\?(.*))?$/.exec(hash) ?? [];
+  const [, name = 'overview', query] = /^#\/(messages|streams|cluster)\/?(?:\?(.*))?$/.exec(hash) ?? [];
   return { name: name as ViewName, query: new URLSearchParams(query) };
 }
 

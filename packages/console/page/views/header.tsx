@@ -42,6 +42,7 @@ export function Header() {
 const TABS: readonly (readonly [ViewName, string])[] = [
   ['overview', 'Overview'],
   ['messages', 'Messages'],
+  ['streams', 'Streams'],
   ['cluster', 'Cluster'],
 ];
 

@@ -1,0 +1,89 @@
+/** The table of consumers, which follows the log. */
+import { useEffect, useState } from 'preact/hooks';
+import type { ConsumerInfo, ConsumerList } from '#console/model/log-reader';
+import type { NodeView } from '#console/model/view';
+import { count } from '../format';
+import { linkTo } from '../messages/address';
+import { Refused } from '../messages/refused';
+import { useRead } from '../messages/use-read';
+
+/** A lease expires without a new entry, so the clock decides when to read again. */
+const REFRESH_MS = 1_000;
+const ROWS_MAX = 200;
+
+export function Consumers({ node }: { readonly node: NodeView }) {
+  const [revision, setRevision] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setRevision((last) => last + 1), REFRESH_MS);
+    return () => clearInterval(timer);
+  }, []);
+  const { value, refusal } = useRead<ConsumerList>({
+    node,
+    subject: [],
+    revision,
+    run: (reader) => reader.consumers(),
+  });
+  if (refusal !== undefined) return <Refused refusal={refusal} />;
+  if (value === undefined) return <p class="empty">Reading…</p>;
+  const { consumers, incomplete } = value;
+  const shown =
+    consumers.length > ROWS_MAX ? consumers.toSorted((a, b) => b.lag - a.lag).slice(0, ROWS_MAX) : consumers;
+  return (
+    <>
+      {incomplete !== null && (
+        <p class="messages-note" role="status">
+          This list is incomplete:{' '}
+          {incomplete === 'rebuilding' ? 'the node is still searching its log.' : 'there are too many consumers.'}
+        </p>
+      )}
+      {shown !== consumers && (
+        <p class="messages-note">
+          These {ROWS_MAX} of {count(consumers.length)} consumers lag most. <code>rlog consumers</code> lists all.
+        </p>
+      )}
+      {consumers.length === 0 && incomplete === null && <p class="empty">No consumer has stored a position.</p>}
+      {consumers.length > 0 && (
+        <table class="names-table" aria-label="Consumers">
+          <thead>
+            <tr>
+              {['Consumer', 'Position', 'Lag', 'Active'].map((title) => (
+                <th key={title} scope="col">
+                  {title}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {shown.map((consumer) => (
+              <Row key={consumer.name} consumer={consumer} />
+            ))}
+          </tbody>
+        </table>
+      )}
+    </>
+  );
+}
+
+function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
+  const { name, input, position, lag, lagExact, trimmed, active } = consumer;
+  return (
+    <tr>
+      <th scope="row">
+        <a href={linkTo({ stream: name })}>{name}</a>
+        <small>
+          reads <bdi>{inputText(input)}</bdi>
+        </small>
+      </th>
+      <td>{count(position)}</td>
+      <td>{trimmed ? 'trimmed' : `${lagExact ? '' : '≤ '}${count(lag)}`}</td>
+      <td>{active === null ? 'unknown' : active ? 'yes' : 'no'}</td>
+    </tr>
+  );
+}
+
+function inputText(input: ConsumerInfo['input']): string {
+  if (input === null) return 'an unknown input';
+  const { stream, prefix, types } = input;
+  const parts = [stream, prefix && `streams ${prefix}…`, types && `types ${types.join(', ')}`];
+  return parts.filter(Boolean).join('; ') || 'the whole log';
+}

@@ -1,0 +1,75 @@
+/** One page of streams. It stays as it was read, so that a row does not move away under the pointer. */
+import { useState } from 'preact/hooks';
+import type { StreamsCursor } from '#console/model/log-reader';
+import type { NodeView } from '#console/model/view';
+import { count } from '../format';
+import { linkTo } from '../messages/address';
+import { Refused } from '../messages/refused';
+import { useRead } from '../messages/use-read';
+import { type FilledPage, fillPage } from './fill-page';
+
+export function StreamList({ node, prefix }: { readonly node: NodeView; readonly prefix: string | undefined }) {
+  const [{ starts, reloads }, setPlace] = useState({ starts: [] as readonly StreamsCursor[], reloads: 0 });
+  const start = starts.at(-1);
+  const { value: page, refusal } = useRead<FilledPage>({
+    node,
+    subject: [start, reloads],
+    revision: 0,
+    run: (reader, report) => fillPage(reader, { prefix, start }, report),
+  });
+  const next = page?.isSearching === false ? page.next : null;
+  // A disabled button would lose the keyboard's focus.
+  const pager = (title: string, to: readonly StreamsCursor[] | null) => (
+    <button type="button" aria-disabled={to === null} onClick={() => to !== null && setPlace({ starts: to, reloads })}>
+      {title}
+    </button>
+  );
+  return (
+    <>
+      <div class="messages-bar">
+        <button type="button" onClick={() => setPlace({ starts: [], reloads: reloads + 1 })}>
+          Refresh
+        </button>
+        <p class="quiet" role="status">
+          {refusal === undefined && statusOf(page, start !== undefined)}
+        </p>
+        {pager('Newer', start === undefined ? null : starts.slice(0, -1))}
+        {pager('Older', next === null ? null : [...starts, next])}
+      </div>
+      <Refused refusal={refusal} />
+      {page !== undefined && page.streams.length > 0 && (
+        <table class="names-table" aria-label="Streams, most recently written first">
+          <thead>
+            <tr>
+              <th scope="col">Stream</th>
+              <th scope="col">Version</th>
+              <th scope="col">Last seq</th>
+            </tr>
+          </thead>
+          <tbody>
+            {page.streams.map(({ stream, version, seq, firstVersion, position }) => (
+              <tr key={stream}>
+                <th scope="row">
+                  <a href={linkTo({ stream })}>{stream}</a>
+                  {position !== null && <small>consumer</small>}
+                  {firstVersion > 1 && <small>retained from version {count(firstVersion)}</small>}
+                </th>
+                <td>{count(version)}</td>
+                <td>{count(seq)}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </>
+  );
+}
+
+function statusOf(page: FilledPage | undefined, isLater: boolean): string {
+  if (page === undefined) return 'Reading…';
+  const { streams, next, isSearching } = page;
+  const found = streams.length === 1 ? '1 stream' : `${count(streams.length)} streams`;
+  if (next !== null) return `${isSearching ? 'Searching… ' : ''}${found}, back to seq ${count(next.from + 1)}`;
+  if (streams.length === 0) return isLater ? 'No older streams' : 'No streams found';
+  return isLater ? `The oldest ${found}` : found;
+}
