@@ -14,10 +14,14 @@ it.each(['8ae4093', 'c9158b94'])('a read with a new option says to upgrade a nod
     for (const [name, options] of Object.entries({
       prefix: { prefix: 'a' },
       type: { types: ['t'] },
+      header: { headers: { a: 'b' } },
       positions: { positions: false },
       fromVersion: { stream: 'a', fromVersion: 1 },
     }))
       await expect(all(client.read(options))).rejects.toThrow(new RegExp(`${name}: upgrade it`));
     expect(await all(client.read({ positions: true }))).toHaveLength(1);
+    await expect(all(client.tail({ headers: { a: 'b' } }))).rejects.toThrow(/header: upgrade it/);
+    await expect(all(client.streams())).rejects.toThrow(/does not list streams: upgrade it/);
+    await expect(client.consumers()).rejects.toThrow(/does not list consumers: upgrade it/);
   })();
 });

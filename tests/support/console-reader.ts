@@ -13,7 +13,7 @@ import type { NodeView } from '#console/model/view';
 
 const CHUNK = 256;
 
-export class UnindexedReader implements LogReader {
+export class UnindexedReader implements Omit<LogReader, 'streams' | 'consumers'> {
   lastInput: number | undefined;
 
   constructor(

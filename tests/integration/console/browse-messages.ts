@@ -54,5 +54,41 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
     .getByRole('alert')
     .getByText(/prefix.*must have/)
     .waitFor();
+
+  await page.goto(`${base}#/messages`);
+  await page.getByLabel('Header').fill('tenant=acme');
+  await page.keyboard.press('Enter');
+  await page.getByRole('cell', { name: 'other prefix' }).waitFor({ state: 'detached' });
+  await page.getByRole('cell', { name: message }).waitFor();
+  expect(await page.locator('.messages-preview').allTextContents()).toEqual([message]);
+
+  await browseStreams(page, append);
   await page.goto(`${base}#/`);
+}
+
+/** By keyboard, on a phone. */
+async function browseStreams(page: Page, append: (data: object) => Promise<number>): Promise<void> {
+  const long = (at: number) => `${'x'.repeat(120)}-${at}`;
+  for (let at = 0; at <= 50; at += 1) await append({ stream: long(at), message: `entry of ${at}` });
+  const markup = '<img src=x>';
+  const input = JSON.stringify({ types: [markup] });
+  await append({ stream: long(99).toUpperCase(), expectedVersion: 0, position: 0, message: input, w: 'majority' });
+  const size = page.viewportSize() ?? { width: 1280, height: 720 };
+  await page.setViewportSize({ width: 360, height: 740 });
+  await page.getByRole('link', { name: 'Streams' }).press('Enter');
+  const consumers = page.getByRole('table', { name: 'Consumers' });
+  await consumers.getByRole('row', { name: /^billing reads orders \d+ 1 / }).waitFor();
+  await consumers.getByText(`types ${markup}`).waitFor();
+  await page.getByLabel('Name begins with').fill('xx');
+  await page.keyboard.press('Enter');
+  const names = page.getByRole('table', { name: /^Streams/ }).getByRole('link');
+  await names.first().getByText(long(50), { exact: true }).waitFor();
+  expect(await names.count()).toBe(50);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
+  await page.getByRole('button', { name: 'Older' }).press('Enter');
+  await page.getByText('The oldest 1 stream').waitFor();
+  await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await page.getByRole('cell', { name: 'entry of 0' }).waitFor();
+  await page.setViewportSize(size);
 }

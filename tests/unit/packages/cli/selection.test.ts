@@ -10,7 +10,7 @@ let master: Awaited<ReturnType<typeof startLoneMaster>>;
 let log: RlogClient;
 
 const rlog = (command, world = {}) => runRlog([...command.split(' '), '--url', master.url], world);
-const add = (stream, type) => log.append('m', { stream, type, w: 'majority' });
+const add = (stream, type) => log.append('m', { stream, type, headers: { of: `a=${stream}` }, w: 'majority' });
 
 beforeAll(async () => {
   master = await startLoneMaster(undefined, { store: await trimmableStore() });
@@ -22,26 +22,48 @@ beforeAll(async () => {
 });
 afterAll(() => master.stop());
 
+const UNSEARCHED = 'rlog: the entries before 2 were trimmed, and not searched';
+
 it.each([
-  ['list --prefix order-', [2, 3, 5]],
+  ['list --prefix order-', [2, 3, 5], UNSEARCHED],
+  ['list --prefix order- --from 2', [2, 3, 5]],
+  ['list --prefix order- --from 3 --reverse', [3, 2], UNSEARCHED],
+  ['list --header of=a=order-1', [2, 3], UNSEARCHED],
+  ['tail --header of=a=order-1 -n 1', [3]],
+  ['list --stream order-3', [], 'rlog: there is no stream "order-3"; rlog streams lists those that exist'],
+  ['list --stream order-1 --type none', []],
   ['list --prefix order- --type paid --reverse --limit 1', [5]],
-  ['list --type a,b --type none', [3]],
+  ['list --type a,b --type none', [3], UNSEARCHED],
   ['list --no-positions --from 6', [6]],
   ['list --stream order-1 --from-version 2', [3]],
   ['tail --prefix order- -n 2', [3, 5]],
   ['tail --prefix order- -n 0', []],
   ['tail --no-positions -n 1', [6]],
-  ['tail --type none', []],
+  ['tail --type none', [], UNSEARCHED],
   ['tail --stream order-1 --type paid -n 1', [2]],
   ['tail --stream old --type paid', [4]],
   ['tail --stream order-1 --from-version 2', [3]],
-])('%s prints the entries %j', async (command, seqs) => {
-  const { out, ...rest } = await rlog(command);
-  expect(rest).toMatchObject({ code: 0, complaints: '' });
+])('%s prints the entries %j', async (...[command, seqs, notice = '']) => {
+  const { out, code, complaints } = await rlog(command);
+  expect([code, complaints.trim()]).toEqual([0, notice]);
   expect((out.match(/^\d+/gm) ?? []).map(Number)).toEqual(seqs);
 });
 
+it('streams lists those with a retained entry, and says when there is none', async () => {
+  expect((await rlog('streams --prefix o')).out).toBe('order-2\t1\t5\t1\t-\nold\t2\t4\t2\t-\norder-1\t2\t3\t1\t-\n');
+  expect((await rlog('streams --limit 1 --json')).out).toBe((await rlog('stream mailer --json')).out);
+  expect((await rlog('streams --limit 1', { isTerminal: true })).out).toMatch(
+    /^STREAM +VERSION.*\nmailer +1 +7 +1 +6\n$/,
+  );
+  expect(await rlog('streams --prefix x')).toMatchObject({
+    code: 0,
+    out: '',
+    complaints: expect.stringMatching(/no stream/),
+  });
+});
+
 it.each([
+  ['list --header of', /must be NAME=VALUE/],
   ['list --from-version 2', /needs --stream/],
   ['tail --stream a --from-version 2 --from 1', /mutually exclusive/],
   ['list --prefix order*', /--prefix must have/],

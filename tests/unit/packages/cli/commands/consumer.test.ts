@@ -127,3 +127,21 @@ it('says when the input is trimmed, and advises no position that retention may o
   expect(await consumed('whole')).toEqual(['b']);
   expect(await rlog('consumer rewind spared --yes')).toMatchObject({ code: 0 });
 });
+
+it('consumers lists each with its lag, and whether an instance is active', async () => {
+  const { log, rlog, fill, consumed } = await startLog();
+  expect(await rlog('consumers')).toMatchObject({ code: 0, out: '', complaints: expect.stringMatching(/no consumer/) });
+  await fill('a', 'b');
+  await consumed('stopped', { stream: 'a' });
+  await fill('a');
+  const running = log.consume('running', { prefix: 'c' }, () => undefined);
+  stops.push(() => running.stop());
+  await running.caughtUp();
+  await eventually('the leases say who runs', async () =>
+    expect((await rlog('consumers')).out).toMatch(
+      /^running\t\d+\t--prefix c\t0\tyes\nstopped\t\d+\t--stream a\t1\tno\n$/,
+    ),
+  );
+  const lines = (await rlog('consumers --json')).out.trim().split('\n');
+  expect(JSON.parse(lines[1])).toMatchObject({ name: 'stopped', input: { stream: 'a' }, lag: 1, active: false });
+});

@@ -1,0 +1,61 @@
+/** A disk store knows the names of its consumers, or says up to where it does not. */
+import { NO_PROMISE } from '#protocol/promised';
+import { readSmallFile, replaceSmallFile } from '#storage/disk/small-file';
+import { RecordSource } from '#tests/contract/log-records';
+import { CrashingFileSystem } from './crashing-file-system';
+import { DIRECTORY, storeOn } from './disk-harness';
+
+const FILE = { directory: DIRECTORY, name: 'checkpoint.json' };
+const SIZES = { checkpointBytes: 1, runIds: 2 };
+
+/** A closed store whose entries 1 and 21 are positions. */
+async function written() {
+  const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
+  const store = await storeOn(fileSystem, SIZES);
+  await store.append([source.epochRecord(), source.formatRecord()]);
+  for (const name of ['early', 'late']) {
+    await store.append(source.entries(1, () => ({ stream: name, version: 1, position: 0 })));
+    for (let version = 1; version < 20; version += 1)
+      await store.append(source.entries(1, () => ({ stream: `${name}-input`, version })));
+  }
+  await store.settled();
+  await store.close();
+  return { fileSystem, source };
+}
+
+test('a start takes the names from the checkpoint and from what follows it', async () => {
+  const { fileSystem, source } = await written();
+  const never = await storeOn(fileSystem, { runIds: 1_000 });
+  await never.append(source.entries(1, () => ({ stream: 'new', version: 1, position: 0 })));
+  await never.close();
+  expect((await storeOn(fileSystem)).consumers).toMatchObject({ names: ['early', 'late', 'new'], unknownTo: 0 });
+});
+
+test.each([
+  ['no checkpoint', (fileSystem) => fileSystem.remove(`${DIRECTORY}/${FILE.name}`)],
+  [
+    'the checkpoint of an earlier release',
+    async (fileSystem) => {
+      const { consumers: _, ...rest } = await readSmallFile(fileSystem, FILE);
+      await replaceSmallFile(fileSystem, FILE, rest);
+    },
+  ],
+])('with %s the names are unknown, and a search of them outlasts a restart', async (_, change) => {
+  const { fileSystem } = await written();
+  await change(fileSystem);
+  const store = await storeOn(fileSystem, SIZES);
+  expect(store.consumers.unknownTo).toBeGreaterThanOrEqual(21);
+  store.consumers.note('late', 21);
+  store.consumers.markSearched(10, 1_000);
+  await store.close();
+  expect((await storeOn(fileSystem)).consumers).toMatchObject({ names: ['late'], unknownTo: 10 });
+});
+
+test.each([false, true])('a drop erases a name from the checkpoint (exact: %p)', async (isExact) => {
+  const { fileSystem } = await written();
+  const store = await storeOn(fileSystem, { runIds: 2 });
+  await store.savePromise({ ...NO_PROMISE, identity: '0000000000000001', commit: 42 });
+  await store.dropUpTo(20, isExact);
+  expect(store.consumers.names).toEqual(['late']);
+  expect(JSON.stringify(await readSmallFile(fileSystem, FILE))).not.toContain('early');
+});
