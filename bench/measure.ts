@@ -26,6 +26,7 @@ import { failover } from './rows/failover';
 import { filter } from './rows/filter';
 import { importCpu } from './rows/import';
 import { longLog, start } from './rows/length';
+import { lists } from './rows/lists';
 import { oneClient } from './rows/one-client';
 import { overload } from './rows/overload';
 import { catchUp, events, wholeLog } from './rows/reading';
@@ -76,6 +77,7 @@ const NAMED_ROWS: readonly Row[] = [
   streamCost,
   longestTurn,
   filter,
+  lists,
 ];
 
 /** What was measured of one build. */

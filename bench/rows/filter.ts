@@ -28,7 +28,8 @@ export const filter: Row = {
     const rows: RowResult[] = [{ id: this.id, title: this.title, unit: 'entries/s', ...scanned, floor: 1, goal: 1.5 }];
     for (const { title, lines } of APPENDS) {
       const appends = rateOf(cluster, { lines });
-      const compared = await inPairs(context, besideScans(log, appends), 'alone', appends);
+      const scan = (signal: AbortSignal): Promise<number> => countOf(log.read({ ...ONE_PERCENT, signal }));
+      const compared = await inPairs(context, beside(scan, appends), 'alone', appends);
       const row = { id: `${this.id}-appends-${lines}`, title: `${title} beside that scan`, unit: 'entries/s' };
       rows.push({ ...row, ...compared, floor: 0.7, goal: 0.8 });
     }
@@ -52,7 +53,7 @@ function scanRate(log: RlogClient, options: ReadOptions, size: { entries: number
     const startMs = performance.now();
     let scanned = 0;
     do {
-      const count = await countOf(log, options);
+      const count = await countOf(log.read(options));
       if (count !== size.matches) throw new Error(`a read returned ${count} entries instead of ${size.matches}`);
       scanned += size.entries;
     } while (performance.now() - startMs < seconds * 1_000);
@@ -60,12 +61,13 @@ function scanRate(log: RlogClient, options: ReadOptions, size: { entries: number
   };
 }
 
-function besideScans(log: RlogClient, measure: Measure): Measure {
+/** Measures while `work` is repeated. */
+export function beside(work: (signal: AbortSignal) => Promise<unknown>, measure: Measure): Measure {
   return async (seconds) => {
     const stop = new AbortController();
     const scan = async (): Promise<void> => {
       try {
-        for (;;) await countOf(log, { ...ONE_PERCENT, signal: stop.signal });
+        for (;;) await work(stop.signal);
       } catch (error) {
         if (!stop.signal.aborted) throw error;
       }
@@ -75,8 +77,8 @@ function besideScans(log: RlogClient, measure: Measure): Measure {
   };
 }
 
-async function countOf(log: RlogClient, options: ReadOptions): Promise<number> {
+export async function countOf(items: AsyncIterable<unknown>): Promise<number> {
   let count = 0;
-  for await (const _ of log.read(options)) count += 1;
+  for await (const _ of items) count += 1;
   return count;
 }
