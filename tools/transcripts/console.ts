@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import type { BrowserContextOptions, Locator, Page } from 'playwright-core';
+import { RlogClient } from '#client/client';
 import { ROOT } from '../build';
 import { Camera, clipOf } from '../pictures/camera';
 import { underLoad } from '../pictures/load';
@@ -126,7 +127,27 @@ async function messages(camera: Camera, page: Page): Promise<void> {
   await page.getByRole('row', { name: 'order-1040 2 OrderPaid' }).getByRole('link').first().click();
   await page.locator('.history').waitFor();
   await camera.take(page, { x: 0, y: 0, width: WIDE.width, height: 740 }, file('console-messages'));
+  await streams(camera, page);
   await openView(page, 'Overview');
+}
+
+/** One consumer runs, and another has stopped before the last orders. */
+async function streams(camera: Camera, page: Page): Promise<void> {
+  const log = new RlogClient({ urls: [MASTER] });
+  const mailer = log.consume('mailer', { types: ['OrderPlaced'] }, () => undefined);
+  await mailer.caughtUp();
+  await mailer.stop();
+  for (const order of [1041, 1042])
+    await log.append(JSON.stringify({ order }), { stream: `order-${order}`, type: 'OrderPlaced' });
+  const billing = log.consume('billing', { prefix: 'order-' }, () => undefined);
+  try {
+    await billing.caughtUp();
+    await openView(page, 'Streams');
+    await page.getByRole('row', { name: /^billing.* 0 yes$/ }).waitFor();
+    await camera.take(page, { x: 0, y: 0, width: WIDE.width, height: 520 }, file('console-streams'));
+  } finally {
+    await billing.stop();
+  }
 }
 
 async function append(page: Page, message: string, w: string): Promise<void> {
