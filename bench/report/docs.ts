@@ -26,6 +26,7 @@ import { type Run, shown, tableLines } from './report';
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
+const LISTS_PLACE = ['<!-- lists: written by npm run bench -- --rows lists --docs -->', '<!-- /lists -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
 
 /** HTTP and the client library do about the same in these. */
@@ -39,6 +40,8 @@ const IN_README = ['read', 'update', 'bulk', 'append', 'append-one'];
  */
 export function writeDocs(run: Run, saved: Run | null, root: string): void {
   if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
+  if (run.rows.some(({ id }) => id.startsWith('lists-')))
+    return replace(join(root, 'docs', 'performance.md'), LISTS_PLACE, [factsOf(run), resultsTable(run.rows)]);
   const images = join(root, 'docs', 'images');
   mkdirSync(images, { recursive: true });
   const plots = allPlots(run, saved);
