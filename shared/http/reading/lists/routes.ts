@@ -62,7 +62,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const isIntact = pinHistory(reader, at);
   const read = parts.reads.begin(ctx.res);
   const page = await lists.page({
-    key: `${anchor} ${prefix}`,
+    key: `${anchor} ${prefix ?? ''}`,
     at,
     from,
     prefix: prefix ?? '',

@@ -94,6 +94,13 @@ describe('streams', () => {
     expect((await get(nextOf(first))).json()).toEqual(second.json());
   });
 
+  test('a listing of the prefix "null" does not share what it has met with one of all streams', async () => {
+    log.append('a', 'null-1', 'null-2', 'a');
+    const next = nextOf(await get('/streams?limit=2'));
+    await get('/streams?limit=1&prefix=null');
+    expect(namesIn(await get(next))).toEqual(['null-1']);
+  });
+
   test('a page of another history is refused', async () => {
     log.append('a', 'b', 'c');
     const first = await get('/streams?limit=1');
