@@ -33,7 +33,9 @@ export class NameSearch {
     const waited = new Promise((resolve) => {
       timer = setTimeout(resolve, waitMs);
     });
-    await Promise.race([this.running, waited]).finally(() => clearTimeout(timer));
+    // The search stalls at an incomplete unit, which is not visible. Clients rely on the wait to pace them.
+    const ended = this.running.then(() => (this.left > 0 && !this.stopping.aborted ? waited : undefined));
+    await Promise.race([ended, waited]).finally(() => clearTimeout(timer));
   }
 
   /** Newest first, so that the consumers which are running appear at once. */

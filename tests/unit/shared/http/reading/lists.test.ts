@@ -210,6 +210,16 @@ describe('consumers', () => {
     expect((await get('/consumers')).headers).not.toHaveProperty('rlog-incomplete');
   });
 
+  test('the client does not spin while the entries that are left to search are not visible', async () => {
+    log.append(at('mail', 0));
+    log.store.consumers.unknownTo = 2;
+    const onProgress = jest.fn(() => log.store.consumers.markSearched(1, 0));
+    const startMs = performance.now();
+    expect(await client.consumers({ onProgress })).toMatchObject([{ name: 'mail' }]);
+    expect(onProgress).toHaveBeenCalledTimes(1);
+    expect(performance.now() - startMs).toBeGreaterThan(450);
+  });
+
   test('a name that found no room makes the list incomplete until its entries are trimmed', async () => {
     for (let each = 0; each < CONSUMER_NAMES_MAX; each += 1) log.store.consumers.note(`c-${each}`, 1);
     log.append(at('omitted', 0), 'orders');
