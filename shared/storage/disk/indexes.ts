@@ -127,7 +127,8 @@ export class StoreIndexes implements StreamLookups {
     const lacksIds = last > this.ids.completeTo && (first < last || kind === FrameKind.namedEntry);
     const mayHaveStream = first < last ? this.outline.formatAt(last) === 3 : hasStream;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
-    if (mayHaveStream && !lacksStreams) this.undecodedIndex = last;
+    // Also for a gap: its names are unknown until the repair, and `fill` skips the records that the runs have.
+    if (mayHaveStream) this.undecodedIndex = last;
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 

@@ -1,9 +1,11 @@
 /** A disk store knows the names of its consumers, or says up to where it does not. */
 import { NO_PROMISE } from '#protocol/promised';
+import { controlRecord } from '#protocol/record';
 import { readSmallFile, replaceSmallFile } from '#storage/disk/small-file';
 import { RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from './crashing-file-system';
 import { DIRECTORY, storeOn } from './disk-harness';
+import { flipEntry, LOG, textOf } from './repair/damaged-store';
 
 const FILE = { directory: DIRECTORY, name: 'checkpoint.json' };
 const SIZES = { checkpointBytes: 1, runIds: 2 };
@@ -58,4 +60,22 @@ test.each([false, true])('a drop erases a name from the checkpoint (exact: %p)',
   await store.dropUpTo(20, isExact);
   expect(store.consumers.names).toEqual(['late']);
   expect(JSON.stringify(await readSmallFile(fileSystem, FILE))).not.toContain('early');
+});
+
+test('a position in a hole that the start finds is left to the search', async () => {
+  const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
+  const sizes = { runIds: 1_000 };
+  const store = await storeOn(fileSystem, sizes);
+  const voters = ['a', 'b', 'c'].map((node) => ({ node, store: 's1' }));
+  await store.append([
+    source.epochRecord(),
+    controlRecord(source.membersRecord([]), { control: 'members', voters, members: [] }),
+    source.formatRecord(),
+  ]);
+  await store.append([source.entry({ stream: 'mail', version: 1, position: 0, message: textOf(1) })]);
+  await store.append(source.entries(3));
+  await store.savePromise({ ...NO_PROMISE, epoch: 1, log: LOG, identity: LOG, commit: source.index });
+  await store.close();
+  flipEntry(fileSystem, 1);
+  expect((await storeOn(fileSystem, sizes)).consumers).toMatchObject({ names: [], unknownTo: 1 });
 });
