@@ -56,6 +56,8 @@ export class StoreIndexes implements StreamLookups {
   readonly consumers = new ConsumerNames();
   /** The last record that the open has not decoded, and that may have a consumer's name. */
   private undecodedIndex = 0;
+  /** A checkpoint had the names. Decoding the few records after it then saves a search of the whole log. */
+  private hasRestoredNames = false;
   /** The newest places of recently used streams, which each flush would otherwise move to disk. */
   private readonly heads = new Map<string, { index: number; version: number; readonly hash: KeyHash }>();
   /** Ascending. Nothing from the first one on may be written to a run or a checkpoint. */
@@ -186,15 +188,17 @@ export class StoreIndexes implements StreamLookups {
     });
   }
 
-  /** Indexes a frame that recovery has read. It is decoded only if an index lacks it. */
+  /** Indexes a frame that recovery has read. It is decoded only if an index or the restored names lack it. */
   recover(frame: Frame): void {
     const lacksId = frame.kind === FrameKind.namedEntry && frame.index > this.ids.completeTo;
     const lacksStream = frame.hasStream && frame.index > this.streams.completeTo;
-    if (frame.hasStream && !lacksStream) this.undecodedIndex = frame.index;
-    if (!lacksId && !lacksStream) return;
+    const lacksName = frame.hasStream && this.hasRestoredNames;
+    if (frame.hasStream && !lacksStream && !lacksName) this.undecodedIndex = frame.index;
+    if (!lacksId && !lacksStream && !lacksName) return;
     const record = decodeRecord(frame.index, frame.bytes);
     if (lacksId) this.addId(record);
     if (lacksStream) this.addStream(record);
+    else if (lacksName) this.consumers.add(record);
   }
 
   /** Notes what recovery has left unknown of the consumers, and forgets those that were dropped. */
@@ -248,6 +252,7 @@ export class StoreIndexes implements StreamLookups {
   restore({ ids, streams, consumers }: SavedIndexes): void {
     this.ids.restore(ids);
     if (streams !== undefined) this.streams.restore(streams);
+    this.hasRestoredNames = consumers !== undefined;
     if (consumers !== undefined) this.consumers.restore(consumers);
     else if (this.outline.formatAt(this.outline.lastIndex) === 3) this.undecodedIndex = this.outline.lastIndex;
   }

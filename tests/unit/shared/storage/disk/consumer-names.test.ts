@@ -33,6 +33,16 @@ test('a start takes the names from the checkpoint and from what follows it', asy
   expect((await storeOn(fileSystem)).consumers).toMatchObject({ names: ['early', 'late', 'new'], unknownTo: 0 });
 });
 
+test('a start needs no search when the runs reach beyond the checkpoint, as after a kill', async () => {
+  const { fileSystem, source } = await written();
+  const killed = await storeOn(fileSystem, { runIds: 2 });
+  await killed.append(source.entries(1, () => ({ stream: 'new', version: 1, position: 0 })));
+  for (let version = 1; version < 9; version += 1) await killed.append([source.entry({ stream: 'input', version })]);
+  await killed.settled();
+  const { consumers } = await storeOn(fileSystem.copy());
+  expect(consumers).toMatchObject({ names: ['early', 'late', 'new'], unknownTo: 0 });
+});
+
 test.each([
   ['no checkpoint', (fileSystem) => fileSystem.remove(`${DIRECTORY}/${FILE.name}`)],
   [
