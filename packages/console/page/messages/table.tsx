@@ -36,7 +36,7 @@ export function Table({ view, rows, address }: TableProps) {
               </a>
             </th>
             <td class="quiet">{timestamp(row.ts)}</td>
-            <td class="messages-name">
+            <td class="messages-name messages-stream">
               {row.stream !== undefined && <a href={linkTo({ stream: row.stream })}>{row.stream}</a>}
             </td>
             <td class="messages-name messages-version">{row.version !== undefined && count(row.version)}</td>
