@@ -35,6 +35,9 @@ export const STREAMS: Names<StreamsOptions> = { ...CONSUMERS, prefix: true, limi
 /** The first page is small, so that the first streams come quickly. */
 const PAGE = { first: 100, later: 2_000 };
 
+/** Answers without progress, each after half a second, at which a search counts as stalled. */
+const STALLED_ANSWERS = 20;
+
 type Located<Options> = Omit<Options, 'minSeq'> & { readonly minSeq: Position | undefined };
 
 interface Page<Item> {
@@ -76,6 +79,7 @@ export async function* streamsOf(
 export async function consumersOf(router: ReadRouter, options: Located<ConsumersOptions>): Promise<ConsumerInfo[]> {
   const deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
   let { timeoutMs } = options;
+  let last = { left: 0, answers: 0 };
   for (;;) {
     // A node that is searching answers after half a second, which paces this loop.
     const { items, reply } = await firstPage<ConsumerInfo>(router, { path: '/consumers' }, { ...options, timeoutMs });
@@ -83,7 +87,14 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
     if (incomplete === null) return [...items];
     if (incomplete !== 'rebuilding')
       throw new RlogError(`the log has more consumers than a node lists; GET /consumers shows ${items.length}`, false);
-    options.onProgress?.(entriesLeft(reply));
+    const left = entriesLeft(reply);
+    last = { left, answers: left === last.left ? last.answers + 1 : 1 };
+    if (last.answers === STALLED_ANSWERS)
+      throw new UnreachableError(
+        `${reply.base} makes no progress in its search for consumers; try another node`,
+        false,
+      );
+    options.onProgress?.(left);
     if (timeoutMs !== undefined) timeoutMs = Math.max(1, Math.ceil(deadline - performance.now()));
   }
 }

@@ -10,6 +10,7 @@ import { type ConsumerInput, consumerInputIn, isInputOf } from '#protocol/consum
 import type { Identity } from '#protocol/identity';
 import { scanFields } from '#protocol/line/scanner';
 import { entryOf, entryWithoutHeadersOf } from '#protocol/record';
+import { POSITION_BYTES_MAX } from '#protocol/stream';
 import type { ReadWindow, StreamSummary } from '#protocol/stream-lookup';
 import type { LogReader } from '../log-reader';
 import { CHUNK_BYTES } from '../reads';
@@ -95,7 +96,7 @@ export async function readOn(
   return { backlog: await counted(read, reader, window), bytes };
 }
 
-/** The input that the last position entry names, or else a fence; null if neither is retained. */
+/** The input that the last position entry names, or else a fence; null if neither is retained, or no filter is so long. */
 async function inputOf(
   reader: LogReader,
   { stream, seq }: StreamSummary,
@@ -107,7 +108,8 @@ async function inputOf(
     records = await readScan(reader, { stream, from: first, to: seq, limit: SEARCHED_MAX, order: 'desc' }, CHUNK_BYTES);
   const entries = records.map(({ bytes }) => entryWithoutHeadersOf(bytes));
   const naming = entries.find(({ position }) => position !== undefined) ?? entries.find(isBookkeeping);
-  return naming === undefined ? null : consumerInputIn(naming.message);
+  const input = naming === undefined ? null : consumerInputIn(naming.message);
+  return JSON.stringify(input).length > POSITION_BYTES_MAX ? null : input;
 }
 
 /**

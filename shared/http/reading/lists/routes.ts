@@ -2,9 +2,9 @@
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { z } from 'zod';
+import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
+import { parseQuery, queryIn, readsQuery } from '#http/query';
 import { tokenAt, tokenText } from '#protocol/resume-token';
-import { invalidRequest, PROBLEM_KINDS, ProblemError } from '../../problem';
-import { parseQuery, queryIn, readsQuery } from '../../query';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';

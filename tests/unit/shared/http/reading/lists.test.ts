@@ -220,6 +220,17 @@ describe('consumers', () => {
     expect(performance.now() - startMs).toBeGreaterThan(450);
   });
 
+  test('the client gives up on a search that makes no progress', async () => {
+    const headers = { 'Rlog-Incomplete': 'rebuilding', 'Rlog-First': '1', 'Rlog-Commit': '9', 'Rlog-Next': '5' };
+    const stalled = new RlogClient({ urls: [service.url], fetch: async () => Response.json([], { headers }) });
+    await expect(stalled.consumers()).rejects.toThrow(/makes no progress/);
+  });
+
+  test('an input that is longer than any filter is not kept', async () => {
+    log.append('orders', at('huge', 0, { prefix: 'x'.repeat(20_000) }));
+    expect(await client.consumers()).toMatchObject([{ name: 'huge', input: null, lag: 1, lagExact: false }]);
+  });
+
   test('a name that found no room makes the list incomplete until its entries are trimmed', async () => {
     for (let each = 0; each < CONSUMER_NAMES_MAX; each += 1) log.store.consumers.note(`c-${each}`, 1);
     log.append(at('omitted', 0), 'orders');
