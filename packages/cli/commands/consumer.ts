@@ -58,6 +58,7 @@ export const CONSUMERS = defineCommand(
     options: {},
     notes: `Prints the name, position, input and lag, and whether an instance is active; with --json one line
 for each consumer. A lag such as <=500 is an upper bound, which rlog consumer NAME counts further.
+"trimmed": unprocessed input may be gone. "?": unknown.
 A consumer whose entries are all trimmed is not listed.
 
 Example:

@@ -133,8 +133,10 @@ async function explainGaps(selection: Selection, count: number, context: Context
   const { stream, from, prefix, types, headers } = selection;
   if (host.signal.aborted) return;
   if (stream !== undefined) {
-    if (count === 0 && (await log.streamInfo(stream)).version === 0)
-      notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
+    if (count > 0) return;
+    const { version, firstVersion } = await log.streamInfo(stream);
+    if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
+    else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
   } else if (from === undefined && isFiltering({ prefix, types, headers })) {
     const { first = 1 } = await log.health();
     if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);

@@ -84,3 +84,12 @@ it('a filtered tail prints its matches, and nothing for its progress', async () 
   expect(await tail).toMatchObject({ code: 0, complaints: '' });
   expect(lines).toMatchObject([{ stream: 'order-2' }, { stream: 'order-3' }]);
 });
+
+it('tail says when a stream is all trimmed', async () => {
+  await rlog('trim 5 --yes');
+  expect(await rlog('tail --stream old')).toMatchObject({
+    code: 0,
+    out: '',
+    complaints: expect.stringMatching(/all entries.*trimmed/),
+  });
+});
