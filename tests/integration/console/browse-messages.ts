@@ -90,5 +90,18 @@ async function browseStreams(page: Page, append: (data: object) => Promise<numbe
   await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
   await page.getByRole('cell', { name: 'entry of 0' }).waitFor();
+  const name = page.getByRole('table').getByRole('link', { name: long(0) });
+  expect(
+    await name.evaluate(
+      (link) => link.getBoundingClientRect().right <= link.parentElement.getBoundingClientRect().right,
+    ),
+  ).toBe(true);
+  await page.goBack();
+  await page.getByText('The oldest 1 stream').waitFor();
+  await page.getByRole('button', { name: 'Skip to the consumers' }).press('Enter');
+  await page.keyboard.press('Tab');
+  expect(await consumers.locator(':focus').count()).toBe(1);
+  await page.evaluate(() => location.assign('#/messages?header=a:1&header=b:2'));
+  await page.getByRole('alert').getByText('header only once').waitFor();
   await page.setViewportSize(size);
 }

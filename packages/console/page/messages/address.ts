@@ -28,6 +28,8 @@ export interface Address extends Selection {
 export function currentAddress(): Address | Refusal {
   const { stream, prefix, type, header, positions, q, from, seq, id, time }: Partial<Record<string, string>> =
     Object.fromEntries([...route.value.query].filter(([, value]) => value !== ''));
+  const repeated = [...route.value.query.keys()].find((name) => route.value.query.getAll(name).length > 1);
+  if (repeated !== undefined) return new Refusal(`The console takes ${repeated} only once.`);
   if (seq !== undefined && !/^[1-9]\d{0,14}$/.test(seq)) return new Refusal(`"${seq}" is not a valid seq.`);
   if (from !== undefined && !/^\d{1,15}$/.test(from)) return new Refusal(`"${from}" is not a valid seq.`);
   if (positions !== undefined && positions !== 'true' && positions !== 'false')

@@ -6,35 +6,41 @@ import { count } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
+import { hrefOf } from '../state/route';
 import { type FilledPage, fillPage } from './fill-page';
 
-export function StreamList({ node, prefix }: { readonly node: NodeView; readonly prefix: string | undefined }) {
-  const [{ starts, reloads }, setPlace] = useState({ starts: [] as readonly StreamsCursor[], reloads: 0 });
-  const start = starts.at(-1);
+interface StreamListProps {
+  readonly node: NodeView;
+  readonly prefix: string | undefined;
+  /** Undefined: the newest streams. */
+  readonly start: StreamsCursor | undefined;
+}
+
+export function StreamList({ node, prefix, start }: StreamListProps) {
+  const [reloads, setReloads] = useState(0);
   const { value: page, refusal } = useRead<FilledPage>({
     node,
-    subject: [start, reloads],
+    subject: [prefix, start, reloads],
     revision: 0,
     run: (reader, report) => fillPage(reader, { prefix, start }, report),
   });
   const next = page?.isSearching === false ? page.next : null;
-  // A disabled button would lose the keyboard's focus.
-  const pager = (title: string, to: readonly StreamsCursor[] | null) => (
-    <button type="button" aria-disabled={to === null} onClick={() => to !== null && setPlace({ starts: to, reloads })}>
-      {title}
-    </button>
-  );
+  const show = (cursor: StreamsCursor | undefined): void => {
+    location.hash = hrefOf('streams', { prefix, ...cursor });
+  };
   return (
     <>
       <div class="messages-bar">
-        <button type="button" onClick={() => setPlace({ starts: [], reloads: reloads + 1 })}>
-          Refresh
+        <button type="button" onClick={() => (start === undefined ? setReloads(reloads + 1) : show(undefined))}>
+          {start === undefined ? 'Refresh' : 'Newest'}
         </button>
         <p class="quiet" role="status">
           {refusal === undefined && statusOf(page, start !== undefined)}
         </p>
-        {pager('Newer', start === undefined ? null : starts.slice(0, -1))}
-        {pager('Older', next === null ? null : [...starts, next])}
+        {/* A disabled button would lose the keyboard's focus. */}
+        <button type="button" aria-disabled={next === null} onClick={() => next !== null && show(next)}>
+          Older
+        </button>
       </div>
       <Refused refusal={refusal} />
       {page !== undefined && page.streams.length > 0 && (

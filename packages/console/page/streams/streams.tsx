@@ -1,4 +1,5 @@
-/** The Streams view: the log's streams and its consumers. The prefix is in the URL: `#/streams?prefix=order-`. */
+/** The Streams view: the log's streams and its consumers. Its state is its URL: `#/streams?prefix=order-`. */
+import { useRef } from 'preact/hooks';
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView } from '#console/model/view';
 import { nodeToRead } from '../messages/reads/replicas';
@@ -12,7 +13,11 @@ import '../style/streams.css';
 
 export function Streams({ view }: { readonly view: ClusterView }) {
   const node = nodeToRead(view);
-  const prefix = route.value.query.get('prefix') || undefined;
+  const { query } = route.value;
+  const prefix = query.get('prefix') || undefined;
+  const holds = query.get('holds');
+  const start = holds === null ? undefined : { at: Number(query.get('at')), holds, from: Number(query.get('from')) };
+  const consumers = useRef<HTMLDivElement>(null);
   const search = (event: SubmitEvent): void => {
     location.hash = hrefOf('streams', { prefix: submitted(event)('prefix')?.trim() });
   };
@@ -30,15 +35,20 @@ export function Streams({ view }: { readonly view: ClusterView }) {
             : 'No master is reachable, so these lists may be outdated.'}
         </p>
       )}
+      <button type="button" class="streams-skip" onClick={() => consumers.current?.focus()}>
+        Skip to the consumers
+      </button>
       <Panel title="Streams" area="streams" aside={source}>
         <form class="streams-search" onSubmit={search}>
           <Filter label="Name begins with" name="prefix" applied={prefix} placeholder="Any, or order-" />
           <button type="submit">Search</button>
         </form>
-        {node && <StreamList key={`${view.log} ${prefix}`} node={node} prefix={prefix} />}
+        {node && <StreamList node={node} prefix={prefix} start={start} />}
       </Panel>
       <Panel title="Consumers" area="consumers">
-        {node && <Consumers node={node} />}
+        <div ref={consumers} tabIndex={-1} class="consumers-body">
+          {node && <Consumers node={node} />}
+        </div>
       </Panel>
     </>
   );
