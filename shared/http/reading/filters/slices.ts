@@ -19,6 +19,8 @@ const PAUSE_MS_MAX = 50;
 const WAIT_MS_MAX = 1_000;
 /** Appends that are further apart than this leave enough time for scans. */
 const BUSY_MS = 10;
+/** Share of a slice that a range is meant to fill, because entries differ in size. */
+const FILL = 0.75;
 const PAID = { ms: 0, entries: 0 };
 
 /** An entry's fields, and the offsets of its line in the slice. */
@@ -57,6 +59,19 @@ export class Slices {
     const isBusy = nowMs - this.appendedAtMs < BUSY_MS;
     this.unpaid = { ms: isBusy ? nowMs - startMs : 0, entries: entries.length };
     return { bytes, entries };
+  }
+
+  /**
+   * The newest of the entries `from` to `to`, newest first. Reading forwards takes half the time, so it
+   * tries a range that should fit into a slice, judging by the entries of the slice before.
+   */
+  async readBack({ from, to }: { readonly from: number; readonly to: number }, before?: Slice): Promise<Slice> {
+    const all = { stream: null, from, to, limit: to - from + 1 };
+    const fitting = before?.entries.length ? (FILL * CHUNK_BYTES * before.entries.length) / before.bytes.length : 0;
+    const limit = Math.min(all.limit, Math.floor(fitting));
+    const range = limit > 1 ? await this.read({ ...all, from: to - limit + 1, limit, order: 'asc' }) : null;
+    if (range?.entries.length === limit) return { bytes: range.bytes, entries: range.entries.toReversed() };
+    return this.read({ ...all, order: 'desc' });
   }
 
   /** Adds to the cost of the last slice the time that was spent on its entries. */

@@ -3,7 +3,7 @@
  * a lost checkpoint. The first request for the consumers starts it, so that a start reads nothing for it.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
-import type { Slices } from '../filters/slices';
+import type { Slice, Slices } from '../filters/slices';
 import type { LogReader } from '../log-reader';
 
 export class NameSearch {
@@ -42,10 +42,10 @@ export class NameSearch {
   private async run(): Promise<void> {
     const { reader, slices } = this;
     const { consumers } = reader;
+    let slice: Slice | undefined;
     while (this.left > 0 && !this.stopping.aborted) {
-      const { first } = reader.position();
-      const scan = { stream: null, from: first, to: consumers.unknownTo, limit: this.left, order: 'desc' } as const;
-      const { entries, bytes } = await slices.read(scan);
+      slice = await slices.readBack({ from: reader.position().first, to: consumers.unknownTo }, slice);
+      const { entries, bytes } = slice;
       const last = entries.at(-1);
       if (last === undefined) return;
       for (const { fields } of entries)

@@ -5,7 +5,7 @@
  */
 import type { EntryFields } from '#protocol/line/scanner';
 import type { StreamSummary } from '#protocol/stream-lookup';
-import type { Slices } from '../filters/slices';
+import type { Slice, Slices } from '../filters/slices';
 import type { LogReader } from '../log-reader';
 import { lookUpEach } from './look-up-each';
 
@@ -68,9 +68,11 @@ export class StreamLists {
     const deadlineMs = performance.now() + PAGE_MS_MAX;
     const streams: StreamSummary[] = [];
     let next = from;
+    let slice: Slice | undefined;
     let { first } = reader.position();
     while (next >= first && streams.length < limit && (next === from || performance.now() < deadlineMs)) {
-      const { entries } = await slices.read({ stream: null, from: first, to: next, limit: next, order: 'desc' });
+      slice = await slices.readBack({ from: first, to: next }, slice);
+      const { entries } = slice;
       if (!mayContinue() || (entries.length === 0 && reader.position().first === first)) return null;
       const startMs = performance.now();
       const found = await this.newIn(entries, met, { ...request, limit: limit - streams.length });

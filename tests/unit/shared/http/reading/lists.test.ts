@@ -81,6 +81,14 @@ describe('streams', () => {
     );
   });
 
+  test('a scan of several slices misses no entry, also where entries grow', async () => {
+    const sizes = [...Array(12).fill(90_000), ...Array(60).fill(10_000)];
+    log.append(...sizes.map((size, each) => ({ stream: `s-${each}`, message: 'x'.repeat(size) })));
+    const forwards = jest.spyOn(log.reader, 'readJoined');
+    expect(namesIn(await get('/streams'))).toEqual(sizes.map((_, each) => `s-${each}`).reverse());
+    expect(forwards).toHaveBeenCalled();
+  });
+
   test('`Link` continues at the commit of the first page, and the last page has none', async () => {
     log.append('a', 'b', 'c', 'a', 'd', 'uncommitted');
     log.commitMax = 5;
