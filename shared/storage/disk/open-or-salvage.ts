@@ -28,6 +28,7 @@ import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from
 import { trimmedIndexOf } from './repair/safeguards';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
 import { scanFile } from './segments/frame-scan';
+import { DamagedRecord } from './segments/recovery';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from './segments/segment';
 import { finishSplit } from './segments/split';
 import { removeSnapshots } from './snapshots/snapshot';
@@ -142,7 +143,7 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
     return await openDiskLogStore(options);
   } catch (error) {
     if (!(error instanceof StorageError) || (error.code !== 'damaged' && error.code !== 'rolled-back')) throw error;
-    return { why: error.code, what: error.message };
+    return { why: error.code, what: error.message, mayKeepHoles: !(error instanceof DamagedRecord) };
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Finds the intact prefix of a store that cannot be opened: the records up to the first that does not
  * match its checksum or does not follow the log. It changes nothing. A segment's header is not needed,
- * because its name and the records before it say the same.
+ * because its name and the records before it say the same. If asked to, it skips holes (holes.ts).
  */
 import { join } from 'node:path';
 import { type Identity, isForeign } from '#protocol/identity';
@@ -14,11 +14,13 @@ import { type LogBase, pointOf } from '../base';
 import type { OpenFile } from '../file-system';
 import type { StorePlace } from '../files';
 import type { Frame } from '../segments/frame';
-import { type ScanEnd, scanFile } from '../segments/frame-scan';
+import { type ScanEnd, type ScanPlace, scanFile } from '../segments/frame-scan';
+import { findSkippable, frameBefore } from '../segments/frame-search';
 import type { RecoveryProgress } from '../segments/recovery';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from '../segments/segment';
 import type { SyncedUpTo } from '../segments/sync-marker';
 import { judgeTail } from '../segments/tail-verdict';
+import { bridge, type SavedControls } from './safeguards';
 
 export interface Prefix {
   readonly outline: LogOutline;
@@ -29,6 +31,7 @@ export interface Prefix {
   readonly end: SyncedUpTo;
   /** Damaged bytes follow it in its last segment. */
   readonly hasTail: boolean;
+  readonly hasHoles: boolean;
   /** It has the record that the synced marker names, and nothing but a torn write follows it. */
   readonly isWhole: boolean;
   /** The records after it are of another log. */
@@ -42,6 +45,8 @@ interface SurveyOptions extends StorePlace {
   /** The log that the store belongs to; null: it is not known. */
   readonly log: Identity | null;
   readonly synced: SyncedUpTo;
+  /** Damaged records up to this index are skipped, if the controls explain them. */
+  readonly holes: { readonly upTo: number; readonly controls: SavedControls };
   readonly onProgress: (progress: RecoveryProgress) => void;
 }
 
@@ -57,6 +62,7 @@ class Survey {
   private end: SyncedUpTo;
   private wholeIndex = 0;
   private hasTail = false;
+  private hasHoles = false;
   private endsAtForeign = false;
   private hasSynced: boolean;
   private bytes = 0;
@@ -75,16 +81,17 @@ class Survey {
       .sort();
     for (const name of names) this.bytesTotal += await this.withFile(name, (file) => file.size());
     let isClean = true;
-    for (const name of names) {
+    for (const [at, name] of names.entries()) {
       isClean &&= name === segmentName(this.end.index + 1);
-      isClean &&= await this.withFile(name, (file) => this.scan(file, name === names.at(-1)));
+      isClean &&= await this.withFile(name, (file) => this.scan(file, names[at + 1]));
     }
-    const { outline, wholeIndex, segments, end, hasTail, endsAtForeign, storeIds } = this;
-    return { outline, wholeIndex, segments, end, hasTail, isWhole: isClean && this.hasSynced, endsAtForeign, storeIds };
+    const { outline, wholeIndex, segments, end, hasTail, hasHoles, endsAtForeign, storeIds } = this;
+    const isWhole = isClean && this.hasSynced;
+    return { outline, wholeIndex, segments, end, hasTail, hasHoles, isWhole, endsAtForeign, storeIds };
   }
 
   /** Resolves with false when the segment is damaged. */
-  private async scan(file: OpenFile, isLast: boolean): Promise<boolean> {
+  private async scan(file: OpenFile, next: string | undefined): Promise<boolean> {
     const { index, running } = this.end;
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
     await file.read(header, 0);
@@ -94,13 +101,40 @@ class Survey {
     const from = { offset: SEGMENT_HEADER_BYTES, index, running };
     const report = async (offset: number): Promise<void> =>
       this.options.onProgress({ records: this.end.index, bytes: this.bytes + offset, bytesTotal: this.bytesTotal });
-    const end = await scanFile(file, from, size, (frame) => this.take(frame, index + 1), report);
+    const scanFrom = (place: ScanPlace) => scanFile(file, place, size, (frame) => this.take(frame, index + 1), report);
+    let end = await scanFrom(from);
+    while (end.stop === 'bad' && (await this.skipHole(file, end, { segment: index + 1, next })))
+      end = await scanFrom(this.end);
     this.bytes += size;
-    const isClean = end.stop === 'end' || (isLast && (await this.isTorn(file, end, size)));
+    const isClean = end.stop === 'end' || (next === undefined && (await this.isTorn(file, end, size)));
     if (!isClean && this.end.index === index) return false;
     this.segments.push({ firstIndex: index + 1, running });
     this.hasTail = !isClean;
     return isClean;
+  }
+
+  /** Moves the end behind the damage, if that is a hole. */
+  private async skipHole(
+    file: OpenFile,
+    before: ScanPlace,
+    { segment, next }: { readonly segment: number; readonly next: string | undefined },
+  ): Promise<boolean> {
+    const { outline, options } = this;
+    const { upTo, controls } = options.holes;
+    if (before.index >= upTo) return false;
+    const found = await findSkippable(file, before, next === undefined ? null : await this.withFile(next, frameBefore));
+    if (found === null || found.last.index > upTo) return false;
+    if (!bridge(outline, found.last, controls)) {
+      outline.truncateAfter(before.index);
+      return false;
+    }
+    const { index, offset, running } = found.stretch.after;
+    this.hasHoles = true;
+    this.hasSynced ||= options.synced.index > before.index && options.synced.index <= index;
+    // A commit index lies between units.
+    if (index === upTo) this.wholeIndex = index;
+    this.end = { index, segment, offset, running };
+    return true;
   }
 
   private async isTorn(file: OpenFile, { stop, offset, index }: ScanEnd, size: number): Promise<boolean> {

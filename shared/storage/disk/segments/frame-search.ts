@@ -121,6 +121,20 @@ export async function findStretch(file: OpenFile, before: ScanPlace, end: ScanPl
   return after === null || after.offset - before.offset > STRETCH_BYTES_MAX ? null : { before, after, last };
 }
 
+/**
+ * As `findStretch`, in a closed store, with what is known of the stretch's last frame.
+ * @param final `frameBefore` of the next segment; null: there is none
+ */
+export async function findSkippable(
+  file: OpenFile,
+  before: ScanPlace,
+  final: Awaited<ReturnType<typeof frameBefore>>,
+): Promise<{ readonly stretch: Stretch; readonly last: SkippedFrame } | null> {
+  const stretch = await findStretch(file, before, final && { ...final, offset: await file.size() });
+  const last = stretch?.last ?? final;
+  return stretch === null || last === null || last.index <= before.index ? null : { stretch, last };
+}
+
 /** What the beginning of a segment tells of the frame before it; null unless both its headers are intact. */
 export async function frameBefore(file: OpenFile): Promise<(SkippedFrame & Pick<ScanPlace, 'running'>) | null> {
   const bytes = await readRange(file, 0, Math.min(await file.size(), SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES));

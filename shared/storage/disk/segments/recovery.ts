@@ -11,13 +11,14 @@
 import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, RecordError, UnknownControlError } from '#protocol/record';
+import { StorageError } from '#storage/log-store';
 import { damagedFault, laterVersionFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import type { FileSystem, OpenFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
 import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
-import { findStretch, frameBefore, type SkippedFrame, type Stretch } from './frame-search';
+import { findSkippable, frameBefore, type SkippedFrame, type Stretch } from './frame-search';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import { NOTHING_SYNCED, type SyncedUpTo } from './sync-marker';
@@ -68,6 +69,9 @@ interface RecoveredLog {
   /** Bytes of the frames that were read; the others are `unread` in their segments. */
   readonly readBytes: number;
 }
+
+/** A frame is damaged, as opposed to a file or a header around the frames. */
+export class DamagedRecord extends StorageError {}
 
 /**
  * Recovers the log in the folder. Rejects with a `StorageError` `damaged` that names file, byte and
@@ -216,12 +220,10 @@ class LogRecovery {
     while (end.stop === 'bad') {
       const fault = this.faultAt(name, end);
       const final = next === undefined ? null : await this.withFile(next, 'read', frameBefore);
-      const stretch = await findStretch(file, end, final && { ...final, offset: size });
-      const last = stretch?.last ?? final;
-      if (stretch === null || last === null || last.index <= end.index) break;
-      if (!this.options.onHole(end.index + 1, last)) break;
-      this.holes.push({ ...stretch, fault });
-      end = await scanFrom(stretch.after);
+      const found = await findSkippable(file, end, final);
+      if (found === null || !this.options.onHole(end.index + 1, found.last)) break;
+      this.holes.push({ ...found.stretch, fault });
+      end = await scanFrom(found.stretch.after);
     }
     if (end.stop !== 'end') await this.cutTorn(file, { name, size, isLast: next === undefined, end });
     segment.endAt(end);
@@ -274,8 +276,9 @@ class LogRecovery {
   private faultAt(name: string, { offset, index, stop, fault }: ScanEnd): Error {
     const seq = (this.options.outlines[0]?.seqAt(index) ?? 0) + 1;
     const what = stop === 'short' ? 'the file ends inside it' : fault;
-    return damagedFault(
+    return new DamagedRecord(
       `${this.pathOf(name)} at byte ${offset}: record ${index + 1} (seq ${seq}, if it is an entry): ${what}`,
+      { code: 'damaged', fatal: true },
     );
   }
 

@@ -319,3 +319,37 @@ test.each([0, 1])('a lost first sector of segment %i is repaired in place', asyn
     expect([again.storeId, again.losses, plain(await readAll(again))]).toEqual([storeId, [], plain(records)]);
   }
 });
+
+describe.each([
+  ['base.json', /base\.json$/, 20],
+  ['the trailer of an index', /streams\/.*\.ids$/, -20],
+  ["the next segment's header", /003.\.log$/, 20],
+])('beside damage to %s', (_, name, byte) => {
+  async function damaged(voters: readonly string[], seq: number, headerByte?: number) {
+    const made = await written({ voters, trimmed: 10 });
+    const { fileSystem } = made;
+    const path = fileSystem.paths().find((each) => name.test(each)) ?? '';
+    fileSystem.flipBit(path, (byte + fileSystem.sizeOf(path)) % fileSystem.sizeOf(path), 1);
+    flipEntry(fileSystem, seq, headerByte);
+    return made;
+  }
+
+  test.each([
+    ['inside a segment', 20, undefined],
+    ['at the end of a segment', 17, 9],
+  ])('a hole %s costs neither the id nor the later records', async (_, seq, headerByte) => {
+    const { fileSystem, records, storeId } = await damaged(VOTERS, seq, headerByte);
+    for await (const { left } of crashesOf(fileSystem, 'power loss', repaired)) {
+      const store = await repaired(left);
+      expect([store.storeId, store.promised.commit]).toEqual([storeId, records.length]);
+      await patchAll(store, records);
+      expect([store.losses, store.seqOfId(`id-${seq}`), store.seqOfId('id-30')]).toEqual([[], seq, 30]);
+    }
+  });
+
+  test('a sole voter keeps its prefix, under a new id', async () => {
+    const { fileSystem, storeId } = await damaged(['a'], 20);
+    const store = await repaired(fileSystem);
+    expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([false, 19]);
+  });
+});
