@@ -29,14 +29,17 @@ export interface VerifiedLog {
  */
 export async function verifyFrames(log: VerifiedLog, segment: Segment, from: ScanPlace, pace: Pace): Promise<boolean> {
   const { cuts, end: to, lastIndex, running } = segment;
-  let [goesOn, reached] = [true, from.offset];
+  let [goesOn, isThere, reached] = [true, true, from.offset];
   const visit: FrameVisitor = (frame) => {
-    if (segment.cuts !== cuts) return false;
+    if (segment.cuts !== cuts || !isThere) return false;
     segment.noteFrame(frame);
     return goesOn;
   };
   const onChunk = async (offset: number): Promise<void> => {
+    if (!isThere) return;
     goesOn = await pace(offset - reached);
+    // An open file keeps its room on the disk, however long ago it was dropped.
+    isThere = log.has(segment);
     reached = offset;
   };
   let [end, error]: [ScanEnd | null, unknown] = [null, null];

@@ -353,3 +353,14 @@ describe.each([
     expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([false, 19]);
   });
 });
+
+test('the scrub lets go of a segment that is dropped meanwhile', async () => {
+  const { fileSystem } = await written({ padding: 40_000, segmentBytes: 2 ** 22 });
+  const store = await repaired(fileSystem);
+  let chunks = 0;
+  await store.verify(async () => {
+    chunks += 1;
+    if (chunks === 1) await store.dropUpTo(CONTROLS + ENTRIES, true);
+  });
+  expect(chunks).toBe(1);
+});
