@@ -38,7 +38,7 @@ export class AgedEntries {
       const entries = await this.reader.read({ from: this.next, to, maxBytes: PIECE_BYTES });
       const young = entries.findIndex((entry) => !isOld(entryOf(entry)));
       this.next += young < 0 ? entries.length : young;
-      // Without an entry it was trimmed meanwhile.
+      // Without an entry it was trimmed meanwhile, or is damaged.
       if (young >= 0 || entries.length === 0) break;
       await pause((SHARE - 1) * (performance.now() - startedAt), undefined, { ref: false });
     }

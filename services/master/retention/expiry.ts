@@ -8,6 +8,7 @@
 import type { LogReader } from '#http/reading/log-reader';
 import type { Entry } from '#protocol/entry';
 import { entryOf } from '#protocol/record';
+import { isRepairing } from '#storage/storage-fault';
 import type { MasterView } from '../core/view';
 import { AgedEntries } from './aged-entries';
 import { CommitAges } from './commit-ages';
@@ -30,6 +31,7 @@ interface Verdict {
 }
 
 export class Expiry {
+  private readonly reader: ExpiryParts['reader'];
   private readonly aged: AgedEntries;
   private readonly commits: CommitAges;
 
@@ -37,7 +39,8 @@ export class Expiry {
     private readonly parts: ExpiryParts,
     private readonly ageMs: number,
   ) {
-    this.aged = new AgedEntries(parts.reader);
+    this.reader = { read: (range) => parts.reader.read(range).catch(noneIfRepairing) };
+    this.aged = new AgedEntries(this.reader);
     this.commits = new CommitAges(ageMs);
   }
 
@@ -96,11 +99,17 @@ export class Expiry {
     return false;
   }
 
-  /** Null: it was trimmed meanwhile. */
+  /** Null: it was trimmed meanwhile, or is damaged. */
   private async entryAt(seq: number): Promise<Entry | null> {
-    const [bytes] = await this.parts.reader.read({ from: seq, to: seq, maxBytes: 1 });
+    const [bytes] = await this.reader.read({ from: seq, to: seq, maxBytes: 1 });
     return bytes === undefined ? null : entryOf(bytes);
   }
+}
+
+/** A damaged entry has no known age, so it is kept like a young one. */
+function noneIfRepairing(error: unknown): readonly Uint8Array[] {
+  if (isRepairing(error)) return [];
+  throw error;
 }
 
 function skewOf(peer: string, aheadMs: number): string {

@@ -3,6 +3,7 @@ import { Retention, type RetentionBounds } from '#master/retention/retention';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { LogOutline } from '#protocol/log/outline';
 import { entryRecord } from '#protocol/record';
+import { repairingFault } from '#storage/storage-fault';
 
 const HOUR = 3_600_000;
 
@@ -18,12 +19,14 @@ interface Change {
   readonly ages?: Readonly<Record<number, number>>;
   /** Hours since the log was restored from a backup. */
   readonly restored?: number;
+  /** Seq of an entry that awaits its repair. */
+  readonly damaged?: number;
 }
 
 const agoOf = (hours: number) => new Date(Date.now() - hours * HOUR).toISOString();
 
 /** A log of 100 entries behind an epoch record, in files of 20 records. */
-function logOf({ ages = {}, restored, epoch = 2, voters = ['m'], ...change }: Change) {
+function logOf({ ages = {}, restored, damaged = 101, epoch = 2, voters = ['m'], ...change }: Change) {
   const outline = new LogOutline();
   const restoredAt = restored === undefined ? {} : { restoredAt: agoOf(restored) };
   const control = { control: 'epoch', reign: 'r', node: 'm', store: 's', ...restoredAt } as const;
@@ -51,8 +54,11 @@ function logOf({ ages = {}, restored, epoch = 2, voters = ['m'], ...change }: Ch
     return entryRecord(seq + 1, { seq, epoch: 1, id: `i${seq}`, ts, message: '' }).bytes;
   };
   // Few at once, as the reader does it with long entries.
-  const read = async ({ from, to }: { from: number; to: number }) =>
-    Array.from({ length: Math.min(7, to - from + 1) }, (_, at) => entry(from + at));
+  const read = async ({ from, to }: { from: number; to: number }) => {
+    if (from === damaged) throw repairingFault('an entry is damaged');
+    const last = from < damaged ? Math.min(to, damaged - 1) : to;
+    return Array.from({ length: Math.min(7, last - from + 1) }, (_, at) => entry(from + at));
+  };
   return {
     node: 'm',
     store: { dropPoints, indexKeeping: (bytes: number) => 100 - bytes / 10 },
@@ -253,4 +259,9 @@ describe('wrong clocks', () => {
     expect(trims).toEqual([51]);
     expect(retention.warnings).toEqual([expect.stringContaining(`b is 525600 min ${direction} that of m`)]);
   });
+});
+
+test('a damaged entry counts as young, and holds up neither the entries before it nor the other bounds', async () => {
+  expect(await trimmed({ ageMs: 50.5 * HOUR }, { damaged: 10 })).toBe(10);
+  expect(await trimmed({ ageMs: 50.5 * HOUR, entries: 50 }, { damaged: 10 })).toBe(40);
 });
