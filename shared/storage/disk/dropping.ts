@@ -49,7 +49,12 @@ export class Dropping {
 
   /** As `LogStore.dropUpTo`; `index` is committed. */
   dropUpTo(index: number, isExact: boolean): Promise<void> {
-    return this.between(() => (isExact ? this.dropExactly(index) : this.dropSegments(index)));
+    return this.between(async () => {
+      const { completeTo } = this.parts.indexes;
+      // The rest has to wait for a repair, which may need this room for a snapshot.
+      if (completeTo < index) await this.dropSegments(completeTo);
+      await (isExact ? this.dropExactly(index) : this.dropSegments(index));
+    });
   }
 
   /** Runs work on segments that no drop may move or remove meanwhile. */

@@ -364,3 +364,15 @@ test('the scrub lets go of a segment that is dropped meanwhile', async () => {
   });
   expect(chunks).toBe(1);
 });
+
+test('a drop that waits for a record which the indexes lack frees the segments before it', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS });
+  flipEntry(fileSystem, 30);
+  const store = await repaired(fileSystem);
+  const lastBefore = store.dropPoints.findLast(({ index }) => index < CONTROLS + 30)?.index;
+  await expect(store.dropUpTo(CONTROLS + ENTRIES, true)).rejects.toEqual(REPAIRING);
+  expect(store.baseIndex).toBe(lastBefore);
+  await patchAll(store, records);
+  await store.dropUpTo(CONTROLS + ENTRIES, true);
+  expect([store.seqOfId('id-5'), store.seqOfId('id-30')]).toEqual([5, 30]);
+});
