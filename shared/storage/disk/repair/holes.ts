@@ -70,8 +70,12 @@ export class Holes {
     const [first, ...others] = this.retained;
     if (first === undefined) return [];
     const more = others.length > 0 ? `, and ${others.length} more stretches` : '';
+    // A trim keeps the ids and versions of its entries, so it needs their places.
+    const remedy = this.all.every(({ isIndexed }) => isIndexed)
+      ? 'trim beyond the damage'
+      : 'stop the other nodes and force the log,';
     return [
-      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy from another voter. If none has one, trim beyond the damage or restore a backup`,
+      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy from another voter. If none has one, ${remedy} or restore a backup`,
     ];
   }
 
