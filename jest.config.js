@@ -34,8 +34,13 @@ const PURE_SYSTEM = [
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
-/** Host tests are system tests, except these, which only `npm run test:long` runs. */
-const HOSTS_LONG = ['hosts/every-fault'];
+/** Only `npm run test:long` runs these. Each starts many brokers or containers, and CI has to end within 90 minutes. */
+const LONG = [
+  'hosts/every-fault',
+  'acceptance/compose-profiles',
+  'integration/broker-settings/',
+  'integration/rabbitmq/provide',
+];
 
 const under = (prefixes) => `<rootDir>/tests/(${prefixes.join('|')})`;
 const outside = (prefixes) => `<rootDir>/tests/(?!${prefixes.join('|')})`;
@@ -43,7 +48,7 @@ const tier = process.env.RLOG_TEST_TIER || 'all';
 const ignored = {
   all: { pure: [], integration: [] },
   quick: { pure: [under(PURE_SYSTEM)], integration: [outside(INTEGRATION_QUICK)] },
-  system: { pure: [outside(PURE_SYSTEM)], integration: [under(INTEGRATION_QUICK)] },
+  system: { pure: [outside(PURE_SYSTEM)], integration: [under([...INTEGRATION_QUICK, ...LONG])] },
 }[tier];
 if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick or system, not "${tier}"`);
 
@@ -79,13 +84,14 @@ module.exports = {
       ...common,
       displayName: 'compose',
       testMatch: ['<rootDir>/tests/acceptance/compose*.test.ts'],
+      testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/support/compose/setup.ts',
     },
     {
       ...common,
       displayName: 'hosts',
       testMatch: testsIn('hosts'),
-      testPathIgnorePatterns: tier === 'all' ? [] : [under(HOSTS_LONG)],
+      testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/hosts/setup.ts',
     },
   ],

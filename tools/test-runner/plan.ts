@@ -46,8 +46,8 @@ const CHAOS_SEED = 1;
 
 /** The container has RabbitMQ 4 and classic queues; a private node may be as old as 3.10. */
 const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
-/** What depends on the broker's kind. The outage tests always start a private node. */
-const SECOND_BROKER_TESTS = ['integration/amqp/(?!broker-outages)', 'settings/rights', 'walkthroughs-replication'];
+/** The system tier's sample. The long tier runs every integration test on that broker. */
+const SECOND_BROKER_TESTS = ['walkthroughs-replication'];
 /** RabbitMQ 4 converts and checks properties that 3.10 passes through. */
 export const RABBITMQ_4_TEST = 'tests/integration/amqp/odd-input.test.ts';
 
@@ -63,7 +63,7 @@ const CHECKS = [
 
 /** Whether the command includes the compose tests, if there is an engine. */
 export function wantsDocker({ selection, isFiltered }: Pick<PlanRequest, 'selection' | 'isFiltered'>): boolean {
-  return selection === undefined ? isFiltered : selection === 'compose' || selection === 'system';
+  return selection === undefined ? isFiltered : selection !== 'unit' && selection !== 'integration';
 }
 
 export function planOf(request: PlanRequest): readonly Stage[] {
@@ -94,12 +94,12 @@ export function planOf(request: PlanRequest): readonly Stage[] {
       // tests would take half of two cores from all their clusters, so they have a stage of their own.
       const integration = jest(['integration'], 'system', jestArgs, FAULT_WORKERS);
       const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
-      const pure = [jest(['pure'], 'system', jestArgs, 1), ...extras(ESLINT)];
+      const pure = [jest(['pure'], 'system', jestArgs, 1)];
       const otherBrokers = [
         onSecondBroker(SECOND_BROKER_TESTS),
         ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
       ];
-      const shared = [[...compose, ...extras(...otherBrokers)], pure];
+      const shared = [[...compose, ...extras(...otherBrokers, ESLINT)], pure];
       // One process plays every client and link of a chaos run, and starves beside other clusters.
       return [...inOrder(BUILD, integration), shared, ...inOrder(...extras(chaos(1, CHAOS_SEED)), hosts('system'))];
     }
@@ -108,6 +108,7 @@ export function planOf(request: PlanRequest): readonly Stage[] {
         BUILD,
         { ...tests(['pure'], 'all'), env: { RLOG_TEST_TIER: 'all', SIM_SEED: String(freshSeed) } },
         onSecondBroker(jestArgs),
+        ...(hasDocker ? [jest(['compose'], 'all', jestArgs, 1)] : []),
         hosts('all'),
         ...extras(
           program('sim', 'tests/simulation/main.ts', 10, ['--seed', String(freshSeed + 1_000_000)]),

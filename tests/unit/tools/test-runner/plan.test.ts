@@ -38,3 +38,9 @@ test('the two tiers of CI run both linters', () => {
   const titles = [plan({}), plan({ selection: 'system' })].flat(3).map(({ title }) => title);
   expect(titles).toEqual(expect.arrayContaining(['biome', 'eslint']));
 });
+
+test('the long tier runs every project without leaving out a file', () => {
+  const steps = plan({ selection: 'long' }).flat(2);
+  const projects = steps.filter(({ env }) => env?.RLOG_TEST_TIER === 'all').map(({ args }) => args[2]);
+  expect(projects).toEqual(['pure', 'integration', 'compose', 'hosts']);
+});

@@ -4,6 +4,13 @@ import { join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../../..');
 
+const LONG = [
+  'hosts/every-fault',
+  'acceptance/compose-profiles',
+  'integration/rabbitmq/provide',
+  ...['message-size', 'queues', 'rights'].map((name) => `integration/broker-settings/${name}`),
+].map((name) => join(ROOT, `tests/${name}.test.ts`));
+
 const node = (args: string[], env = {}) =>
   spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env }, timeout: 120_000 });
 
@@ -19,13 +26,13 @@ test('every test file is in exactly one tier', () => {
   const tiers = [
     ...filesOf('quick', 'pure', 'integration'),
     ...filesOf('system', 'pure', 'integration', 'compose', 'hosts'),
-    join(ROOT, 'tests/hosts/every-fault.test.ts'),
+    ...LONG,
   ];
   expect(tiers.sort()).toEqual(all.sort());
 });
 
-test('the long tier has every host test', () => {
-  expect(filesOf('all', 'hosts')).toContain(join(ROOT, 'tests/hosts/every-fault.test.ts'));
+test('the long tier has the files that CI leaves out', () => {
+  expect(filesOf('all', 'integration', 'compose', 'hosts')).toEqual(expect.arrayContaining(LONG));
 });
 
 test('a run without tests fails', () => {
