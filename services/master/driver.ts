@@ -48,7 +48,7 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
   readonly queues: Pick<QueueWatch, 'start' | 'stop'> | null;
   /** Null: nothing is trimmed but on demand. */
   readonly retention: Pick<Retention, 'start' | 'stop'> | null;
-  readonly requests: Pick<AppendRequests, 'answer' | 'load'>;
+  readonly requests: Pick<AppendRequests, 'answer' | 'took' | 'load'>;
   readonly pending: Pick<PendingRequests, 'reply'>;
 }
 
@@ -183,6 +183,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         return this.run(this.confirmLock(effect.round));
       case 'answer':
         return requests.answer(effect.request, effect.answer);
+      case 'took':
+        return requests.took(effect);
       case 'load':
         return requests.load(effect);
       case 'reply':

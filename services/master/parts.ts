@@ -90,11 +90,7 @@ function createCore(context: Context, late: Late) {
   return { machine, view, history, lookups, reader, leases, dispatch, clocks, entryTime, tracing, lines };
 }
 
-function createRequests(
-  { view, lookups, reader, dispatch, tracing, entryTime }: Core,
-  { settings }: Context,
-  late: Late,
-) {
+function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, { settings }: Context, late: Late) {
   const appends = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
@@ -103,7 +99,6 @@ function createRequests(
     lookups,
     entryTime,
     meter: appends,
-    reader,
     dispatch,
     situation: () => view.situation(performance.now()),
     limit: {

@@ -8,16 +8,7 @@ import type { MasterReport } from '#node/state/report';
 import type { LogFormat } from '#protocol/record';
 import type { BackupSource } from '#storage/backup/source';
 import type { Shortage } from '#storage/log-store';
-import type {
-  AppendOutcome,
-  AppendRequest,
-  BulkRequest,
-  ConcernRequest,
-  LineListener,
-  MissingNode,
-  Outcome,
-  Section,
-} from './core/append';
+import type { ConcernRequest, MissingNode, Outcome, Run, UnitListener } from './core/append';
 import type { Counters } from './core/counters';
 import type { ForcePlan } from './core/election/force';
 import type { MemberChange, ReadIndex, Transfer, Trim, TrimWay, Upgrade } from './core/events';
@@ -152,14 +143,10 @@ export interface MasterPort {
   readonly reader: LogReader;
   readonly backups: BackupSource;
   /**
-   * Appends an entry. A request never makes it reject. If the client disconnects, the wait ends and
-   * the entry stays; the promise then resolves with some outcome, which is not sent.
+   * Appends the units of one request, in order and each on its own. Never throws. If the client
+   * disconnects, the waits end and the entries stay; the listener then gets some outcome, which is not sent.
    */
-  append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome>;
-  /** As `append`, for several entries: all of them, or none. */
-  appendAll(request: BulkRequest, client: WaitingClient): Promise<Outcome>;
-  /** As `append`, for each entry of the sections: in order, and each on its own. Never throws. */
-  appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void;
+  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void;
   /** Resolves when every append that was given so far has had a turn with the core. Never rejects. */
   submitted(): Promise<void>;
   /**

@@ -220,7 +220,7 @@ export class Clients {
     if (timeoutMs !== null) this.bound([attempt], { request, timeoutMs });
   }
 
-  /** Several share an event, as lines of one request do; each is tried alone if the core has split them. */
+  /** Several share an event, as lines of one request do; those that the core does not take follow. */
   private attemptAll(attempts: readonly Attempt[], timeoutMs: number | null): void {
     const [first] = attempts as readonly [Attempt];
     const { process, writeConcern } = first;
@@ -230,21 +230,16 @@ export class Clients {
       this.history.try(attempt.operation);
       this.open.add(attempt);
     }
-    let isSplit = false;
-    const request = process.append({ entries, writeConcern, separate: true }, (answer) => {
-      isSplit = answer.outcome === 'split';
-      for (const [at, attempt] of attempts.entries())
-        if (!isSplit && this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, attempts.length), timeoutMs);
-    });
-    if (isSplit) for (const attempt of attempts) this.attemptAlone(attempt, timeoutMs);
-    else if (timeoutMs !== null) this.bound(attempts, { request, timeoutMs });
-  }
-
-  /** Nothing was appended for its event. */
-  private attemptAlone(attempt: Attempt, timeoutMs: number | null): void {
-    this.open.delete(attempt);
-    this.history.recordRefused(attempt.operation);
-    this.attempt(attempt, timeoutMs);
+    const taken = [...attempts];
+    const told = (answer: Answer): void => {
+      for (const [at, attempt] of taken.entries())
+        if (this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, taken.length), timeoutMs);
+    };
+    const request = process.append({ entries, writeConcern, separate: true }, told, (count) => taken.splice(count));
+    if (timeoutMs !== null) this.bound(taken, { request, timeoutMs });
+    const rest = attempts.slice(taken.length).filter((attempt) => this.open.delete(attempt));
+    for (const { operation } of rest) this.history.recordRefused(operation);
+    if (rest.length > 0) this.attemptAll(rest, timeoutMs);
   }
 
   private bound(attempts: readonly Attempt[], { request, timeoutMs }: { request: number; timeoutMs: number }): void {
@@ -315,7 +310,6 @@ export class Clients {
       case 'unreadable':
       case 'too-many-streams':
       case 'no-such-entry':
-      case 'split':
         throw new BrokenInvariant(`${process.node} answers an append with ${answer.outcome}`);
     }
   }

@@ -49,6 +49,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
   private lock = REPLIES;
   private lockedOut = false;
   private readonly told = new Map<number, (answer: Answer, request: number) => void>();
+  /** Of the append that is being dispatched. */
+  private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
   /** Their clients have gone; an answer may still be on its way. */
   private readonly gone = new Set<number>();
@@ -82,9 +84,10 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** A client's request; returns its number at this process, by which the client may give up. */
-  append(ask: Ask, told: (answer: Answer, request: number) => void): number {
+  append(ask: Ask, told: (answer: Answer, request: number) => void, took?: (count: number) => void): number {
     const request = this.world.nextRequest();
     this.told.set(request, told);
+    this.took = took;
     this.dispatch({ type: 'append', request, ...ask, ts: this.world.timestamp, deferFlush: true });
     this.flushSoon();
     return request;
@@ -299,6 +302,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
         });
       case 'answer':
         return this.answer(effect.request, effect.answer);
+      case 'took':
+        return this.took?.(effect.count);
       case 'load':
         return this.load(effect);
       case 'reply':

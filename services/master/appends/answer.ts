@@ -1,20 +1,12 @@
 /**
- * Forms the HTTP or AMQP answer for each outcome of an append: this is its table of statuses. Every
+ * Forms the problem for each failure of an append, over HTTP or AMQP; receipt.ts has the rest. Every
  * problem says in `stored` whether the entry is in the log: `false` (in none, now or later), `true`
  * (in the master's, and on its way), or `"unknown"`. Where it is in the master's, `committed` says
  * whether a majority of the voters holds it: only then no later master can remove it.
  */
-import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind, problemBody } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, type Problem, type ProblemKind } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
-import type { TextAnswer } from '#http/text-answer';
-import {
-  type AppendOutcome,
-  type Failure,
-  isUnmetCondition,
-  type MissingNode,
-  type OutcomeOf,
-  type Refusal,
-} from '#master/core/append';
+import { type Failure, isUnmetCondition, type MissingNode, type OutcomeOf, type Refusal } from '#master/core/append';
 import { UNIT_STREAMS_MAX } from '#protocol/stream';
 import type { MasterPort } from '../ports';
 import { unmetConditionProblem } from './unmet-condition';
@@ -57,45 +49,6 @@ export function refusedAppend(outcome: OutcomeOf<'refused'>): Problem {
   const problem = refusedProblem(outcome);
   if (outcome.stored === undefined) return notStored(problem);
   return { ...problem, members: { ...problem.members, ...MAYBE_STORED_BEFORE } };
-}
-
-/**
- * The answer to an acknowledged append: the entry's bytes with `w` and `acks` before the closing
- * brace, so that the message is not parsed and encoded again.
- */
-export function receiptOf({
-  repeated,
-  seq,
-  entry,
-  w,
-  acks,
-}: Extract<AppendOutcome, { entry: unknown }>): TextAnswer<Buffer> {
-  const ending = Buffer.from(`,"w":${w},"acks":${JSON.stringify(acks)}}`);
-  return {
-    status: repeated ? 200 : 201,
-    headers: ['Location', `/messages/${seq}`, 'Content-Type', 'application/json'],
-    text: Buffer.concat([entry.subarray(0, -1), ending]),
-  };
-}
-
-/** The answer to a repeated append whose entry was trimmed: nothing else is left of it. */
-export function trimmedReceipt({ seq, id, compared }: OutcomeOf<'trimmed'>): TextAnswer {
-  const text = JSON.stringify({ seq, id, trimmed: true, compared });
-  return { status: 200, headers: ['Content-Type', 'application/json'], text };
-}
-
-/** The status and the body for any outcome, where there is no HTTP. */
-export function answerOf(
-  outcome: AppendOutcome,
-  isCommitted: IsCommitted,
-): { readonly status: number; readonly text: string } {
-  if (outcome.outcome === 'acknowledged') {
-    const { status, text } = receiptOf(outcome);
-    return { status, text: text.toString() };
-  }
-  if (outcome.outcome === 'trimmed') return trimmedReceipt(outcome);
-  const problem = problemOfOutcome(outcome, isCommitted);
-  return { status: problem.kind.status, text: problemBody(problem) };
 }
 
 /** Numbers of lines in the body of a bulk append, from 1; undefined for a single append. */

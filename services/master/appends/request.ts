@@ -7,16 +7,17 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import type { RequestFault } from '#http/problem';
-import { parseQuery, type Query } from '#http/query';
 import { unknownNames } from '#http/request-faults';
 import { WAIT_MS_MAX } from '#http/wait-signal';
-import type { AppendRequest } from '#master/core/append';
-import { APPEND_BODY, APPEND_QUERY, type Terms, termFaults } from '#node/append/request-schemas';
+import type { AppendTerms } from '#master/core/append';
+import { APPEND_BODY, type Terms, termFaults } from '#node/append/request-schemas';
 import { FIELD_RULES, fieldFaults, idFault, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 
 /** The header that may give the id of an entry. */
 export const ID_HEADER = 'Idempotency-Key';
+
+const SAME_RULE = 'must be the same wherever it is given';
 
 const ARRAY_HINT = ', not an array; send several messages as application/x-ndjson, one per line';
 
@@ -56,35 +57,49 @@ function isOptional(name: string, { check, entries }: Readonly<Record<string, un
   return OPTIONAL.has(name) || (name === 'message' && (check === true || Array.isArray(entries)));
 }
 
-/**
- * Reads an append from a parsed body, the request's query and its headers; without a `w` of its own it has
- * `defaultWriteConcern`.
- */
-export function parseAppendRequest(
-  body: unknown,
-  query: Query,
-  headerId: ReadHeader,
-  defaultWriteConcern: WriteConcern,
-): { readonly request: AppendRequest } | { readonly faults: readonly RequestFault[] } {
+/** What a request says for its units, outside them. */
+export interface Outside {
+  /** Null: the query is invalid. */
+  readonly query: (Terms & { readonly id?: string | undefined }) | null;
+  readonly headerId?: string | undefined;
+  /** Of those two. */
+  readonly faults: readonly RequestFault[];
+  readonly defaultWriteConcern: WriteConcern;
+}
+
+/** The terms that a unit may have of its own. */
+export type UnitTerms = Required<Pick<AppendTerms, 'writeConcern' | 'timeoutMs' | 'expectedSeq'>>;
+
+export interface Single {
+  readonly entry: NewEntry;
+  readonly terms: UnitTerms;
+}
+
+/** Reads a unit of one entry: a JSON body, an AMQP message, or a line that is an append of its own. */
+export function readSingle(body: unknown, outside: Outside): Single | { readonly faults: readonly RequestFault[] } {
+  const { query, headerId } = outside;
   const inBody = bodyFaults(body);
-  const asked = parseQuery(APPEND_QUERY, query);
-  const faults = [...inBody, ...('faults' in asked ? asked.faults : []), ...headerId.faults];
-  if ('faults' in asked || !inBody.every(isOfEntry)) return { faults };
-  const { w, timeoutMs, expectedSeq } = body as Terms;
-  const entry = body as NewEntry;
-  const { data: inQuery } = asked;
-  const theId = agreed('id', [entry.id ?? undefined, inQuery.id, headerId.id ?? undefined], faults);
-  const writeConcern = agreed('w', [w, inQuery.w], faults);
-  const waitMs = agreed('timeoutMs', [timeoutMs, inQuery.timeoutMs], faults);
-  const expected = agreed('expectedSeq', [expectedSeq, inQuery.expectedSeq], faults);
-  if (faults.length > 0) return { faults };
+  const faults = [...inBody, ...outside.faults];
+  if (query === null || !inBody.every(isOfEntry)) return { faults };
+  const given = body as NewEntry & Terms;
+  const id = given.id ?? query.id ?? headerId ?? null;
+  if ((query.id ?? id) !== id || (headerId ?? id) !== id)
+    faults.push({ path: 'id', message: `${SAME_RULE}: body, query and the header ${ID_HEADER}` });
+  const terms = termsOf(given, outside, faults);
+  return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), terms };
+}
+
+/** Merges the terms of a unit with those of the query. Adds to `faults` where they differ. */
+export function termsOf(own: Terms, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitTerms {
   return {
-    request: Object.assign(newEntryOf(entry, theId ?? null), {
-      writeConcern: writeConcern ?? defaultWriteConcern,
-      timeoutMs: waitMs === undefined ? null : Math.min(waitMs, WAIT_MS_MAX),
-      expectedSeq: expected ?? null,
-    }),
+    writeConcern: agreed('w', own.w, query?.w, faults) ?? defaultWriteConcern,
+    timeoutMs: agreed('timeoutMs', bounded(own.timeoutMs), bounded(query?.timeoutMs), faults) ?? null,
+    expectedSeq: agreed('expectedSeq', own.expectedSeq, query?.expectedSeq, faults) ?? null,
   };
+}
+
+function bounded(timeoutMs: number | undefined): number | undefined {
+  return typeof timeoutMs === 'number' ? Math.min(timeoutMs, WAIT_MS_MAX) : timeoutMs;
 }
 
 /** In the order of the body's schema, with unknown names last. */
@@ -110,14 +125,10 @@ function isOfEntry({ path }: RequestFault): boolean {
   return Object.hasOwn(FIELD_RULES, path);
 }
 
-/** What was given in the body, the query or a header; undefined where it was given in none. */
-function agreed<Value>(path: string, given: readonly (Value | undefined)[], faults: RequestFault[]): Value | undefined {
-  const [first, ...others] = given.filter((value) => value !== undefined);
-  if (others.some((value) => value !== first)) {
-    const where = path === 'id' ? `body, query and the header ${ID_HEADER}` : 'body and query';
-    faults.push({ path, message: `must be the same wherever it is given: ${where}` });
-  }
-  return first;
+function agreed<Value>(path: string, own: Value, inQuery: Value, faults: RequestFault[]): Value {
+  if (own !== undefined && inQuery !== undefined && own !== inQuery)
+    faults.push({ path, message: `${SAME_RULE}: body and query` });
+  return own ?? inQuery;
 }
 
 /** The id that a header gives, null for none, and what is wrong with it. */

@@ -195,20 +195,9 @@ export type OutcomeOf<Name extends Outcome['outcome']> = Extract<Outcome, { read
 /** An outcome that clients get as a problem. */
 export type Failure = Exclude<Outcome, { readonly outcome: 'acknowledged' | 'trimmed' }>;
 
-/** The outcome of a single append. Its receipt has the entry, as JSON in UTF-8. */
-export type AppendOutcome =
-  | (OutcomeOf<'acknowledged'> & { readonly entry: Uint8Array })
-  | Exclude<Outcome, { readonly outcome: 'acknowledged' }>;
-
 /** A client asks later for a stronger write concern of the entry `seq`. */
 export interface ConcernRequest extends Pick<AppendRequest, 'writeConcern' | 'timeoutMs'> {
   readonly seq: number;
-}
-
-/** A client asks for several new entries: all of them are appended, or none. */
-export interface BulkRequest extends AppendTerms {
-  /** At least one; no id twice. */
-  readonly entries: readonly NewEntry[];
 }
 
 /** The first entries of an append, encoded in earlier steps (admission/draft.ts). */
@@ -219,20 +208,22 @@ export interface Encoded {
 }
 
 /**
- * Consecutive lines of a request in which each line is an append of its own. They have one write
- * concern and one timeout, and either all have a client's id or none has.
+ * Consecutive units of a request, with equal terms. A unit is appended whole or not at all, and has one
+ * outcome. Units of one entry share a run so that they cost no object and no event each.
  */
-export interface Section extends BulkRequest {
-  /** Number of the first line in its request, from 0; empty lines do not count. */
+export interface Run extends AppendTerms {
+  /** Number of its first unit in the request, from 0. */
   readonly at: number;
-  /** The entries are one line, and one append. Left out: each is a line. */
-  readonly isUnit?: true;
+  /** At least one. */
+  readonly entries: readonly NewEntry[];
+  /** The entries are one unit, and no id is given twice. False: each entry is a unit. */
+  readonly isBulk: boolean;
 }
 
-/** Learns how the lines of one request end. */
-export interface LineListener {
-  /** The lines `at` … `at + count - 1` have ended so. Called once for each line, in any order. */
+/** Learns how the units of one request end. */
+export interface UnitListener {
+  /** The units `at` … `at + count - 1` have ended so. Called once for each unit, in any order. */
   told(at: number, count: number, outcome: Outcome): void;
-  /** What became of some lines cannot be told. */
+  /** What became of some units cannot be told. */
   failed(error: unknown): void;
 }

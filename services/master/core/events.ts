@@ -41,9 +41,8 @@ export interface Append {
    */
   readonly deferFlush?: boolean;
   /**
-   * Each entry is an append of its own. If all of them can be appended now, this event does what
-   * one event for each, in the same turn, would do. If not, nothing is appended and the answer is
-   * `split`: the driver asks for its pieces, in order. Left out: the entries are one append.
+   * Each entry is an append of its own. The core takes as many as end alike, at least one, and says
+   * `took` if those are not all. Left out: the entries are one append.
    */
   readonly separate?: boolean;
 }
@@ -187,11 +186,6 @@ export type MasterEvent =
 /** The answer to an append, or to a wait for a write concern. */
 export type Answer =
   | Outcome
-  /**
-   * Nothing was appended: the entries of a `separate` append do not all end alike. `lines` have to be
-   * asked for alone, and the runs between them may share an event. Left out: all lines.
-   */
-  | { readonly outcome: 'split'; readonly lines?: readonly number[] }
   /** Nothing was appended: the store cannot tell whether an id is known, its text, or a stream's version. */
   | { readonly outcome: 'unreadable' }
   /** The log has no such entry: the seq is above the head. */
@@ -284,6 +278,8 @@ export type MasterEffect =
   /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has, with this `round`. */
   | { readonly do: 'confirmLock'; readonly round?: number }
   | { readonly do: 'answer'; readonly request: number; readonly answer: Answer }
+  /** A `separate` append stands for its first `count` entries only. In its first step, before any answer. */
+  | { readonly do: 'took'; readonly request: number; readonly count: number }
   /** Read these records of the log for a request; `loaded` reports them. */
   | { readonly do: 'load'; readonly request: number; readonly indexes: readonly number[] }
   | Reply

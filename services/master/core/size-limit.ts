@@ -25,9 +25,13 @@ export class SizeLimit {
   /** Numbers, from 1, of the entries that no message could carry. */
   tooLarge(entries: readonly NewEntry[]): readonly number[] {
     const lines: number[] = [];
-    for (const [at, entry] of entries.entries())
-      if (entryMessageBytes(entry, this.bytesMax, entries.length) > this.bytesMax) lines.push(at + 1);
+    for (const [at, entry] of entries.entries()) if (!this.takes(entry, entries.length)) lines.push(at + 1);
     return lines;
+  }
+
+  /** @param count of the entries in its append */
+  takes(entry: NewEntry, count: number): boolean {
+    return entryMessageBytes(entry, this.bytesMax, count) <= this.bytesMax;
   }
 }
 

@@ -42,9 +42,8 @@ export class AppendMeter {
     this.usual.outcomes.set('acknowledged', 0);
   }
 
-  /** The appends have their answer. A `split` is none: the lines are then asked for one by one. */
+  /** The appends have their answer. */
   ended({ writeConcern, startedAt, count }: MeasuredAppends, answer: Answer): void {
-    if (answer.outcome === 'split') return;
     const { outcomes, durations } = this.concernOf(writeConcern);
     const outcome = nameOf(answer);
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + count);

@@ -37,8 +37,6 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
   }
 
   private noteAnswer(answer: Answer): void {
-    // The lines of a split request are answered one by one.
-    if (answer.outcome === 'split') return;
     const failure =
       answer.outcome === 'acknowledged' ? {} : { outcome: 'problem' in answer ? answer.problem : answer.outcome };
     if (!('acks' in answer)) return this.log.write('replication.answered', null, failure);

@@ -1,6 +1,5 @@
 /** Forms the core's `append` events, and the `flush` that ends their group. */
-import type { NewEntry } from '#protocol/entry';
-import type { AppendTerms } from '../core/append';
+import type { RequestOrder, Run } from '../core/append';
 import type { Append, MasterEvent } from '../core/events';
 
 export interface AppendEventsOptions {
@@ -18,11 +17,8 @@ export class AppendEvents {
 
   constructor(private readonly options: AppendEventsOptions) {}
 
-  appendOf(
-    entries: readonly NewEntry[],
-    { writeConcern, expectedSeq = null, requestId, order, holds, checks }: AppendTerms,
-    separate = false,
-  ): Append {
+  appendOf(run: Run, order: RequestOrder | undefined): Append {
+    const { entries, isBulk, writeConcern, expectedSeq = null, requestId, holds, checks } = run;
     return {
       type: 'append',
       request: this.options.next(),
@@ -34,7 +30,7 @@ export class AppendEvents {
       order,
       holds,
       checks,
-      separate,
+      separate: !isBulk && entries.length > 1,
       deferFlush: true,
     };
   }

@@ -22,8 +22,7 @@ export class TurnQueue {
   private isScheduled = false;
   private isHeld = false;
 
-  /** May work be done now, without a task? The caller then calls `spend`. */
-  get hasRoom(): boolean {
+  private get hasRoom(): boolean {
     return this.tasks.length === 0 && this.spent < TURN_COST_MAX && !this.isHeld;
   }
 
@@ -44,7 +43,7 @@ export class TurnQueue {
     return 0;
   }
 
-  spend(cost: number): void {
+  private spend(cost: number): void {
     this.spent += cost;
     this.schedule();
   }

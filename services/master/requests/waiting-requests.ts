@@ -27,7 +27,8 @@ export interface Wait {
 }
 
 interface WaitingRequest extends MeasuredAppends {
-  readonly tell: (answer: Answer) => void;
+  count: number;
+  readonly tell: (answer: Answer, count: number) => void;
   readonly timer: NodeJS.Timeout | undefined;
 }
 
@@ -39,12 +40,21 @@ export class WaitingRequests {
     private readonly meter: Pick<AppendMeter, 'ended' | 'left'>,
   ) {}
 
-  add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: WaitingRequest['tell']): void {
+  /** @returns the wait, whose `count` follows `shorten` */
+  add(request: number, { writeConcern, timeoutMs, count }: Wait, tell: WaitingRequest['tell']): Pick<Wait, 'count'> {
     const timer =
       timeoutMs === null || timeoutMs > WAIT_MS_MAX
         ? undefined
         : setTimeout(() => this.dispatch({ type: 'giveUp', request, why: 'timeout' }), timeoutMs);
-    this.waiting.set(request, { writeConcern, count, startedAt: performance.now(), tell, timer });
+    const waiting = { writeConcern, count, startedAt: performance.now(), tell, timer };
+    this.waiting.set(request, waiting);
+    return waiting;
+  }
+
+  /** The request stands for its first `count` appends only. */
+  shorten(request: number, count: number): void {
+    const waiting = this.waiting.get(request);
+    if (waiting !== undefined) waiting.count = count;
   }
 
   /** Monotonic time at which a request arrived, in milliseconds; null: it has its answer. */
@@ -63,7 +73,7 @@ export class WaitingRequests {
     clearTimeout(waiting.timer);
     if (waiting.count > 0 && answer === GONE) this.meter.left(waiting);
     else if (waiting.count > 0) this.meter.ended(waiting, answer);
-    waiting.tell(answer);
+    waiting.tell(answer, waiting.count);
   }
 
   /** The client has gone. */

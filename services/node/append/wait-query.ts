@@ -3,10 +3,8 @@
  * replication.
  */
 import { z } from 'zod';
-import type { RequestFault } from '#http/problem';
 import { once, parseQuery, type Query, wholeNumber } from '#http/query';
 import { HOLDS_QUERY } from '#http/reading/query';
-import { WAIT_MS_MAX } from '#http/wait-signal';
 import { parseWriteConcern, type WriteConcern } from '#protocol/write-concern';
 
 export const W_RULE = 'must be a whole number of 1 or more, "majority" or "all"';
@@ -44,20 +42,6 @@ export const appendSchema = waitSchema.extend({
 });
 
 /** The query of a bulk append. */
-export interface BulkQuery {
-  /** Null: not given. */
-  readonly writeConcern: WriteConcern | null;
-  readonly timeoutMs: number | null;
-  readonly expectedSeq: number | null;
-  /** False: each line is an append of its own. */
-  readonly atomic: boolean;
-  /** `atomic=lines`: such an append may have several entries. */
-  readonly takesUnits: boolean;
-  /** `w` and `timeoutMs` as they were given. */
-  readonly query: Query;
-}
-
-/** The query of a bulk append. */
 export const BULK_QUERY = appendSchema.extend({
   atomic: z
     .enum(['true', 'false', 'lines'], { error: 'must be true, false or lines' })
@@ -70,20 +54,10 @@ export const BULK_QUERY = appendSchema.extend({
 const FOR_ONE_APPEND = 'is for one append: with atomic=false give it to the lines that need it';
 
 /** Reads the query of a bulk append. */
-export function parseBulkQuery(query: Query): BulkQuery | { readonly faults: readonly RequestFault[] } {
+export function parseBulkQuery(query: Query): ReturnType<typeof parseQuery<typeof BULK_QUERY>> {
   const read = parseQuery(BULK_QUERY, { ...query, atomic: lowerCase(query.atomic) });
-  if ('faults' in read) return read;
-  const { w, timeoutMs } = query;
-  const { expectedSeq = null } = read.data;
-  const atomic = read.data.atomic === 'true';
-  if (!atomic && expectedSeq !== null) return { faults: [{ path: 'expectedSeq', message: FOR_ONE_APPEND }] };
-  return {
-    ...waitOf(read.data),
-    expectedSeq,
-    atomic,
-    takesUnits: read.data.atomic === 'lines',
-    query: { w, timeoutMs },
-  };
+  if ('faults' in read || read.data.atomic === 'true' || read.data.expectedSeq === undefined) return read;
+  return { faults: [{ path: 'expectedSeq', message: FOR_ONE_APPEND }] };
 }
 
 /** As for every boolean, `True` and `False` count too. */
@@ -93,7 +67,3 @@ function lowerCase(value: unknown): unknown {
 
 /** The query of `GET /messages/:seq/replication`. */
 export const REPLICATION_QUERY = waitSchema.extend(HOLDS_QUERY.shape);
-
-function waitOf({ w, timeoutMs }: z.output<typeof waitSchema>) {
-  return { writeConcern: w ?? null, timeoutMs: timeoutMs === undefined ? null : Math.min(timeoutMs, WAIT_MS_MAX) };
-}

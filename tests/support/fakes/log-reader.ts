@@ -31,7 +31,8 @@ export class FakeLogReader implements LogReader {
   );
   readonly consumers = new ConsumerNames();
   /** Text of every entry. */
-  messageOf = (seq: number): string => `Msg${seq}`;
+  messageOf = (seq: number): string => this.messages.get(seq) ?? `Msg${seq}`;
+  readonly messages = new Map<number, string>();
   /** Ids by seq, where they are not `id-<seq>`. */
   readonly ids = new Map<number, string>();
   readsBegun = 0;

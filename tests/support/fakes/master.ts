@@ -1,15 +1,7 @@
 /** A master that answers appends as a test says. */
 
 import type { WaitingClient } from '#http/wait-signal';
-import type {
-  AppendOutcome,
-  AppendRequest,
-  BulkRequest,
-  ConcernRequest,
-  LineListener,
-  Outcome,
-  Section,
-} from '#master/core/append';
+import type { AppendRequest, ConcernRequest, Outcome, Run, UnitListener } from '#master/core/append';
 import { type ForcePlan, ifApproved } from '#master/core/election/force';
 import type { MemberChange, ReadIndex, Trim, TrimWay, Upgrade } from '#master/core/events';
 import type { Exposure } from '#master/core/members/exposure';
@@ -44,22 +36,21 @@ export class FakeMaster implements MasterPort {
   readonly forced: ('best' | 'new')[] = [];
   memberList: readonly MemberHealth[] = [];
   /** How an append ends; the default appends to the reader's log. */
-  onAppend: (request: AppendRequest, client: WaitingClient) => Promise<AppendOutcome> = async (request) =>
+  onAppend: (request: AppendRequest, client: WaitingClient) => Promise<Outcome> = async (request) =>
     this.acknowledge(request);
 
-  append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome> {
+  appendOne(request: AppendRequest, client: WaitingClient): Promise<Outcome> {
     this.requests.push(request);
     return this.onAppend(request, client);
   }
 
   /** The entry of a request at the next seq, held by the master alone. */
-  acknowledge({ message, id }: AppendRequest, repeated = false): AppendOutcome {
+  acknowledge({ message, id }: AppendRequest, repeated = false): Outcome {
     const seq = this.reader.head + 1;
     this.reader.ids.set(seq, id ?? `id-${seq}`);
     this.reader.moveHead(seq);
-    const entry = { ...this.reader.entry(seq), id: id ?? `id-${seq}`, message };
-    const bytes = Buffer.from(JSON.stringify(entry));
-    return { outcome: 'acknowledged', repeated, first: seq, seq, entry: bytes, w: 1, acks: ['master'] };
+    this.reader.messages.set(seq, message);
+    return { outcome: 'acknowledged', repeated, first: seq, seq, w: 1, acks: ['master'] };
   }
 
   /** How a planned change of master ends. */
@@ -69,7 +60,7 @@ export class FakeMaster implements MasterPort {
     return this.onTransfer(to);
   }
 
-  async appendAll({ entries }: BulkRequest): Promise<Outcome> {
+  async appendAll({ entries }: Run): Promise<Outcome> {
     const first = this.reader.head + 1;
     const last = this.reader.head + entries.length;
     for (const [at, { id }] of entries.entries()) this.reader.ids.set(first + at, id ?? `id-${first + at}`);
@@ -81,13 +72,18 @@ export class FakeMaster implements MasterPort {
     return Promise.resolve();
   }
 
-  /** Each entry ends as the same append alone. */
-  appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void {
-    for (const { at, entries, writeConcern, timeoutMs } of sections)
-      for (const [line, entry] of entries.entries()) {
-        const told = (outcome: AppendOutcome) => lines.told(at + line, 1, outcome);
-        this.append({ ...entry, writeConcern, timeoutMs }, client).then(told, (error) => lines.failed(error));
-      }
+  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
+    const tell = (at: number, ending: Promise<Outcome>) =>
+      void ending.then(
+        (outcome) => listener.told(at, 1, outcome),
+        (error) => listener.failed(error),
+      );
+    for (const run of runs) {
+      const { at, entries, isBulk, ...terms } = run;
+      if (isBulk) tell(at, this.appendAll(run));
+      else
+        for (const [line, entry] of entries.entries()) tell(at + line, this.appendOne({ ...entry, ...terms }, client));
+    }
   }
 
   onAwaitHeld: (request: ConcernRequest) => Outcome = ({ seq }) => ({

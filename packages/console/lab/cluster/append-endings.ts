@@ -40,7 +40,6 @@ export function endingOf(request: AppendRequest, answer: Answer, elapsedMs: numb
     case 'not-upgraded':
     case 'too-many-streams':
     case 'ids-known':
-    case 'split':
     case 'unreadable':
     case 'no-such-entry':
       return refused(`The master answered: ${answer.outcome}.`);

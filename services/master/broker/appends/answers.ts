@@ -6,9 +6,14 @@
  * afterwards leaves nothing unsaid. An answer whose queue is gone, or takes nothing, is dropped: its
  * client has left. A rejected message is kept.
  */
+
 import { AmqpError } from '#amqp/error';
 import { replyToOf } from '#amqp/wire';
 import { PROBLEM_MEDIA_TYPE, type Problem, problemBody } from '#http/problem';
+import { committedAt, problemOfOutcome } from '#master/appends/answer';
+import { isSuccess, receiptOf } from '#master/appends/receipt';
+import type { Outcome } from '#master/core/append';
+import type { MasterPort } from '#master/ports';
 import { HEADERS_BYTES_MAX } from '#protocol/stream';
 import { isFalseUuid, isIdProperty } from '../id-properties';
 import type { QueuePublisher } from '../queue-publisher';
@@ -108,4 +113,10 @@ export function moveTo(
     mandatory: true,
   };
   return publisher.publish(rejectedQueue, content, kept);
+}
+
+export async function answerOf(outcome: Outcome, master: Pick<MasterPort, 'reader' | 'replication'>): Promise<Answer> {
+  if (!isSuccess(outcome)) return problemAnswer(problemOfOutcome(outcome, committedAt(master)));
+  const { status, text } = await receiptOf(outcome, {}, master.reader);
+  return { status, text: text.toString() };
 }

@@ -16,16 +16,16 @@ import { pause } from '#amqp/session';
 import type { Trace } from '#amqp/trace';
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { WaitingClient } from '#http/wait-signal';
-import { answerOf, committedAt, problemOfOutcome } from '#master/appends/answer';
+import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import type { SeqOfId } from '#master/core/admission/idempotency';
-import type { AppendOutcome, AppendRequest } from '#master/core/append';
+import type { AppendRequest, Outcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 import { messagingAttributes } from '#node/tracing/messaging';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Topology } from '#protocol/topology';
 import type { QueuePublisher } from '../queue-publisher';
-import { type Answer, answerTo, moveTo, problemAnswer } from './answers';
+import { type Answer, answerOf, answerTo, moveTo, problemAnswer } from './answers';
 import type { DirectReplies } from './direct-replies';
 import { type Fate, fateOf } from './fate';
 import { type AppendMessage, entryIn, readAppend } from './message';
@@ -159,7 +159,7 @@ export class Intake {
     const isCommitted = committedAt(this.options.master);
     if (fate.is === 'rejected') return this.reject(delivery, problemOfOutcome(fate.why, isCommitted));
     passTurn(delivery);
-    await this.answer(delivery, answerOf(outcome, isCommitted));
+    await this.answer(delivery, await answerOf(outcome, this.options.master));
     if (!isCommitted(fate.seq)) {
       const request = { seq: fate.seq, writeConcern: 'majority', timeoutMs: null } as const;
       const waited = await this.options.master.awaitConcern(request, delivery.handle);
@@ -170,11 +170,15 @@ export class Intake {
   }
 
   /** Retries refusals while the delivery has the turn. Null: the delivery is no longer held. */
-  private async submit(delivery: Delivery, request: AppendRequest): Promise<AppendOutcome | null> {
+  private async submit(delivery: Delivery, request: AppendRequest): Promise<Outcome | null> {
     const { master } = this.options;
+    const { writeConcern, timeoutMs, expectedSeq = null } = request;
+    const run = { at: 0, entries: [request], isBulk: false, writeConcern, timeoutMs, expectedSeq };
     for (let attempt = 1; this.holds(delivery); attempt += 1) {
       if (master.readiness().ready) {
-        const outcome = await master.append(request, this.clientOf(delivery));
+        const outcome = await new Promise<Outcome>((resolve, failed) =>
+          master.append([run], this.clientOf(delivery), { told: (_at, _count, ended) => resolve(ended), failed }),
+        );
         if (outcome.outcome !== 'refused' || outcome.problem === 'lost' || delivery.passTurn === null) return outcome;
       }
       await pause(retryDelayMs(RETRY, attempt, Math.random()), this.ended.signal);

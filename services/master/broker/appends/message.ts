@@ -13,10 +13,11 @@ import { isUtf8 } from 'node:buffer';
 import type { Message } from 'amqplib/callback_api';
 import { replyToOf } from '#amqp/wire';
 import { invalidRequest, type Problem, type RequestFault } from '#http/problem';
-import type { Query } from '#http/query';
+import { parseQuery, type Query } from '#http/query';
 import { messageTooLarge } from '#master/appends/answer';
-import { parseAppendRequest } from '#master/appends/request';
+import { readSingle } from '#master/appends/request';
 import type { AppendRequest } from '#master/core/append';
+import { APPEND_QUERY } from '#node/append/request-schemas';
 import { nearestName } from '#process/nearest';
 import { type EveryField, fieldFaults, type NewEntry } from '#protocol/entry';
 import { ENTRY_HEADERS, fieldsIn, hasPrefix, headerFaults } from './entry-headers';
@@ -54,10 +55,12 @@ export function readAppend(
     faults.push({ path: 'reply_to', message: `must not begin with ${logName}., as the queues of the log do` });
   faults.push(...headerFaults(properties.headers ?? {}));
   const query = textsOf(properties.headers, (name) => !hasPrefix(name) && isMeant(name));
-  const read = parseAppendRequest(fieldsOf({ properties, content }), query, { id: null, faults: [] }, 'majority');
+  const asked = parseQuery(APPEND_QUERY, query);
+  const outside = 'faults' in asked ? { query: null, faults: asked.faults } : { query: asked.data, faults: [] };
+  const read = readSingle(fieldsOf({ properties, content }), { ...outside, defaultWriteConcern: 'majority' });
   if ('faults' in read) faults.push(...read.faults.map(inAmqpWords));
   if (faults.length > 0 || 'faults' in read) return { problem: invalidRequest(faults) };
-  return read;
+  return { request: Object.assign(read.entry, read.terms) };
 }
 
 /** The entry of a message, whatever its size and write concern; null: no master would accept it. */

@@ -21,11 +21,12 @@
  * whose records are being read, for a `load` of no records.
  *
  * Entries that are appends of their own may share an event (`separate`), which costs a fraction of
- * an event for each. They share it only while all of them are new, and so have the same fate: the
- * gates and the write concern do not depend on the entry, and what they await is durable at once.
- * Otherwise the answer is `split`, in the same step, and the driver divides the event.
+ * an event for each. The core takes the longest prefix that is new and meets its conditions. Those
+ * entries end alike: the gates and the write concern do not depend on the entry, and they become durable
+ * together. Without such a prefix it decides the first entry alone. The driver submits the rest again.
  */
 
+import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
@@ -36,7 +37,7 @@ import type { SizeLimit } from '../size-limit';
 import { type Admitted, Conditions, type HeadOf, hasTooManyStreams, type LogEnd } from './conditions';
 import { Draft } from './draft';
 import { historyRefusal } from './history';
-import { type Clash, judge, type KnownIds, mayHaveExpired, type Verdict } from './idempotency';
+import { type Clash, isNew, judge, type KnownIds, mayHaveExpired, type Verdict } from './idempotency';
 import { Producers } from './producers';
 import { sliceEnd } from './slices';
 
@@ -130,8 +131,9 @@ export class Admission {
   }
 
   ask(event: Append | Await, moment: Moment): void {
-    const draft = event.type === 'append' && takesSteps(event) ? new Draft(this.master) : null;
-    this.decide({ event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false, draft }, moment);
+    if (event.type === 'append' && event.separate === true) return this.takePrefix(event, moment);
+    const takesSteps = event.type === 'append' && sliceEnd(event.entries, 0) < event.entries.length;
+    this.decide(readingOf(event, takesSteps ? new Draft(this.master) : null), moment);
   }
 
   loaded({ request, records }: Loaded, moment: Moment): void {
@@ -161,6 +163,36 @@ export class Admission {
     this.readings.clear();
   }
 
+  private takePrefix(run: Append, moment: Moment): void {
+    const { request, entries } = run;
+    const admitted = this.conditions.checkPrefix(entries, this.sharingOf(entries));
+    const count = Math.max(admitted.versions.length, 1);
+    const event = count === entries.length ? run : { ...run, entries: entries.slice(0, count) };
+    if (event !== run) moment.out.push({ do: 'took', request, count });
+    const reading = readingOf(event, null);
+    if (admitted.versions.length === 0) return this.decide(reading, moment);
+    const rejection = this.rejectionOf(event, this.admitOrder(event, reading), moment.now);
+    this.append(event, reading, rejection ?? admitted, moment);
+  }
+
+  /** Tells of each entry in turn whether it can share an outcome with those before it, conditions aside. */
+  private sharingOf(entries: readonly NewEntry[]): (entry: NewEntry, at: number) => boolean {
+    // The store of a master that stops may be closed already.
+    const end = this.master.isStopping ? 0 : sliceEnd(entries, 0);
+    const ids = new Set<string>();
+    return (entry, at) =>
+      at < end &&
+      // A refusal says `stored` by whether there is an id, so all have one, each its own, or none has.
+      (entry.id === null ? ids.size === 0 : ids.add(entry.id).size === at + 1) &&
+      this.master.sizeLimit.takes(entry, entries.length) &&
+      isNew(entry, this.knownIds);
+  }
+
+  /** Whether the append keeps its producer's order. After a reading, later entries may be in the log. */
+  private admitOrder({ order }: Append, { wasKnown }: Reading): boolean {
+    return order === undefined || (!wasKnown && this.producers.admit(order, this.history));
+  }
+
   private decide(reading: Reading, moment: Moment): void {
     const { event } = reading;
     if (event.type === 'append') this.decideAppend(event, reading, moment);
@@ -175,22 +207,17 @@ export class Admission {
   }
 
   private decideAppend(event: Append, reading: Reading, moment: Moment): void {
-    const { request, entries, order } = event;
+    const { request, entries } = event;
     // The store may be closed already.
     if (this.master.isStopping && hasIds(event)) return this.refuseWait(request, moment);
     const drafted = reading.draft === null ? null : this.advance(event, reading.draft, reading.read, moment);
     if (drafted === 'paused') return this.pause(reading, [], moment);
-    // After a reading, later entries of the producer may be in the log.
-    const isInOrder = order === undefined || (!reading.wasKnown && this.producers.admit(order, this.history));
-    // A shared event that its conditions split is spared the lookup of its ids: its pieces get theirs.
-    const shared = event.separate === true ? this.verdictIfNew(event, isInOrder, moment.now) : null;
-    if (shared?.outcome === 'split') return answer(request, shared, moment);
+    const isInOrder = this.admitOrder(event, reading);
     const verdict = drafted ?? judge(entries, this.knownIds, reading.read);
-    if (event.separate === true && verdict.is !== 'new') return answer(request, { outcome: 'split' }, moment);
     if (verdict.is !== 'new') this.recordNotAppended(event, verdict.is === 'unreadable');
     switch (verdict.is) {
       case 'new':
-        return this.append(event, reading, shared ?? this.verdictIfNew(event, isInOrder, moment.now), moment);
+        return this.append(event, reading, this.verdictIfNew(event, isInOrder, moment.now), moment);
       case 'repeat': {
         const { first, last, versions } = verdict;
         if (this.refuseConcern(event, { stored: true }, moment)) return undefined;
@@ -279,7 +306,7 @@ export class Admission {
     const { request } = event;
     if (verdict.outcome !== 'admitted') {
       const { outcome } = verdict;
-      if (outcome !== 'split') this.recordNotAppended(event, outcome === 'refused' || outcome === 'unreadable');
+      this.recordNotAppended(event, outcome === 'refused' || outcome === 'unreadable');
       // An entry that was in this log before, and is not now, may be in another node's log.
       const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
       const saysStored = verdict.outcome === 'refused' || isUnmetCondition(verdict);
@@ -302,7 +329,6 @@ export class Admission {
     const unsatisfiable = master.unsatisfiable(event.writeConcern);
     if (unsatisfiable !== null) return { outcome: 'unsatisfiable', ...unsatisfiable };
     const lines = master.sizeLimit.tooLarge(event.entries);
-    if (lines.length > 0 && event.separate === true) return { outcome: 'split' };
     if (lines.length > 0) return { outcome: 'too-large', lines, bytesMax: master.sizeLimit.bytesMax };
     if (hasTooManyStreams(event)) return { outcome: 'too-many-streams' };
     return (
@@ -354,9 +380,8 @@ export class Admission {
   }
 }
 
-/** A shared event is answered in its first step: if it is too large for that, it is split. */
-function takesSteps({ entries, separate }: Append): boolean {
-  return separate !== true && sliceEnd(entries, 0) < entries.length;
+function readingOf(event: Append | Await, draft: Draft | null): Reading {
+  return { event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false, draft };
 }
 
 function hasIds({ entries }: Append): boolean {

@@ -6,8 +6,7 @@
  * seq. So of several appends that expect the same head or version, one reign appends one at most.
  * The version is written into the record, and followers decide nothing.
  *
- * Each stream is looked up once per append. Separate appends that share an event are all checked,
- * so that the answer `split` can name those that fail and the others can still share events.
+ * Each stream is looked up once per call, and nothing is kept between calls.
  */
 import { hasPosition, isPlainContent, type NewEntry } from '#protocol/entry';
 import type { OutlineView } from '#protocol/log/outline';
@@ -61,25 +60,41 @@ const NEVER_WRITTEN: StreamPlace = { index: 0, version: 0 };
 const WITHOUT_STREAMS: Admitted = { outcome: 'admitted', versions: [] };
 
 export class Conditions {
-  /**
-   * The lookups of the last event that was split, for its pieces. While the durable log is unchanged,
-   * every newer entry is pending, and pending heads are consulted first.
-   */
-  private lastSplit: { readonly tallies: Tallies; readonly head: number; readonly cuts: number } | null = null;
-
   constructor(
     private readonly log: LogEnd,
     private readonly storedHead: HeadOf,
   ) {}
 
-  check({ entries, expectedSeq, separate, checks = NO_CHECKS }: Append): Admitted | Answer {
-    const { outline, lastSeq: head } = this.log;
+  check({ entries, expectedSeq, checks = NO_CHECKS }: Append): Admitted | Answer {
+    const { lastSeq: head } = this.log;
     const isPlain = checks.length === 0 && entries.every(isPlainContent);
-    if (!isPlain && outline.formatAt(outline.lastIndex) === 2)
-      return { outcome: separate === true ? 'split' : 'not-upgraded' };
+    if (!isPlain && !this.isUpgraded) return { outcome: 'not-upgraded' };
     if ((expectedSeq ?? head) !== head) return { outcome: 'wrong-expected-seq', head };
-    if (isPlain) return WITHOUT_STREAMS;
-    return separate === true ? this.checkEach(entries) : this.checkUnit(entries, checks);
+    return isPlain ? WITHOUT_STREAMS : this.checkUnit(entries, checks);
+  }
+
+  /**
+   * Admits separate appends up to the first one that fails `mayShare` or a condition; `check` says why.
+   * `versions` has an item for each admitted entry.
+   */
+  checkPrefix(entries: readonly NewEntry[], mayShare: (entry: NewEntry, at: number) => boolean): Admitted {
+    const { isUpgraded } = this;
+    const { commit } = this.log;
+    const tallies: Tallies = new Map();
+    const versions: (number | undefined)[] = [];
+    for (const entry of entries) {
+      const { stream, expectedVersion, position = 0 } = entry;
+      if (!mayShare(entry, versions.length) || !(isUpgraded || isPlainContent(entry)) || position > commit) break;
+      const tally = stream === undefined ? undefined : this.expect(stream, expectedVersion, 1, tallies);
+      if (tally !== undefined && 'outcome' in tally) break;
+      versions.push(tally && ++tally.version);
+    }
+    return { outcome: 'admitted', versions };
+  }
+
+  private get isUpgraded(): boolean {
+    const { outline } = this.log;
+    return outline.formatAt(outline.lastIndex) !== 2;
   }
 
   private checkUnit(entries: readonly NewEntry[], checks: readonly Check[]): Admitted | Answer {
@@ -112,38 +127,14 @@ export class Conditions {
     return { outcome: 'wrong-expected-version', stream, version, seq: this.log.outline.seqAt(head.index), line };
   }
 
-  /** A line that fails takes no version, so the lines after it are checked without it. */
-  private checkEach(entries: readonly NewEntry[]): Admitted | Answer {
-    const { commit, head, cuts } = this.log;
-    const tallies: Tallies = new Map();
-    const versions = new Array<number | undefined>(entries.length);
-    const lines: number[] = [];
-    for (const [at, { stream, expectedVersion, position = 0 }] of entries.entries()) {
-      if (stream === undefined) continue;
-      const tally = this.tallyOf(stream, tallies);
-      if (tally === 'unreadable' || (expectedVersion ?? tally.version) !== tally.version || position > commit)
-        lines.push(at + 1);
-      else versions[at] = ++tally.version;
-    }
-    if (lines.length === 0) return { outcome: 'admitted', versions };
-    this.lastSplit = { tallies, head, cuts };
-    return { outcome: 'split', lines };
-  }
-
   private tallyOf(stream: string, tallies: Tallies): Tally | 'unreadable' {
     const known = tallies.get(stream);
     if (known !== undefined) return known;
-    const head = this.log.pendingHead(stream) ?? this.headAtSplit(stream) ?? this.storedHead(stream) ?? NEVER_WRITTEN;
+    const head = this.log.pendingHead(stream) ?? this.storedHead(stream) ?? NEVER_WRITTEN;
     if (head === 'unreadable') return head;
     const tally = { head, version: head.version };
     tallies.set(stream, tally);
     return tally;
-  }
-
-  private headAtSplit(stream: string): StreamPlace | undefined {
-    const { lastSplit, log } = this;
-    if (lastSplit !== null && (lastSplit.head !== log.head || lastSplit.cuts !== log.cuts)) this.lastSplit = null;
-    return this.lastSplit?.tallies.get(stream)?.head;
   }
 }
 

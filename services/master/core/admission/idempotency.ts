@@ -137,6 +137,11 @@ export function mayHaveExpired(entries: readonly NewEntry[], knownLines: readonl
   return entries.slice(0, knownLines.at(-1)).some(({ id }, at) => id !== null && !known.has(at + 1));
 }
 
+/** Whether the entry has no id, or one that is certainly neither in the log nor reserved. */
+export function isNew(entry: NewEntry, ids: KnownIds): boolean {
+  return entry.id === null || placeOf(entry.id, entry, ids) === NEW;
+}
+
 function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
   const record = ids.pendingRecord(id);
   if (record !== null) return { at: 'pending', record };

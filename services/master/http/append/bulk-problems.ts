@@ -6,10 +6,14 @@ import { FAULTS_EXPLAINED_MAX } from './lines';
 /** Largest number of faults in the sentence for people. */
 const FAULTS_SAID_MAX = 10;
 
-export function tooLargeLines(
-  parsed: Exclude<BulkBody, BulkLines | { readonly faults: unknown }>,
-  bytesMax: number,
-): Problem {
+/**
+ * @param faults of the append, outside its lines
+ * @param bytesMax of a message
+ */
+export function orProblem(parsed: BulkBody, faults: readonly RequestFault[], bytesMax: number): BulkLines | Problem {
+  if ('faults' in parsed) return badLines([...faults, ...parsed.faults]);
+  if (faults.length > 0) return invalidRequest(faults);
+  if ('entries' in parsed) return parsed;
   if ('tooMany' in parsed) return tooManyLines(parsed.tooMany);
   const { largeLines: lines } = parsed;
   const detail = `${saidLines(lines)}: larger than ${bytesMax} bytes in UTF-8, the message size limit`;
@@ -21,7 +25,7 @@ export function tooManyLines(linesMax: number): Problem {
   return { kind: PROBLEM_KINDS.tooLarge, detail, members: { linesMax } };
 }
 
-export function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
+function badLines(faults: readonly (LineFault | RequestFault)[]): Problem {
   const lines = [...new Set(faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])))];
   const { detail, ...problem } = invalidRequest(faults.slice(0, FAULTS_SAID_MAX));
   const more = faults.length - FAULTS_SAID_MAX;

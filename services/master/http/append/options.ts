@@ -1,9 +1,9 @@
-/** What both kinds of append need: the master, and the limits of a request. */
+/** What the append route needs: the master, and the limits of a request. */
 import type { BodyBounds, BodyBudget } from '#http/body/raw';
 import type { MasterPort } from '#master/ports';
 import type { WriteConcern } from '#protocol/write-concern';
 
-/** The parts of the append routes. Sizes are bytes. */
+/** The parts of the append route. Sizes are bytes. */
 export interface AppendOptions {
   readonly master: MasterPort;
   readonly defaultWriteConcern: WriteConcern;

@@ -1,5 +1,6 @@
 /**
- * Serves `POST /messages`: reads the request, gives it to the master, and sends its outcome.
+ * Serves `POST /messages`: reads the request as a list of units, gives them to the master, and sends
+ * their outcomes.
  *
  * Hundreds of clients may wait for an hour, each with a message of 1 MiB. An async function keeps
  * its variables alive while it waits. So the request is read and given to the master in functions
@@ -9,32 +10,24 @@ import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { createJsonBodyReader, type JsonBodyReader } from '#http/body/json';
-import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
+import type { Sliced } from '#http/body/sliced';
+import { PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { sendRefusal } from '#http/refusal';
-import { answerText } from '#http/text-answer';
 import { HttpClient } from '#http/wait-signal';
-import {
-  committedAt,
-  type IsCommitted,
-  messageTooLarge,
-  problemOfOutcome,
-  receiptOf,
-  trimmedReceipt,
-} from '#master/appends/answer';
-import { normalizeAppend, parseAppendRequest, readIdHeader } from '#master/appends/request';
-import type { AppendOutcome } from '#master/core/append';
-import { type Answered, answered } from '#process/steps';
-import { messageBytesMaxOf } from '#protocol/entry';
 import { StorageError } from '#storage/log-store';
-import { answerBulk, isBulk } from './bulk-route';
-import { readHoldsHeader } from './holds-header';
+import { readLines } from './body-size';
+import { unitsOfJson, unitsOfNdjson } from './framings';
+import { type Head, readHead } from './head';
+import { setHeadToken } from './holds-header';
 import { type AppendOptions, boundsOf } from './options';
-import { readOrderHeader } from './order-header';
+import { AppendResponse } from './response';
+import type { Units } from './units';
 
-type Begun = { readonly outcome: Promise<AppendOutcome> } | { readonly problem: Problem };
+/** A problem refuses the whole request. */
+type Submitted = AppendResponse | Problem;
 
-/** Adds the route to `router`, for single and bulk appends. */
+/** Adds the route to `router`. */
 export function addAppendRoute(router: Router, options: AppendOptions): void {
   const readBody = createJsonBodyReader(boundsOf(options));
   router.post(
@@ -45,42 +38,47 @@ export function addAppendRoute(router: Router, options: AppendOptions): void {
 
 async function answerAppend(ctx: Context, options: AppendOptions, readBody: JsonBodyReader): Promise<void> {
   try {
-    if (isBulk(ctx)) return await answerBulk(ctx, options);
-    const begun = await beginAppend(ctx, options, readBody);
-    if ('problem' in begun) await sendRefusal(ctx, begun.problem);
-    else sendOutcome(ctx, await begun.outcome, committedAt(options.master));
+    const head = readHead(ctx, options);
+    const response = await readAndSubmit(ctx, head, options, readBody);
+    if ('kind' in response) return await sendRefusal(ctx, response);
+    await response.send(ctx);
+    if (head.framing !== 'single' && head.order?.isFailStop === true) setHeadToken(ctx, options.master);
   } catch (cause) {
     throw new ProblemError(isStoreClosed(cause) ? ROLE_ENDED : appendFailed(ctx), { cause });
   }
 }
 
-async function beginAppend(ctx: Context, options: AppendOptions, readBody: JsonBodyReader): Promise<Begun> {
-  const body = await readBody(ctx);
-  if ('problem' in body) return body;
-  const { defaultWriteConcern, master } = options;
-  const parsed = parseAppendRequest(normalizeAppend(body.value), ctx.query, readIdHeader(ctx.req), defaultWriteConcern);
-  const { order, faults: orderFaults } = readOrderHeader(ctx.req);
-  const { holds, faults: holdsFaults } = readHoldsHeader(ctx.req);
-  const faults = orderFaults.concat(holdsFaults);
-  if ('faults' in parsed) return { problem: invalidRequest([...parsed.faults, ...faults]) };
-  if (faults.length > 0) return { problem: invalidRequest(faults) };
-  const messageBytesMax = messageBytesMaxOf(parsed.request, options.messageBytesMax);
-  const messageBytes = Buffer.byteLength(parsed.request.message);
-  if (messageBytes > messageBytesMax) return { problem: messageTooLarge(messageBytes, messageBytesMax) };
-  // Not a spread, which costs microseconds, here more than the parsing.
-  const request = Object.assign(parsed.request, { requestId: requestIdOf(ctx), order, holds });
-  return { outcome: master.append(request, new HttpClient(ctx.res)) };
+async function readAndSubmit(
+  ctx: Context,
+  head: Head,
+  options: AppendOptions,
+  readJson: JsonBodyReader,
+): Promise<Submitted> {
+  if (head.framing === 'single') {
+    const json = await readJson(ctx);
+    return 'problem' in json ? json.problem : submit(ctx, unitsOfJson(json.value, head, options), options);
+  }
+  const body = await readLines(ctx.req, head, options);
+  if ('kind' in body) return body;
+  return options.budget.sliced.run({
+    work: submitParsed(ctx, unitsOfNdjson(body.bytes, head, options), options),
+    bytes: body.bytes.length,
+    overdraftBytes: body.overdraftBytes,
+    key: head.order?.producer,
+    handedOver: () => options.master.submitted(),
+  });
 }
 
-function sendOutcome(ctx: Context, outcome: AppendOutcome, isCommitted: IsCommitted): void {
-  if (outcome.outcome === 'acknowledged') sendAcknowledged(ctx, outcome);
-  else if (outcome.outcome === 'trimmed') answerText(ctx, trimmedReceipt(outcome));
-  else sendProblem(ctx, problemOfOutcome(outcome, isCommitted));
+/** Submits within the last slice, so that the producer's next request cannot overtake. */
+function* submitParsed(ctx: Context, parsing: Sliced<Units | Problem>, options: AppendOptions): Sliced<Submitted> {
+  return submit(ctx, yield* parsing, options);
 }
 
-function sendAcknowledged(ctx: Context, outcome: Extract<AppendOutcome, { outcome: 'acknowledged' }>): void {
-  answerText(ctx, receiptOf(outcome));
-  if (answered.hasSubscribers) answered.publish({ response: ctx.res, seq: outcome.seq } satisfies Answered);
+function submit(ctx: Context, units: Units | Problem, { master }: AppendOptions): Submitted {
+  if ('kind' in units) return units;
+  const response = new AppendResponse(units, master);
+  master.append(units.takeRuns(), new HttpClient(ctx.res), response);
+  return response;
 }
 
 /** A shutdown or a change of role closed the store before the receipt was read. */

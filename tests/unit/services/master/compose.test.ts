@@ -2,10 +2,11 @@ import pino from 'pino';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
-import type { AppendOutcome, AppendRequest } from '#master/core/append';
+import type { AppendRequest, Outcome } from '#master/core/append';
 import { entryOf } from '#protocol/record';
 import { StorageError } from '#storage/log-store';
 import { MemoryLogStore } from '#storage/memory';
+import { appendUnit } from '#tests/support/append-unit';
 
 /** The events of the last broker that a node made. */
 let events: MasterBrokerEvents | null = null;
@@ -49,31 +50,35 @@ beforeEach(async () => {
 });
 afterEach(() => node.stop());
 
-const seqOf = (outcome: AppendOutcome): number => ('seq' in outcome ? outcome.seq : 0);
+const entryAt = async (seq) => entryOf((await node.reader.read({ from: seq, to: seq, maxBytes: 1 }))[0]);
+const seqOf = (outcome: Outcome): number => ('seq' in outcome ? outcome.seq : 0);
 
 test('an append is answered with its entry', async () => {
-  const outcome = await node.append(APPEND, NEVER);
+  const outcome = await appendUnit(node, APPEND, NEVER);
   expect(outcome).toMatchObject({ outcome: 'acknowledged', repeated: false, seq: 1, w: 1, acks: ['master'] });
   if (outcome.outcome === 'acknowledged')
-    expect(entryOf(outcome.entry)).toMatchObject({ seq: 1, id: 'order-1', message: 'text' });
+    expect(await entryAt(outcome.seq)).toMatchObject({ seq: 1, id: 'order-1', message: 'text' });
 });
 
 test('the same id and message again is the same append', async () => {
-  await node.append(APPEND, NEVER);
-  expect(await node.append(APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true, seq: 1 });
+  await appendUnit(node, APPEND, NEVER);
+  expect(await appendUnit(node, APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true, seq: 1 });
   expect(node.reader.position().head).toBe(1);
 });
 
 test('the same id twice in one turn of the event loop takes one seq', async () => {
-  const outcomes = await Promise.all([node.append(APPEND, NEVER), node.append(APPEND, NEVER)]);
+  const outcomes = await Promise.all([appendUnit(node, APPEND, NEVER), appendUnit(node, APPEND, NEVER)]);
   expect(outcomes.map(seqOf)).toEqual([1, 1]);
   expect(node.reader.position().head).toBe(1);
 });
 
 test('an id that is taken by another message is a conflict, in the same turn and later', async () => {
-  const both = await Promise.all([node.append(APPEND, NEVER), node.append({ ...APPEND, message: 'other' }, NEVER)]);
+  const both = await Promise.all([
+    appendUnit(node, APPEND, NEVER),
+    appendUnit(node, { ...APPEND, message: 'other' }, NEVER),
+  ]);
   expect(both.map(({ outcome }) => outcome)).toEqual(['acknowledged', 'id-conflict']);
-  expect(await node.append({ ...APPEND, message: 'other' }, NEVER)).toEqual({
+  expect(await appendUnit(node, { ...APPEND, message: 'other' }, NEVER)).toEqual({
     outcome: 'id-conflict',
     lines: [1],
     seq: 1,
@@ -82,16 +87,16 @@ test('an id that is taken by another message is a conflict, in the same turn and
 });
 
 test('a client that names no id gets one, and it means the same append when it comes back', async () => {
-  const first = await node.append({ ...APPEND, id: null }, NEVER);
-  const id = first.outcome === 'acknowledged' ? entryOf(first.entry).id : '';
-  expect(await node.append({ ...APPEND, id }, NEVER)).toMatchObject({ repeated: true, seq: 1 });
+  const first = await appendUnit(node, { ...APPEND, id: null }, NEVER);
+  const id = first.outcome === 'acknowledged' ? (await entryAt(first.seq)).id : '';
+  expect(await appendUnit(node, { ...APPEND, id }, NEVER)).toMatchObject({ repeated: true, seq: 1 });
   const next = id.replace(/-1$/, '-2');
-  expect(await node.append({ ...APPEND, id: next }, NEVER)).toMatchObject({ outcome: 'id-reserved' });
+  expect(await appendUnit(node, { ...APPEND, id: next }, NEVER)).toMatchObject({ outcome: 'id-reserved' });
 });
 
 test('a known append whose time is up at once is answered all the same', async () => {
-  await node.append(APPEND, NEVER);
-  const again = await node.append({ ...APPEND, timeoutMs: 0 }, NEVER);
+  await appendUnit(node, APPEND, NEVER);
+  const again = await appendUnit(node, { ...APPEND, timeoutMs: 0 }, NEVER);
   expect(again).toMatchObject({ outcome: 'acknowledged', repeated: true, seq: 1 });
 });
 
@@ -102,24 +107,24 @@ describe('a bulk append', () => {
   test('again is the same append', async () => {
     const told = { outcome: 'acknowledged', first: 1, seq: 3, w: 1, acks: ['master'] };
     const entries = lines('a', 'b', 'c');
-    expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: false });
-    expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: true });
+    expect(await appendUnit(node, { ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: false });
+    expect(await appendUnit(node, { ...BULK, entries }, NEVER)).toEqual({ ...told, repeated: true });
     expect(node.reader.position().head).toBe(3);
   });
 
   test('of which a part is known, or is in conflict, appends nothing', async () => {
-    await node.appendAll({ ...BULK, entries: lines('a', 'b') }, NEVER);
-    const part = await node.appendAll({ ...BULK, entries: lines('x', 'b') }, NEVER);
+    await appendUnit(node, { ...BULK, entries: lines('a', 'b') }, NEVER);
+    const part = await appendUnit(node, { ...BULK, entries: lines('x', 'b') }, NEVER);
     expect(part).toEqual({ outcome: 'ids-known', lines: [2] });
     const entries = [...lines('x', 'b'), { id: 'a', message: 'other' }];
-    expect(await node.appendAll({ ...BULK, entries }, NEVER)).toEqual({ outcome: 'id-conflict', lines: [3], seq: 1 });
+    expect(await appendUnit(node, { ...BULK, entries }, NEVER)).toEqual({ outcome: 'id-conflict', lines: [3], seq: 1 });
     expect(node.reader.position().head).toBe(2);
   });
 
   test('with an id that the master will give is in conflict', async () => {
-    const first = await node.append({ ...APPEND, id: null }, NEVER);
-    const id = first.outcome === 'acknowledged' ? entryOf(first.entry).id.replace(/-1$/, '-2') : '';
-    const told = await node.appendAll({ ...BULK, entries: lines('x', id) }, NEVER);
+    const first = await appendUnit(node, { ...APPEND, id: null }, NEVER);
+    const id = first.outcome === 'acknowledged' ? (await entryAt(first.seq)).id.replace(/-1$/, '-2') : '';
+    const told = await appendUnit(node, { ...BULK, entries: lines('x', id) }, NEVER);
     expect(told).toEqual({ outcome: 'id-reserved', lines: [2] });
   });
 });
@@ -128,7 +133,7 @@ describe('an entry that is there', () => {
   const HOLD = { seq: 1, writeConcern: 1, timeoutMs: null } as const;
 
   test('is waited for', async () => {
-    await node.append(APPEND, NEVER);
+    await appendUnit(node, APPEND, NEVER);
     expect(await node.awaitConcern(HOLD, NEVER)).toEqual({
       outcome: 'acknowledged',
       repeated: true,
@@ -171,17 +176,17 @@ test.each(['look-up', 'record'] as const)('a damaged %s costs the request, and i
   });
   other.start('http://localhost:8000');
   while (!other.readiness().ready) await new Promise(setImmediate);
-  await other.append(APPEND, NEVER);
+  await appendUnit(other, APPEND, NEVER);
   store.isDamaged = true;
-  await expect(other.append(APPEND, NEVER)).rejects.toBe(damaged);
+  await expect(appendUnit(other, APPEND, NEVER)).rejects.toBe(damaged);
   expect([failures, restarts]).toEqual([[], [damaged]]);
   store.isDamaged = false;
-  expect(await other.append(APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true });
+  expect(await appendUnit(other, APPEND, NEVER)).toMatchObject({ outcome: 'acknowledged', repeated: true });
   await other.stop();
 });
 
 test('more nodes than there are cannot be waited for', async () => {
-  const outcome = await node.append({ ...APPEND, writeConcern: 2 }, NEVER);
+  const outcome = await appendUnit(node, { ...APPEND, writeConcern: 2 }, NEVER);
   expect(outcome).toEqual({ outcome: 'unsatisfiable', w: 2, nodes: 1 });
   expect(node.reader.position().head).toBe(0);
 });
@@ -210,7 +215,7 @@ test('a group that finds the store closed when the node stops is no failure', as
   store.isHeld = true;
   const answers = [];
   for (const id of ['first', 'second']) {
-    answers.push(stopped.append({ ...APPEND, id }, NEVER));
+    answers.push(appendUnit(stopped, { ...APPEND, id }, NEVER));
     await new Promise(setImmediate);
     await new Promise(setImmediate);
   }
@@ -231,9 +236,9 @@ test('a node of an older release is shown until it was upgraded', () => {
 });
 
 test('what happened to appends, batches and elections is counted', async () => {
-  await node.append(APPEND, NEVER);
-  await node.append(APPEND, NEVER);
-  await node.append({ ...APPEND, message: 'other' }, NEVER);
+  await appendUnit(node, APPEND, NEVER);
+  await appendUnit(node, APPEND, NEVER);
+  await appendUnit(node, { ...APPEND, message: 'other' }, NEVER);
   const readings = await node.readings();
   expect(readings.rlog_appends_total).toEqual([
     { labels: { w: 'all', outcome: 'acknowledged' }, value: 0 },
@@ -248,8 +253,8 @@ test('what happened to appends, batches and elections is counted', async () => {
 });
 
 test('an append whose client leaves is counted as that, and once', async () => {
-  const left = node.append({ ...APPEND, id: 'order-2' }, { hasLeft: true, onLeave: () => undefined });
-  await Promise.all([left, node.append(APPEND, NEVER)]);
+  const left = appendUnit(node, { ...APPEND, id: 'order-2' }, { hasLeft: true, onLeave: () => undefined });
+  await Promise.all([left, appendUnit(node, APPEND, NEVER)]);
   expect((await node.readings()).rlog_appends_total.slice(1)).toEqual([
     { labels: { w: '1', outcome: 'client-left' }, value: 1 },
     { labels: { w: '1', outcome: 'acknowledged' }, value: 1 },

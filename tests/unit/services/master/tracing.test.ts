@@ -8,6 +8,7 @@ import type { MasterTracing } from '#master/tracing';
 import { requestsIn } from '#node/tracing/headers';
 import { entryRecord } from '#protocol/record';
 import { MemoryLogStore } from '#storage/memory';
+import { appendUnit } from '#tests/support/append-unit';
 import { RecordingTracer } from '#tests/support/fakes/tracer';
 
 /** What the last node that was made traces with; null: nothing. */
@@ -96,7 +97,7 @@ describe('with an SDK', () => {
   });
 
   test('an append is a span of the trace of its caller, and so are its store and its publish', async () => {
-    await node.append(APPEND, CALLER);
+    await appendUnit(node, APPEND, CALLER);
     tracing?.observe({ type: 'flush' }, [{ do: 'publish', publish: { id: 9, records: [FIRST] }, header: HEADER }]);
     tracing?.observe({ type: 'confirmed', publish: 9 }, []);
     const [append] = tracer.named('append');
@@ -109,20 +110,20 @@ describe('with an SDK', () => {
   });
 
   test('the batch names the request and its span', async () => {
-    await node.append(APPEND, CALLER);
+    await appendUnit(node, APPEND, CALLER);
     const span = { ...tracer.named('append')[0]?.spanContext(), isRemote: true };
     expect(requestsIn(tracing?.headersOf([FIRST]))).toEqual([{ epoch: 1, first: 1, last: 1, requestId: 'mine', span }]);
   });
 
   test('the batch names a request that took several steps', async () => {
     const entries = Array.from({ length: 2_000 }, () => ({ id: null, message: '' }));
-    await node.appendAll({ ...APPEND, entries }, CALLER);
+    await appendUnit(node, { ...APPEND, entries }, CALLER);
     const last = { ...FIRST, seq: 2_000 };
     expect(requestsIn(tracing?.headersOf([FIRST, last]))).toMatchObject([{ first: 1, last: 2_000, requestId: 'mine' }]);
   });
 
   test('appends that come together share a store, which is linked to each of them', async () => {
-    await Promise.all([node.append(APPEND, CALLER), node.append(APPEND, CALLER)]);
+    await Promise.all([appendUnit(node, APPEND, CALLER), appendUnit(node, APPEND, CALLER)]);
     const linked = tracer.named('append').map((span) => span.spanContext().spanId);
     expect(linked).toHaveLength(2);
     expect(tracer.named('store')).toMatchObject([{ parent: undefined, linked }]);
@@ -130,21 +131,21 @@ describe('with an SDK', () => {
 
   test('a refused append is an error without a seq', async () => {
     node.release();
-    await node.append(APPEND, CALLER);
+    await appendUnit(node, APPEND, CALLER);
     const [append] = tracer.named('append');
     expect(append).toMatchObject({ status: { code: SpanStatusCode.ERROR }, isEnded: true });
     expect(append?.attributes).toEqual({ 'rlog.outcome': 'refused' });
   });
 
   test('nothing is logged of it at level info', async () => {
-    await node.append(APPEND, CALLER);
+    await appendUnit(node, APPEND, CALLER);
     expect(lines.filter(({ event }) => event === 'entries.stored')).toEqual([]);
   });
 });
 
 test('without an SDK, at level debug, the request is logged and goes on with its caller’s trace', async () => {
   await reign('debug');
-  await node.append(APPEND, CALLER);
+  await appendUnit(node, APPEND, CALLER);
   const facts = { requestId: 'mine', epoch: 1, first: 1, seq: 1, traceId: TRACE };
   expect(lines.filter(({ event }) => event === 'entries.stored')).toEqual([expect.objectContaining(facts)]);
   const [request] = requestsIn(tracing?.headersOf([FIRST]));
@@ -161,5 +162,5 @@ test('without an SDK, at level info, nothing is traced at all', async () => {
       throw new Error('the headers are not looked at');
     },
   };
-  expect(await node.append(APPEND, caller)).toMatchObject({ outcome: 'acknowledged' });
+  expect(await appendUnit(node, APPEND, caller)).toMatchObject({ outcome: 'acknowledged' });
 });

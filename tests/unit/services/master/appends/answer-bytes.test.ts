@@ -1,12 +1,13 @@
 /** Pins the bytes that clients get for each answer of the core, through every way of asking. */
 import pino from 'pino';
-import { answerOf, committedAt } from '#master/appends/answer';
+import { answerOf } from '#master/broker/appends/answers';
 import { fateOf } from '#master/broker/appends/fate';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
 import type { Answer } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import { MemoryLogStore } from '#storage/memory';
+import { appendUnit } from '#tests/support/append-unit';
 import { eventually } from '#tests/support/eventually';
 import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
@@ -58,8 +59,8 @@ const WAYS = {
   separate: () => http('POST', '/messages?atomic=false', BODY),
   concern: () => http('GET', '/messages/2/replication?w=1'),
   amqp: async (): Promise<string> => {
-    const outcome = await node.append({ message: 'b', id: 'b', writeConcern: 1, timeoutMs: null }, STAYING);
-    const { status, text } = answerOf(outcome, committedAt(node));
+    const outcome = await appendUnit(node, { message: 'b', id: 'b', writeConcern: 1, timeoutMs: null }, STAYING);
+    const { status, text } = await answerOf(outcome, node);
     return `${status} ${fateOf(outcome).is}\n${text}`;
   },
 };

@@ -33,7 +33,6 @@ test('outcomes are counted by their names, lines that end together at once', () 
 
 test('lines that are asked for again one by one are not counted twice', () => {
   const meter = new AppendMeter('all');
-  meter.ended(appends('all', 3), { outcome: 'split' });
   expect(totalsOf(meter)).toEqual(['all acknowledged 0']);
 });
 

@@ -9,12 +9,13 @@ import pino from 'pino';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
-import type { LineListener } from '#master/core/append';
+import type { UnitListener } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import { entryOf } from '#protocol/record';
 import type { EntriesMessage } from '#protocol/wire/messages';
 import { StorageError } from '#storage/log-store';
 import { MemoryLogStore } from '#storage/memory';
+import { appendUnit } from '#tests/support/append-unit';
 import { eventually } from '#tests/support/eventually';
 import type { Answer, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
@@ -100,9 +101,9 @@ async function start(env: Readonly<Record<string, string>> = {}): Promise<void> 
   const limits = { defaultWriteConcern: 1, messageBytesMax: MESSAGE_BYTES_MAX, bodyBytesMax: 2 ** 24 } as const;
   const port: MasterPort = {
     ...node,
-    appendEach: (sections, client, lines) => {
+    append: (sections, client, lines) => {
       for (const { entries } of sections) asked.push(new WeakRef(entries));
-      node.appendEach(sections, client, lines);
+      node.append(sections, client, lines);
     },
   };
   service = await serveMaster(port, limits);
@@ -393,7 +394,7 @@ describe('a line of a request with atomic=false', () => {
       return { at, entries, writeConcern, timeoutMs: 60_000 };
     };
     const lines = { told: (...what: unknown[]) => told.push(what), failed: (error: unknown) => told.push(error) };
-    node.appendEach([section(0, 1), section(2, 2), section(4, 3)], client, lines);
+    node.append([section(0, 1), section(2, 2), section(4, 3)], client, lines);
     await eventually('the first two are acknowledged', () => expect(told).toHaveLength(1));
     (leave as unknown as () => void)();
     expect((told as unknown[][]).map(([at, count]) => [at, count])).toEqual([
@@ -518,7 +519,7 @@ describe('appends to streams', () => {
     expect(await single(to('c', 0, { position: 1 }))).toMatchObject({ version: 1, position: 1 });
   });
 
-  it('a separate line that fails takes no version and causes no second lookup', async () => {
+  it('a separate line that fails takes no version, and the others still share a write', async () => {
     await start();
     const answers = linesOf(await post([to('a', 0), to('b', 0), to('a', 0), to('c', 5), to('a', 1), to('c', 0)]));
     expect(answers.map(({ status, version }) => `${status} ${version}`)).toEqual([
@@ -530,7 +531,7 @@ describe('appends to streams', () => {
       '201 1',
     ]);
     expect(answers.filter((answer) => 'part' in answer)).toEqual([]);
-    expect([store.lookups, store.groups]).toEqual([['a', 'b', 'c'], [4]]);
+    expect(store.groups).toEqual([4]);
     expect(await single(to('a', 2))).toMatchObject({ seq: 5, version: 3 });
   });
 
@@ -561,6 +562,13 @@ describe('appends to streams', () => {
     store.unreadable = new StorageError('the store is closed', { code: 'closed', fatal: false });
     expect(await single(to('a', 0))).toMatchObject({ status: 503 });
     expect(await messages()).toHaveLength(1);
+  });
+
+  it('lines that conflict cost a bounded number of lookups each', async () => {
+    await start();
+    const answers = linesOf(await post(Array.from({ length: 1_000 }, (_, at) => to(`s${at}`, at % 2))));
+    expect(answers.map(({ status }) => status)).toEqual(answers.map((_, at) => (at % 2 === 0 ? 201 : 409)));
+    expect(store.lookups.length).toBeLessThanOrEqual(2_000);
   });
 
   it('resent separate lines are repeats, although their versions are taken', async () => {
@@ -623,11 +631,11 @@ describe('a large request', () => {
     const sections = [0, 1, 2, 3, 4].map((at) => ({ at, entries: entriesOf(1_024, at * 1_024), ...TERMS, ...more }));
     return new Promise((resolve, failed) => {
       const outcomes = new Map<number, string>();
-      const told: LineListener['told'] = (at, _, outcome) => {
+      const told: UnitListener['told'] = (at, _, outcome) => {
         outcomes.set(at, 'problem' in outcome ? outcome.problem : outcome.outcome);
         if (outcomes.size === 5) resolve(sections.map((each) => outcomes.get(each.at) ?? ''));
       };
-      node.appendEach(sections, CLIENT, { told, failed });
+      node.append(sections, CLIENT, { told, failed });
     });
   }
 
@@ -653,8 +661,8 @@ describe('a large request', () => {
 
   it('that is atomic keeps its place, its request id and its single write', async () => {
     await start();
-    const all = node.appendAll({ entries: entriesOf(5_000), ...TERMS, requestId: 'large' }, CLIENT);
-    const next = node.append({ id: null, message: '', ...TERMS }, CLIENT);
+    const all = appendUnit(node, { entries: entriesOf(5_000), ...TERMS, requestId: 'large' }, CLIENT);
+    const next = appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT);
     expect([await all, await next]).toMatchObject([{ first: 1, seq: 5_000 }, { seq: 5_001 }]);
     expect(store.groups).toEqual([5_000, 1]);
     expect(node.history(5_000)?.requestId).toBe('large');
@@ -663,7 +671,7 @@ describe('a large request', () => {
   it('with atomic=false lets other appends pass', async () => {
     await start();
     const lines = appendSections();
-    expect(await node.append({ id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 4_097 });
+    expect(await appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 4_097 });
     await lines;
   });
 
@@ -671,7 +679,7 @@ describe('a large request', () => {
     await start();
     const lines = appendSections({ order: ORDER });
     const order = { ...ORDER, request: 2, after: 1 };
-    expect(await node.append({ id: null, message: '', ...TERMS, order }, CLIENT)).toMatchObject({ seq: 5_121 });
+    expect(await appendUnit(node, { id: null, message: '', ...TERMS, order }, CLIENT)).toMatchObject({ seq: 5_121 });
     await lines;
   });
 
@@ -695,7 +703,7 @@ describe('a large request', () => {
         return null;
       };
       const message = 'x'.repeat(2 ** 20);
-      return Promise.all(entriesOf(6).map(({ id }) => node.append({ id, message, ...TERMS }, CLIENT)));
+      return Promise.all(entriesOf(6).map(({ id }) => appendUnit(node, { id, message, ...TERMS }, CLIENT)));
     });
     expect(outcomes).toMatchObject([1, 2, 3, 4, 5, 6].map((seq) => ({ seq })));
     expect(mostInOneTurn(turns)).toBe(2);

@@ -1,10 +1,10 @@
 import { fateOf } from '#master/broker/appends/fate';
-import type { AppendOutcome } from '#master/core/append';
+import type { Outcome } from '#master/core/append';
 
 const WAITED = { seq: 7, id: 'a', w: 3, acks: ['master'] } as const;
 const REFUSED = { detail: '', retryAfterS: 2, quorum: { required: 2, alive: 1 }, missing: [] } as const;
 
-test.each<[string, AppendOutcome, object]>([
+test.each<[string, Outcome, object]>([
   [
     'w nodes hold it',
     { outcome: 'acknowledged', repeated: false, seq: 7, entry: new Uint8Array(), w: 1, acks: [] },

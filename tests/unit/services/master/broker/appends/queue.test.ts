@@ -77,9 +77,12 @@ beforeEach(async () => {
   const options = { topology, logName: 'rlog', queueType: 'classic', messageBytesMax: 1_000 } as const;
   traces = [];
   intercept = jest.fn();
-  const append: MasterNode['append'] = async (request, client) => {
+  const append: MasterNode['append'] = (runs, client, listener) => {
     traces.push(client.traceHeaders);
-    return (await intercept(client)) ?? node.append(request, client);
+    new Promise((resolve) => resolve(intercept(client))).then(
+      (outcome) => (outcome ? listener.told(0, 1, outcome) : node.append(runs, client, listener)),
+      listener.failed,
+    );
   };
   const position = () => ({ ...node.reader.position(), epoch: isReplaced ? 2 : 1 });
   const reader = Object.create(node.reader, { position: { value: position } });

@@ -283,7 +283,7 @@ describe('an append', () => {
     desk.stored('b', 'text b');
     desk.commit = 1;
     const at = (position: number) => [{ id: null, stream: 'consumer', expectedVersion: 0, position, message: '{}' }];
-    const refusal = separate ? { outcome: 'split', lines: [1] } : { outcome: 'position-ahead', commit: 1 };
+    const refusal = { outcome: 'position-ahead', commit: 1 };
     expect(desk.answerTo(desk.append(at(2), 1, false, separate))).toEqual(refusal);
     desk.append(at(1), 1, false, separate);
     expect(desk.lastSeq).toBe(3);
@@ -350,21 +350,37 @@ describe('appends that share an event', () => {
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'acknowledged', repeated: false, first: 1, seq: 2, w: 2 });
   });
 
-  test('are asked for one by one, in the same step, when an id is known, pending, reserved or cannot be looked up', () => {
+  /** The effects of the event's step, without those of the store. */
+  function effectsOf(entries) {
+    const out = [];
+    const event = { type: 'append', request: 99, entries, ts: TS, writeConcern: 1, deferFlush: true, separate: true };
+    desk.admission.ask(event, { now: 0, reign: desk.reign, out });
+    return out;
+  }
+  const D = { id: 'd', message: 'text d' };
+
+  test.each([
+    ['a stored id', A],
+    ['a pending id', B],
+    ['an id of the same event', C],
+    ['a reserved id', { id: generatedId(REIGN, 9), message: 'x' }],
+    ['no id', { id: null, message: 'x' }],
+    ['a size that the broker refuses', { id: 'x', message: 'x'.repeat(20_000) }],
+    ['a wrong version', { id: 'x', message: 'x', stream: 's', expectedVersion: 1 }],
+  ])('are taken up to an entry with %s', (_, odd) => {
+    desk.sizeLimit.bytesMax = 20_000;
     desk.stored('a', 'text a');
     desk.append([B]);
-    const reserved = { id: generatedId(REIGN, 9), message: 'x' };
-    const requests = [share([C, A]), share([B, C]), share([C, reserved]), share([A, B])];
-    desk.isDamaged = true;
-    requests.push(share([C, { id: 'd', message: 'text d' }]));
-    for (const request of requests) expect(desk.answerTo(request)).toEqual({ outcome: 'split' });
-    expect([desk.lastSeq, desk.loads]).toEqual([2, []]);
+    expect(effectsOf([C, D, odd, { id: 'e', message: 'text e' }])).toEqual([{ do: 'took', request: 99, count: 2 }]);
+    expect(desk.lastSeq).toBe(4);
   });
 
-  test('are asked for one by one when the broker takes one of them in no message', () => {
-    desk.sizeLimit.bytesMax = 20_000;
-    const large = { id: null, message: 'x'.repeat(20_000) };
-    expect(desk.answerTo(share([large, { id: null, message: 'x' }]))).toEqual({ outcome: 'split' });
+  test('leave the rest undecided when the first one is answered alone', () => {
+    desk.isDamaged = true;
+    expect(effectsOf([C, D])).toEqual([
+      { do: 'took', request: 99, count: 1 },
+      { do: 'answer', request: 99, answer: { outcome: 'unreadable' } },
+    ]);
     expect(desk.lastSeq).toBe(0);
   });
 

@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { ServerResponse } from 'node:http';
-import type { AppendOutcome, Refusal } from '#master/core/append';
+import type { Outcome, Refusal } from '#master/core/append';
 import { type Answered, answered } from '#process/steps';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { type HttpService, LogLines } from '#tests/support/http/http-service';
@@ -22,7 +22,7 @@ describe('the answer to an append', () => {
   });
   afterEach(() => service.stop());
 
-  const answerTo = (outcome: AppendOutcome) => {
+  const answerTo = (outcome: Outcome) => {
     master.onAppend = async () => outcome;
     return service.send('POST', '/messages', { message: 'hi' });
   };

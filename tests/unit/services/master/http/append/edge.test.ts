@@ -4,7 +4,7 @@
  */
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import type { AppendOutcome } from '#master/core/append';
+import type { Outcome } from '#master/core/append';
 import { createMasterApp } from '#master/http/app';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { eventually } from '#tests/support/eventually';
@@ -162,7 +162,7 @@ describe('an append', () => {
 });
 
 describe('an append that waits', () => {
-  const LOST: AppendOutcome = {
+  const LOST: Outcome = {
     outcome: 'unresolved',
     problem: 'shutting-down',
     seq: 1,
@@ -173,8 +173,8 @@ describe('an append that waits', () => {
   };
 
   /** Releases the append that waits as an outcome. */
-  async function waiting(bytes = append()): Promise<{ socket: Socket; release: (outcome: AppendOutcome) => void }> {
-    let release: (outcome: AppendOutcome) => void = () => undefined;
+  async function waiting(bytes = append()): Promise<{ socket: Socket; release: (outcome: Outcome) => void }> {
+    let release: (outcome: Outcome) => void = () => undefined;
     const arrived = new Promise<void>((resolve) => {
       master.onAppend = () => {
         resolve();

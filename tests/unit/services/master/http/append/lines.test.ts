@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { parseBulkBody } from '#master/http/append/bulk-request';
-import { parseSeparateBody } from '#master/http/append/separate-request';
+import { unitsOfNdjson } from '#master/http/append/framings';
 import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
@@ -8,15 +8,17 @@ import { runSlices } from '#tests/support/slices';
 
 const DEFAULTS = {
   query: {},
-  writeConcern: null,
-  timeoutMs: null,
+  framing: 'separate',
+  faults: [],
+  headerFaults: [],
+  bodyBytesMax: 2 ** 24,
   defaultWriteConcern: 1,
   messageBytesMax: 1_000,
   requestId: 'r',
 };
-const separately = (body: string) => runSlices(parseSeparateBody(Buffer.from(body), DEFAULTS)).result;
+const separately = (body: string) => runSlices(unitsOfNdjson(Buffer.from(body), DEFAULTS, DEFAULTS)).result;
 const inBulk = (body: string) => runSlices(parseBulkBody(Buffer.from(body), 1_000));
-const entriesIn = (body: string) => separately(body)?.sections.flatMap(({ entries }) => entries);
+const entriesIn = (body: string) => (separately(body).takeRuns?.() ?? []).flatMap(({ entries }) => entries);
 
 test('both modes find every message and every bad line, however the file was saved', () => {
   const line = fc.oneof(
@@ -24,7 +26,7 @@ test('both modes find every message and every bad line, however the file was sav
       .tuple(fc.string({ unit: 'binary' }), fc.boolean())
       .map(([message, isBare]) => ({ kind: 'good', message, text: JSON.stringify(isBare ? message : { message }) })),
     fc.constantFrom('', ' \t', '\u00a0').map((text) => ({ kind: 'blank', message: '', text })),
-    fc.constantFrom('{', 'null', '"a",', '\0', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
+    fc.constantFrom('{', 'null', '"a",', 'text\0', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
   );
   fc.assert(
     fc.property(fc.array(line), fc.constantFrom('\n', '\r\n'), fc.constantFrom('', '\ufeff'), (lines, end, mark) => {
@@ -32,7 +34,7 @@ test('both modes find every message and every bad line, however the file was sav
       const numbers = (wanted: string) => lines.flatMap(({ kind }, at) => (kind === wanted ? [at + 1] : []));
       const entries = lines.filter(({ kind }) => kind === 'good').map(({ message }) => ({ message, id: null }));
       expect(entriesIn(body)).toEqual(entries);
-      expect(separately(body)?.problems.size).toBe(numbers('bad').length);
+      expect(separately(body).problems?.size ?? 0).toBe(numbers('bad').length);
       const bulk = inBulk(body).result;
       const reported = 'faults' in bulk ? bulk.faults.flatMap((fault) => ('line' in fault ? [fault.line] : [])) : [];
       expect([...new Set(reported)]).toEqual(numbers('bad'));
@@ -64,7 +66,7 @@ describe('a large body', () => {
     ['blank lines', '\u00a0\n'.repeat(200_000), 3],
   ])('of %s is parsed in slices', (_, body, slices) => {
     expect(inBulk(body).slices).toBe(slices);
-    expect(runSlices(parseSeparateBody(Buffer.from(body), DEFAULTS)).slices).toBe(slices);
+    expect(runSlices(unitsOfNdjson(Buffer.from(body), DEFAULTS, DEFAULTS)).slices).toBe(slices);
   });
 
   test('keeps its messages and line numbers across slices', () => {

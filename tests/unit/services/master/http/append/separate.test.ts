@@ -3,7 +3,7 @@
 import type { Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import type { WaitingClient } from '#http/wait-signal';
-import type { LineListener, Section } from '#master/core/append';
+import type { Run, UnitListener } from '#master/core/append';
 import { createMasterApp } from '#master/http/app';
 import { BULK_LINES_MAX } from '#master/http/append/bulk-request';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -16,23 +16,30 @@ const NDJSON = { 'Content-Type': 'application/x-ndjson' };
 
 /** A master whose lines end when the test says so. */
 class LineMaster extends FakeMaster {
-  sections: readonly Section[] = [];
-  lines: LineListener | null = null;
+  runs: readonly Run[] = [];
+  lines: UnitListener | null = null;
   client: WaitingClient | null = null;
   /** Acknowledge every line at once. */
   isReady = true;
 
-  override appendEach(sections: readonly Section[], client: WaitingClient, lines: LineListener): void {
-    this.sections = sections;
+  override append(runs: readonly Run[], client: WaitingClient, lines: UnitListener): void {
+    this.runs = runs;
     this.lines = lines;
     this.client = client;
-    if (this.isReady) for (const section of sections) this.acknowledgeAll(section);
+    if (this.isReady) for (const run of runs) this.acknowledgeAll(run);
   }
 
-  acknowledgeAll({ at, entries }: Pick<Section, 'at' | 'entries'>): void {
+  acknowledgeAll({ at, entries }: Pick<Run, 'at' | 'entries'>): void {
     const seq = this.reader.head + entries.length;
     this.reader.moveHead(seq);
-    this.lines?.told(at, entries.length, { outcome: 'acknowledged', repeated: false, seq, w: 1, acks: ['master'] });
+    this.lines?.told(at, entries.length, {
+      outcome: 'acknowledged',
+      repeated: false,
+      first: seq - entries.length + 1,
+      seq,
+      w: 1,
+      acks: ['master'],
+    });
   }
 }
 
@@ -57,7 +64,7 @@ const statusesOf = ({ text }: Answer) =>
     .slice(0, -1)
     .map((line) => (JSON.parse(line) as { status: number }).status);
 
-const shapes = () => master.sections.map(({ at, entries }) => [at, entries.length]);
+const shapes = () => master.runs.map(({ at, entries }) => [at, entries.length]);
 
 describe('a request with atomic=false', () => {
   it.each([
@@ -109,7 +116,7 @@ describe('a request with atomic=false', () => {
   it('may be compressed, begin with a byte order mark, have empty lines, and end without a line feed', async () => {
     const body = gzipSync('\ufeff"a"\r\n\n  \n{"message":"b"}');
     expect(statusesOf(await post(body, '?atomic=false', { 'Content-Encoding': 'gzip' }))).toEqual([201, 201]);
-    expect(master.sections[0]?.entries.map(({ message }) => message)).toEqual(['a', 'b']);
+    expect(master.runs[0]?.entries.map(({ message }) => message)).toEqual(['a', 'b']);
   });
 
   it('in which a line is not UTF-8 has the other lines appended', async () => {
@@ -117,10 +124,10 @@ describe('a request with atomic=false', () => {
     const answer = await post(body);
     expect(statusesOf(answer)).toEqual([201, 400, 201]);
     expect(answer.text).toContain('"detail":"the line is not UTF-8"');
-    expect(master.sections.flatMap(({ entries }) => entries.map(({ message }) => message))).toEqual(['ä', 'ö']);
+    expect(master.runs.flatMap(({ entries }) => entries.map(({ message }) => message))).toEqual(['ä', 'ö']);
   });
 
-  it('gives the master as few sections as its lines allow', async () => {
+  it('gives the master as few runs as its lines allow', async () => {
     const lines = ['"a"', '{"message":"b","w":"all"}', '{"message":"c","w":2}', '{"message":"d","w":2,"timeoutMs":5}'];
     const withIds = ['{"message":"e","id":"e"}', '{"message":"f","id":"f"}', '{"message":"f","id":"f"}'];
     await post([...lines, 'x', '"y"', ...withIds].join('\n'));
@@ -128,21 +135,17 @@ describe('a request with atomic=false', () => {
       [0, 2],
       [2, 1],
       [3, 1],
-      [5, 1],
-      [6, 2],
-      [8, 1],
+      [5, 4],
     ]);
-    expect(master.sections.map(({ writeConcern, timeoutMs }) => [writeConcern, timeoutMs])).toEqual([
+    expect(master.runs.map(({ writeConcern, timeoutMs }) => [writeConcern, timeoutMs])).toEqual([
       ['all', null],
       [2, null],
       [2, 5],
       ['all', null],
-      ['all', null],
-      ['all', null],
     ]);
   });
 
-  it('gives a line that expects a head a section of its own', async () => {
+  it('gives a line that expects a head a run of its own', async () => {
     await post('"a"\n{"message":"b","expectedSeq":1}\n{"message":"c","expectedSeq":2}\n"d"\n"e"');
     expect(shapes()).toEqual([
       [0, 1],
@@ -150,10 +153,10 @@ describe('a request with atomic=false', () => {
       [2, 1],
       [3, 2],
     ]);
-    expect(master.sections.map(({ expectedSeq }) => expectedSeq)).toEqual([null, 1, 2, null]);
+    expect(master.runs.map(({ expectedSeq }) => expectedSeq)).toEqual([null, 1, 2, null]);
   });
 
-  it('bounds a section by its lines and by the length of its messages', async () => {
+  it('bounds a run by its lines and by the length of its messages', async () => {
     await post('""\n'.repeat(1_500));
     expect(shapes()).toEqual([
       [0, 1_024],
@@ -188,7 +191,7 @@ describe('a request with atomic=false', () => {
         [3, 1],
       ]),
     );
-    const [a, b, c, d] = master.sections as [Section, Section, Section, Section];
+    const [a, b, c, d] = master.runs as [Run, Run, Run, Run];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(texts.join('')).toContain('"seq":1'));
     texts.splice(0);
@@ -206,7 +209,7 @@ describe('a request with atomic=false', () => {
   });
 
   it('keeps no answers for a client that does not read, and cuts it off', async () => {
-    // More than the kernel buffers of one connection take, in sections of one line.
+    // More than the kernel buffers of one connection take, in runs of one line.
     const text = 'x'.repeat(2 ** 21);
     master.reader.messageOf = () => text;
     const socket = await open('{"message":"","w":1}\n{"message":"","w":2}\n'.repeat(20));
@@ -235,8 +238,8 @@ describe('a request with atomic=false', () => {
         if (text.endsWith('\r\n0\r\n\r\n')) resolve(undefined);
       });
     });
-    await eventually('it was given', () => expect(master.sections).toHaveLength(2));
-    const [a, b] = master.sections as [Section, Section];
+    await eventually('it was given', () => expect(master.runs).toHaveLength(2));
+    const [a, b] = master.runs as [Run, Run];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(text).toContain('"seq":1'));
     // The line has ended, and its receipt is read only afterwards.
@@ -252,8 +255,8 @@ describe('a request with atomic=false', () => {
     const socket = await open('{"message":"a","w":1}\n{"message":"b","w":2}');
     const texts: string[] = [];
     socket.on('data', (data: Buffer) => texts.push(data.toString()));
-    await eventually('it was given', () => expect(master.sections).toHaveLength(2));
-    const [a, b] = master.sections as [Section, Section];
+    await eventually('it was given', () => expect(master.runs).toHaveLength(2));
+    const [a, b] = master.runs as [Run, Run];
     master.acknowledgeAll(a);
     await eventually('the first is there', () => expect(texts.join('')).toContain('"seq":1'));
     master.reader.lostFrom = 2;

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { WaitingClient } from '#http/wait-signal';
-import type { AppendOutcome, AppendRequest } from '#master/core/append';
+import type { AppendRequest, Outcome } from '#master/core/append';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { type HttpService, readToEnd } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
@@ -14,9 +14,9 @@ const MEBIBYTE = 2 ** 20;
 class WaitingMaster extends FakeMaster {
   readonly changes = new EventEmitter();
   readonly clients: WaitingClient[] = [];
-  private readonly release: ((outcome: AppendOutcome) => void)[] = [];
+  private readonly release: ((outcome: Outcome) => void)[] = [];
 
-  override append(request: AppendRequest, client: WaitingClient): Promise<AppendOutcome> {
+  override appendOne(request: AppendRequest, client: WaitingClient): Promise<Outcome> {
     if (request.writeConcern !== 3) return Promise.resolve(this.acknowledge(request));
     this.clients.push(client);
     return new Promise((resolve) => {
@@ -29,12 +29,13 @@ class WaitingMaster extends FakeMaster {
     while (this.release.length < count) await once(this.changes, 'waiting');
   }
 
-  releaseAll(outcome: AppendOutcome): void {
+  releaseAll(outcome: Outcome): void {
+    this.reader.moveHead(Math.max(this.reader.head, 1));
     for (const release of this.release.splice(0)) release(outcome);
   }
 }
 
-const stopped: AppendOutcome = {
+const stopped: Outcome = {
   outcome: 'unresolved',
   problem: 'shutting-down',
   seq: 1,
@@ -43,11 +44,11 @@ const stopped: AppendOutcome = {
   acks: ['master'],
   stored: 'unknown',
 };
-const held: AppendOutcome = {
+const held: Outcome = {
   outcome: 'acknowledged',
   repeated: false,
   seq: 1,
-  entry: Buffer.from(JSON.stringify(new FakeMaster().reader.entry(1))),
+  first: 1,
   w: 3,
   acks: ['master', 'secondary-1', 'secondary-2'],
 };

@@ -1,5 +1,7 @@
 /**
- * Decides whether the body of an import (`Rlog-Import: true`) is too large.
+ * Decides how large an NDJSON body may be. MAX_BODY_BYTES has two exemptions, so a body is read with room
+ * for them and judged once it is parsed: the line of one position entry in a bulk append, and the growth of
+ * an import (`Rlog-Import: true`).
  *
  * An exported append is larger than the request that stored it: every line is an object with an id, each
  * stream has a condition, and a message from AMQP gains escapes. So MAX_BODY_BYTES limits the *content* of an
@@ -7,12 +9,14 @@
  * not change it, so an imported log can be exported and imported again.
  */
 import type { IncomingMessage } from 'node:http';
-import type { BodyBounds } from '#http/body/raw';
+import { readRawBody, tooLarge } from '#http/body/raw';
 import type { Sliced } from '#http/body/sliced';
+import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { sliceEnd } from '#master/core/admission/slices';
 import { contentOf, hasPosition, type NewEntry, parseGeneratedId } from '#protocol/entry';
 import { HEADERS_BYTES_MAX, POSITION_BYTES_MAX } from '#protocol/stream';
-import { BULK_LINES_MAX } from './bulk-request';
+import { BULK_LINES_MAX, type BulkBody } from './bulk-request';
+import type { Head } from './head';
 import { type AppendOptions, boundsOf } from './options';
 
 /** A line gains up to 54 bytes. The rest covers a position entry, and the conditions of 1,000 streams. */
@@ -24,18 +28,32 @@ const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 /** A line that is only a string does without this. */
 const OBJECT_BYTES = '{"message":}'.length;
 
-export function isImport({ headers }: IncomingMessage): boolean {
-  return /^true$/i.test(String(headers['rlog-import']));
+type Body = { readonly bytes: Buffer; readonly overdraftBytes: number };
+
+/** Reads the body, with room for its exemption. */
+export async function readLines(request: IncomingMessage, head: Head, options: AppendOptions): Promise<Body | Problem> {
+  const { bodyBytesMax } = options;
+  const { 'content-encoding': encoding, 'content-length': length } = request.headers;
+  const fits = encoding === undefined && Number(length) <= bodyBytesMax;
+  const forPosition = head.framing === 'bulk' && !fits ? POSITION_BYTES_MAX : 0;
+  const overdraftBytes = head.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
+  const bytesMax = bodyBytesMax + overdraftBytes;
+  const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
+  if (!('problem' in body)) return { bytes: body.bytes, overdraftBytes };
+  return body.problem.kind === PROBLEM_KINDS.tooLarge && !head.isImport ? tooLarge(bodyBytesMax) : body.problem;
 }
 
-/** Bounds with room for the largest export of an accepted append. */
-export function importBoundsOf(options: AppendOptions): BodyBounds {
-  const { bodyBytesMax, messageBytesMax } = options;
-  const bytesMax = Math.max(
+/** Bytes of a bulk append that count against MAX_BODY_BYTES. */
+export function countedBytes(body: Buffer, parsed: BulkBody): number {
+  return body.length - ('entries' in parsed ? Math.min(parsed.positionBytes ?? 0, POSITION_BYTES_MAX) : 0);
+}
+
+/** The largest export of an accepted append. */
+function importBytesMax({ bodyBytesMax, messageBytesMax }: AppendOptions): number {
+  return Math.max(
     bodyBytesMax + LINE_GROWTH_BYTES * BULK_LINES_MAX,
     ESCAPED_BYTES_MAX * messageBytesMax + FIELDS_BYTES_MAX,
   );
-  return { ...boundsOf(options), bytesMax, overdraftBytes: bytesMax - bodyBytesMax };
 }
 
 /** Whether an atomic append has more content than `bytesMax`. One entry is limited by its fields alone. */

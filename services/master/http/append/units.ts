@@ -1,0 +1,99 @@
+/**
+ * Collects the units of a request, whatever its framing, and numbers them from 0. Valid ones go into runs
+ * for the master; the others have their problem already.
+ */
+import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import { MAYBE_STORED_BEFORE } from '#http/refusal';
+import { messageTooLarge } from '#master/appends/answer';
+import type { Single, UnitTerms } from '#master/appends/request';
+import type { Run } from '#master/core/append';
+import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry';
+import { type BulkLines, isLarger } from './bulk-request';
+import type { Head } from './head';
+
+/** Bounds of a run: what one outcome answers, and what one gate lets in, stay small. */
+const RUN_ENTRIES_MAX = 1_024;
+const RUN_LENGTH_MAX = 256 * 1024;
+
+const AFTER_BAD_LINE: Problem = {
+  kind: PROBLEM_KINDS.outOfOrder,
+  detail: 'an earlier line of this fail-stop request is invalid',
+  members: MAYBE_STORED_BEFORE,
+};
+
+export class Units {
+  count = 0;
+  readonly problems = new Map<number, Problem>();
+  /** The client's id of each single entry that has one. */
+  readonly ids: string[] = [];
+  /** Of each bulk append: the line of each entry, from 1. */
+  readonly lines = new Map<number, readonly number[]>();
+  private readonly runs: Run[] = [];
+  /** The last run, while it takes further entries. `length` is in UTF-16 units. */
+  private open: { readonly terms: UnitTerms; readonly entries: NewEntry[]; length: number } | null = null;
+
+  constructor(
+    readonly head: Head,
+    private readonly messageBytesMax: number,
+  ) {}
+
+  addSingle({ entry, terms }: Single): void {
+    if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
+    const bytesMax = messageBytesMaxOf(entry, this.messageBytesMax);
+    if (isLarger(entry.message, bytesMax))
+      return this.refuse(messageTooLarge(Buffer.byteLength(entry.message), bytesMax));
+    const length = contentLength(entry);
+    let { open } = this;
+    if (
+      open === null ||
+      !canShare(terms, open.terms) ||
+      open.entries.length === RUN_ENTRIES_MAX ||
+      open.length + length > RUN_LENGTH_MAX
+    ) {
+      open = { terms, entries: [], length: 0 };
+      this.open = open;
+      this.addRun(open, terms, false);
+    }
+    open.entries.push(entry);
+    open.length += length;
+    if (entry.id !== null) this.ids[this.count] = entry.id;
+    this.count += 1;
+  }
+
+  addBulk(bulk: BulkLines, terms: UnitTerms): void {
+    if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
+    this.open = null;
+    this.addRun(bulk, terms, true);
+    this.lines.set(this.count++, bulk.lines);
+  }
+
+  refuse(problem: Problem): void {
+    this.open = null;
+    this.problems.set(this.count++, problem);
+  }
+
+  /** Hands the runs over. Afterwards no message is kept here. */
+  takeRuns(): readonly Run[] {
+    const runs = this.runs.splice(0);
+    this.open = null;
+    if (this.head.order === undefined || this.problems.size === 0) return runs;
+    const order = { ...this.head.order, hasInvalidLine: true } as const;
+    return runs.map((run) => ({ ...run, order }));
+  }
+
+  private get isStopped(): boolean {
+    return this.head.order?.isFailStop === true && this.problems.size > 0;
+  }
+
+  private addRun({ entries, checks }: Pick<Run, 'entries' | 'checks'>, terms: UnitTerms, isBulk: boolean): void {
+    const { writeConcern, timeoutMs, expectedSeq } = terms;
+    const { requestId, order, holds } = this.head;
+    const at = this.count;
+    this.runs.push({ at, entries, isBulk, checks, writeConcern, timeoutMs, expectedSeq, requestId, order, holds });
+  }
+}
+
+function canShare(one: UnitTerms, other: UnitTerms): boolean {
+  const isUnconditional = one.expectedSeq === null && other.expectedSeq === null;
+  return isUnconditional && one.writeConcern === other.writeConcern && one.timeoutMs === other.timeoutMs;
+}

@@ -1,0 +1,151 @@
+/**
+ * Submits the units of one request to the core, in order: an event for each run, and another for the rest
+ * of a run of which the core took a prefix. A large request is divided among turns of the event loop.
+ * Nothing that waits keeps a message, because a client may wait for an hour.
+ */
+import type { WaitingClient } from '#http/wait-signal';
+import type { NewEntry } from '#protocol/entry';
+import type { Outcome, Refused, RequestOrder, Run, UnitListener } from '../core/append';
+import type { Answer } from '../core/events';
+import type { MasterTracing } from '../tracing';
+import type { AppendEvents, AppendEventsOptions } from './append-events';
+import type { StoreLookups } from './store-lookups';
+import { costOf, TURN_COST_MAX, type TurnQueue } from './turn-queue';
+import { GONE, type Wait, type WaitingRequests } from './waiting-requests';
+
+export interface SubmissionParts extends Pick<AppendEventsOptions, 'next' | 'dispatch'> {
+  readonly events: AppendEvents;
+  readonly waiting: WaitingRequests;
+  readonly queue: TurnQueue;
+  readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
+  /** Null: nobody traces the appends. */
+  readonly tracing: Pick<MasterTracing, 'begin'> | null;
+}
+
+/** An event for each unit at most doubles the cost of a request. Up to this cost it is never divided. */
+const UNDIVIDED_COST_MAX = TURN_COST_MAX / 2;
+
+export class Submission {
+  /** Of all runs. */
+  readonly cost: number;
+  /** The runs that the core has not been given. The next one is last. */
+  private readonly left: Run[];
+  /** The numbers of its events so far. */
+  private readonly requests: number[] = [];
+  /** The request has `Rlog-Order`: its successor must not overtake its rest. */
+  private readonly isOrdered: boolean;
+  /**
+   * A divided request has an order, its own or a private one. So the core appends no unit after one that
+   * it has refused, or lost with a failed write, in an earlier turn. Null: the request takes one turn.
+   */
+  private order: RequestOrder | null = null;
+  private firstRefusal: Refused | null = null;
+
+  /** @param runs at least one */
+  constructor(
+    private readonly parts: SubmissionParts,
+    runs: readonly Run[],
+    private readonly client: WaitingClient,
+    private readonly listener: UnitListener,
+  ) {
+    const first = runs[0] as Run;
+    this.left = runs.toReversed();
+    this.cost = runs.reduce((sum, { entries }) => sum + costOf(entries), 0);
+    this.isOrdered = first.order !== undefined;
+    if (this.cost > UNDIVIDED_COST_MAX && (runs.length > 1 || unitsIn(first) > 1))
+      this.order = first.order ?? privateOrder(parts.next());
+  }
+
+  start(): void {
+    const { queue } = this.parts;
+    // Behind a wait for the disk, the blocks of all requests are read side by side.
+    const fetching = queue.isWaiting ? this.prefetch() : null;
+    queue.run(() => this.takeTurn(fetching));
+  }
+
+  private takeTurn(fetching: Promise<void> | null = null): number {
+    return this.parts.queue.after(fetching ?? this.prefetch(), () => this.submitTurn());
+  }
+
+  /** Fetches the index blocks that the next turn needs. */
+  private prefetch(): Promise<void> | null {
+    const { left, parts } = this;
+    const next = left.at(-1) as Run;
+    if (left.length === 1) return parts.lookups.prefetch(next.entries, next.checks);
+    let [start, cost] = [left.length, 0];
+    while (start > 0 && cost < TURN_COST_MAX) cost += costOf((left[--start] as Run).entries);
+    const runs = left.slice(start).reverse();
+    const checks = runs.flatMap((run) => run.checks ?? []);
+    return parts.lookups.prefetch(([] as NewEntry[]).concat(...runs.map(({ entries }) => entries)), checks);
+  }
+
+  /** Submits the runs of one turn, and queues the rest. Returns their cost. */
+  private submitTurn(): number {
+    const { left, order, client } = this;
+    const { events, queue } = this.parts;
+    let spent = 0;
+    while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as Run);
+    events.flushSoon();
+    client.onLeave(() => this.leave());
+    if (client.hasLeft) this.leave();
+    if (order === null || left.length === 0) return spent;
+    this.order = { ...order, isContinued: true };
+    if (this.isOrdered) queue.pushFirst(() => this.takeTurn());
+    else queue.push(() => this.takeTurn());
+    return spent;
+  }
+
+  /** Returns the cost of the units that the core took. */
+  private submit(run: Run): number {
+    const { client } = this;
+    const { events, waiting, tracing, dispatch } = this.parts;
+    const { at, entries } = run;
+    if (client.turn?.isLost() === true) {
+      this.listener.told(at, unitsIn(run), GONE);
+      return 0;
+    }
+    const event = events.appendOf(run, this.order ?? run.order);
+    const wait = this.wait(event.request, run, unitsIn(run));
+    this.requests.push(event.request);
+    tracing?.begin(event.request, client);
+    dispatch(event);
+    if (client.turn !== undefined && waiting.has(event.request)) client.turn.pass();
+    const { count } = wait;
+    if (count === unitsIn(run)) return costOf(entries);
+    this.left.push({ ...run, at: at + count, entries: entries.slice(count) });
+    return costOf(entries.slice(0, count)) + 1;
+  }
+
+  /** A method of its own, so that the closure cannot reach the entries. */
+  private wait(request: number, { at, writeConcern, timeoutMs }: Run, count: number): Pick<Wait, 'count'> {
+    const terms = { writeConcern, timeoutMs, count };
+    return this.parts.waiting.add(request, terms, (answer, taken) => this.tell(at, taken, answer));
+  }
+
+  private tell(at: number, count: number, answer: Answer): void {
+    const { listener } = this;
+    if (answer.outcome === 'unreadable') return listener.failed(this.parts.lookups.failure);
+    if (answer.outcome !== 'refused' || this.isOrdered) return listener.told(at, count, answer as Outcome);
+    // A unit that the private order refuses gets the refusal that caused it.
+    this.firstRefusal ??= answer;
+    const { problem, detail, retryAfterS } = answer.problem === 'out-of-order' ? this.firstRefusal : answer;
+    listener.told(at, count, { ...answer, problem, detail, retryAfterS });
+  }
+
+  private leave(): number {
+    const { waiting, queue } = this.parts;
+    const some = this.requests.splice(-TURN_COST_MAX);
+    for (const request of some) if (waiting.has(request)) waiting.leave(request);
+    if (this.requests.length > 0) queue.push(() => this.leave());
+    return some.length;
+  }
+}
+
+function unitsIn({ isBulk, entries }: Run): number {
+  return isBulk ? 1 : entries.length;
+}
+
+/** No client's producer has a name with "#". */
+function privateOrder(request: number): RequestOrder {
+  return { producer: `#${request}`, request: 1, after: 0, isFailStop: false, follows: null };
+}
