@@ -188,8 +188,8 @@ export class Leading {
     const former = membership.members;
     reign.appendConfiguration(list, step.out);
     membership.followConfiguration();
-    reign.recount();
-    reign.release(step.out);
+    reign.clients.recount();
+    reign.clients.release(step.out);
     // Without the lock there is no session to declare on; the next one declares all queues.
     if (!this.state.broker.hasLock) return;
     for (const node of membership.members) if (!former.includes(node)) step.out.push({ do: 'ensureMember', node });

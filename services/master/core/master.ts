@@ -119,8 +119,8 @@ export class MasterMachine {
         return this.state.log.flush(step.out);
       case 'giveUp':
         if (this.admission.giveUp(event)) return undefined;
-        if (event.why === 'gone') return this.state.reigning?.forget(event.request);
-        return this.state.reigning?.timeOut(event.request, step.out);
+        if (event.why === 'gone') return this.state.reigning?.clients.forget(event.request);
+        return this.state.reigning?.clients.timeOut(event.request, step.out);
       case 'stored':
         return this.stored(event, step);
       case 'storeFailed':
@@ -230,12 +230,12 @@ export class MasterMachine {
     this.state.pendingIds.clear();
     this.state.membership.followConfiguration();
     if (this.state.claiming !== null) this.elections.abandonCandidacy(step);
-    this.state.reigning?.recount();
+    this.state.reigning?.clients.recount();
     const why = `could not be stored: ${event.what}.`;
     this.state.reigning?.trims.refuse('storage', `The trim ${why}`, step.out, ({ index }) => index > durableIndex);
     if (this.view.outline.formatIndex === null)
       this.state.reigning?.upgrades.refuse('storage', `The upgrade ${why}`, step.out);
-    for (const { request } of this.state.reigning?.dropAfter(durableIndex) ?? []) {
+    for (const { request } of this.state.reigning?.clients.dropAfter(durableIndex) ?? []) {
       const answer = refused('storage', `The entry could not be stored: ${event.what}.`, this.view.situation(step.now));
       step.out.push({ do: 'answer', request, answer });
     }

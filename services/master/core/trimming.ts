@@ -67,7 +67,7 @@ export class Trimming {
     log.recordCommitSaved(promised.commit, out);
     if (log.trimPoint.recordSaved(promised)) out.push({ do: 'visible' });
     if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(out);
-    if (log.firstSeq > firstSeq) reigning?.giveUpBelow(log.firstSeq, out);
+    if (log.firstSeq > firstSeq) reigning?.clients.giveUpBelow(log.firstSeq, out);
   }
 
   /** Lets the store drop what was trimmed, if that is due. */

@@ -262,7 +262,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** Requests that wait for their write concern. */
   get waiting(): number {
-    return this.state.reigning?.waiters.size ?? 0;
+    return this.state.reigning?.clients.size ?? 0;
   }
 
   /** Bytes of entries that are not yet durable or not yet confirmed by the broker. */

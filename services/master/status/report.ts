@@ -103,7 +103,7 @@ export class MasterReporter {
 
   private waiting(): readonly ReportedWait[] {
     const { view, arrivedAt } = this.parts;
-    return (view.reign?.waitingClients(WAITS_REPORTED_MAX) ?? []).flatMap(({ request, ...wait }) => {
+    return (view.reign?.clients.longestWaiting(WAITS_REPORTED_MAX) ?? []).flatMap(({ request, ...wait }) => {
       const arrived = arrivedAt(request);
       return arrived === null ? [] : [{ ...wait, sinceMs: this.clock.timeOf(arrived) }];
     });

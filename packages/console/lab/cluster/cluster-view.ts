@@ -81,7 +81,7 @@ function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): Cl
 }
 
 function waitingAt({ machine: { view }, disk }: MasterProcess): ClusterView['waiting'] {
-  return (view.reign?.waitingClients(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
+  return (view.reign?.clients.longestWaiting(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
     const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
     return { seq, id, w, acks, sinceMs: record === undefined ? 0 : takenAt(record) };
   });

@@ -61,13 +61,17 @@ export interface Admitting extends LogEnd {
 
 /** The part of a reign that requests need. */
 interface TakesRequests {
-  /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
-  encode(event: Append, versions: Admitted['versions'], slice: { start: number; end: number }): readonly LogRecord[];
+  readonly entries: {
+    /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+    encode(event: Append, versions: Admitted['versions'], slice: { start: number; end: number }): readonly LogRecord[];
+  };
   /** Gives the entries their seqs and appends them. `encoded`: the results of `encode`, in order. */
   append(event: Append, out: MasterEffect[], admitted: Admitted, encoded?: Encoded): void;
-  /** @returns false when the log has no such entry */
-  await(wait: EntryWait, out: MasterEffect[]): boolean;
-  timeOut(request: number, out: MasterEffect[]): void;
+  readonly clients: {
+    /** @returns false when the log has no such entry */
+    await(wait: EntryWait, out: MasterEffect[]): boolean;
+    timeOut(request: number, out: MasterEffect[]): void;
+  };
 }
 
 /** The client of `request` waits for the entries with the seqs `first` to `seq`. */
@@ -261,7 +265,7 @@ export class Admission {
     }
     if (moment.reign === null || records.length === entries.length) return { is: 'new' };
     const slice = { start: records.length, end: sliceEnd(entries, records.length) };
-    draft.add(moment.reign.encode(event, draft.versions, slice), entries);
+    draft.add(moment.reign.entries.encode(event, draft.versions, slice), entries);
     return 'paused';
   }
 
@@ -315,7 +319,7 @@ export class Admission {
     // The driver promises no `flush` for the step in which a reading ends.
     const isResumed = wasKnown || draft !== null;
     reign?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict, draft ?? undefined);
-    if (isExpired) reign?.timeOut(request, out);
+    if (isExpired) reign?.clients.timeOut(request, out);
   }
 
   /** What becomes of the append if all of its ids are new. */
@@ -349,9 +353,9 @@ export class Admission {
   ): void {
     const { request, writeConcern } = event;
     const { reign, out } = moment;
-    if (this.master.isStopping || reign?.await({ request, writeConcern, ...entries }, out) !== true)
+    if (this.master.isStopping || reign?.clients.await({ request, writeConcern, ...entries }, out) !== true)
       return this.refuseWait(request, moment);
-    if (isExpired) reign.timeOut(request, out);
+    if (isExpired) reign.clients.timeOut(request, out);
   }
 
   private refuseWait(request: number, moment: Moment): void {

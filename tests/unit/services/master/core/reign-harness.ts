@@ -74,8 +74,8 @@ export class ReignHarness {
     this.do((out) => {
       this.reign.appendConfiguration(list, out);
       this.membership.followConfiguration();
-      this.reign.recount();
-      this.reign.release(out);
+      this.reign.clients.recount();
+      this.reign.clients.release(out);
     });
     return true;
   }
@@ -120,7 +120,7 @@ export class ReignHarness {
     const wait = { request: this.requests, first: seq, seq, id: 'x', writeConcern };
     let found = false;
     this.do((out) => {
-      found = this.reign.await(wait, out);
+      found = this.reign.clients.await(wait, out);
     });
     return found ? this.requests : null;
   }

@@ -472,7 +472,7 @@ describe('while the known entry is read', () => {
   test('the client leaves: nothing waits for it', () => {
     expect(desk.giveUp(request, 'gone')).toBe(true);
     desk.loaded();
-    expect([desk.answerTo(request), desk.harness.reign.waiters.size]).toEqual([undefined, 0]);
+    expect([desk.answerTo(request), desk.harness.reign.clients.size]).toEqual([undefined, 0]);
   });
 
   test('the master stops: it is answered at once, and once', () => {

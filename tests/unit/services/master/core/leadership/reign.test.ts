@@ -191,7 +191,7 @@ describe('a client that gives up', () => {
   test('is told that the entry is stored, once it is', () => {
     const harness = reignOfThree();
     const request = harness.append('text', 3);
-    harness.do((out) => harness.reign.timeOut(request, out));
+    harness.do((out) => harness.reign.clients.timeOut(request, out));
     expect(harness.outcomeOf(request)).toBeNull();
     harness.store();
     expect(harness.answers.get(request)).toMatchObject({ problem: 'write-concern-timeout', stored: true, seq: 1 });
@@ -203,7 +203,7 @@ describe('a client that gives up', () => {
   test('is acknowledged all the same when its concern is met before the timeout could be told', () => {
     const harness = reignOfThree();
     const request = harness.append('text', 1);
-    harness.do((out) => harness.reign.timeOut(request, out));
+    harness.do((out) => harness.reign.clients.timeOut(request, out));
     harness.store();
     expect(harness.outcomeOf(request)).toBe('acknowledged');
   });
@@ -211,7 +211,7 @@ describe('a client that gives up', () => {
   test('and is gone gets no answer, while its entry stays', () => {
     const harness = reignOfThree();
     const request = harness.append('text', 1);
-    harness.reign.forget(request);
+    harness.reign.clients.forget(request);
     harness.store();
     expect(harness.outcomeOf(request)).toBeNull();
     expect(harness.log.outline.lastSeq).toBe(1);
@@ -237,7 +237,7 @@ test('a failed write takes out exactly those who waited for what was lost', () =
   const lost = harness.append('lost', 1);
   const durable = harness.log.durableIndex;
   harness.log.dropUnstored();
-  expect(harness.reign.dropAfter(durable).map(({ request }) => request)).toEqual([lost]);
+  expect(harness.reign.clients.dropAfter(durable).map(({ request }) => request)).toEqual([lost]);
   harness.append('next', 1);
   harness.store();
   harness.ack('s1');
@@ -279,11 +279,11 @@ test('those who have waited longest are shown with the nodes that hold their ent
   const requests = ['a', 'b', 'c'].map((id) => harness.append(id, 'all', id));
   harness.store();
   harness.ack('s1', harness.log.outline.lastIndex - 1);
-  const [first, second] = harness.reign.waitingClients(2);
+  const [first, second] = harness.reign.clients.longestWaiting(2);
   expect(first).toEqual({ request: requests[0], seq: 1, id: 'a', w: 3, acks: ['master', 's1'] });
   expect(second?.seq).toBe(2);
   harness.ack('s2');
-  expect(harness.reign.waitingClients(5)).toEqual([
+  expect(harness.reign.clients.longestWaiting(5)).toEqual([
     { request: requests[2], seq: 3, id: 'c', w: 3, acks: ['master', 's2'] },
   ]);
 });

@@ -1,0 +1,73 @@
+/** Appends the control records of a leader: its epoch, configurations, trims and the log's format. */
+import type { ReplicaLog } from '#protocol/log/replica-log';
+import { withNodes } from '#protocol/nodes';
+import { type Control, controlRecord, type LogFormat, type MembersControl, type Voter } from '#protocol/record';
+import type { EpochId } from '#protocol/wire/messages';
+
+/** What the first records of a reign say. */
+export interface Opening {
+  /** An operator has given up the lost majority: this node is the only voter at first. */
+  readonly forced: boolean;
+  /** Of a forced log: as in its record. Left out: none. */
+  readonly lost?: readonly string[];
+  /** Of a forced log that was restored from a backup: as in its record. Null or left out: it was not. */
+  readonly restoredAt?: string | null;
+  /** Another node may lead this log later, so configurations name all nodes. Left out: none may. */
+  readonly namesNodes?: boolean;
+  /** Format of the log if this reign bootstraps it. Left out: 2. */
+  readonly format?: LogFormat;
+}
+
+export class ControlWriter {
+  /** Index of the epoch record; 0 until it is in the log. */
+  openingIndex = 0;
+  /**
+   * Index of the configuration with which this reign begins a log or a branch; 0: it continues with
+   * the configuration in the log.
+   */
+  foundingIndex = 0;
+
+  /** @param onWritten gets the index of each record */
+  constructor(
+    private readonly log: ReplicaLog,
+    private readonly start: Opening & { readonly id: EpochId; readonly self: Voter },
+    private readonly onWritten: (index: number) => void,
+  ) {}
+
+  /** @returns false when the log has the first records of the reign already */
+  writeOpening(members: readonly string[]): boolean {
+    if (this.openingIndex !== 0 && this.openingIndex <= this.log.outline.lastIndex) return false;
+    const former = this.log.outline.newestConfiguration().members;
+    const { node, store } = this.start.self;
+    const { forced, lost = [], restoredAt = null } = this.start;
+    const opening = { control: 'epoch', reign: this.start.id.reign, node, store } as const;
+    const facts = { ...(lost.length > 0 && { lost }), ...(restoredAt !== null && { restoredAt }) };
+    const mark = { forced: true, ...facts } as const;
+    this.openingIndex = this.write(forced && former !== null ? { ...opening, ...mark } : opening);
+    const voters = [this.start.self];
+    // Before the configuration: a write that is torn in between leaves no log, and is repeated.
+    if (former === null && this.start.format === 3) this.writeFormat();
+    if (former === null) this.foundingIndex = this.writeList({ control: 'members', voters, members });
+    else if (forced) this.foundingIndex = this.writeList({ ...former, voters, members, forced: true });
+    return true;
+  }
+
+  /** Names all nodes where any of them may lead; once a log has done so, it goes on. */
+  writeList(list: MembersControl): number {
+    const former = this.log.outline.newestConfiguration().members;
+    const isNamed = this.start.namesNodes === true || former?.nodes !== undefined;
+    return this.write(isNamed ? withNodes(list, this.start.self.node) : list);
+  }
+
+  writeFormat(): void {
+    if (this.log.outline.formatIndex === null) this.write({ control: 'format', format: 3 });
+  }
+
+  write(control: Control): number {
+    const { lastIndex, lastSeq } = this.log.outline;
+    const record = controlRecord({ index: lastIndex + 1, epoch: this.start.id.epoch, seq: lastSeq }, control);
+    this.log.append(record);
+    this.onWritten(record.index);
+    return record.index;
+  }
+}

@@ -1,0 +1,57 @@
+/** Gives the entries of an append their seqs, ids and records, and appends them to the leader's log. */
+import { generatedId, stampedEntry } from '#protocol/entry';
+import type { ReplicaLog } from '#protocol/log/replica-log';
+import { entryRecords, type LogRecord } from '#protocol/record';
+import type { EpochId } from '#protocol/wire/messages';
+import type { Encoded } from '../append';
+import type { Append } from '../events';
+import type { PendingIds } from './pending-ids';
+
+/** Of the entries that have a stream, by their place in the append. */
+export type Versions = readonly (number | undefined)[];
+
+export class EntryWriter {
+  constructor(
+    private readonly id: EpochId,
+    private readonly parts: { readonly log: ReplicaLog; readonly pending: PendingIds },
+  ) {}
+
+  /** The records that the entries `start` to `end`, exclusive, would get now. Changes nothing. */
+  encode({ entries, ts, separate }: Append, versions: Versions, slice: { start: number; end: number }): LogRecord[] {
+    const { outline } = this.parts.log;
+    const { epoch, reign } = this.id;
+    const first = outline.lastSeq + 1;
+    const isUnit = entries.length > 1 && separate !== true && outline.formatAt(outline.lastIndex) === 3;
+    const numbered = entries.slice(slice.start, slice.end).map((entry, inSlice) => {
+      const at = slice.start + inSlice;
+      const seq = first + at;
+      const id = entry.id ?? generatedId(reign, seq);
+      const part = isUnit ? ([at + 1, entries.length] as const) : undefined;
+      return stampedEntry({ seq, epoch, id, ts, part, version: versions[at] }, entry);
+    });
+    return entryRecords(outline.lastIndex + 1 + slice.start, numbered);
+  }
+
+  /** @param encoded from `encode`; no entry was appended since */
+  write(event: Append, versions: Versions, encoded: Encoded | undefined): readonly LogRecord[] {
+    const { entries } = event;
+    const { log, pending } = this.parts;
+    const start = encoded?.records.length ?? 0;
+    const rest = this.encode(event, versions, { start, end: entries.length });
+    for (const [at, record] of rest.entries()) {
+      const id = entries[start + at]?.id ?? null;
+      if (id !== null) pending.add(id, record);
+    }
+    if (encoded !== undefined) pending.addAll(encoded.byId);
+    // A control record that was appended meanwhile takes an index, which is not in a record's bytes.
+    const first = log.outline.lastIndex + 1;
+    const records = encoded?.records.map((record, at) => movedTo(first + at, record)).concat(rest) ?? rest;
+    for (const record of records) pending.addHead(record);
+    log.appendUnit(records);
+    return records;
+  }
+}
+
+function movedTo(index: number, record: LogRecord): LogRecord {
+  return record.index === index ? record : { ...record, index };
+}
