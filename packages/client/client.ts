@@ -36,10 +36,11 @@ import { checked, type Names } from './options';
 import { type EntryRef, hasIdentity, type Position } from './position';
 import { Iteration } from './read/abandon';
 import { findId } from './read/find-id';
+import { GatheredReads } from './read/gathered-reads';
 import { holding } from './read/holding';
 import { CONSUMERS, type ConsumersOptions, consumersOf, STREAMS, type StreamsOptions, streamsOf } from './read/lists';
 import { fromOldest } from './read/oldest';
-import { type RangeOptions, RangeRead, READ, type ReadOptions, type Suffices } from './read/read';
+import { type RangeOptions, RangeRead, READ, type ReadOptions } from './read/read';
 import { ReadRouter } from './read/read-router';
 import { Session } from './read/session';
 import { explainMissingRoute, STREAM_INFO, type StreamInfoOptions, streamInfoOf } from './read/stream-info';
@@ -103,6 +104,7 @@ export class RlogClient {
   private readonly nodes: Nodes;
   private readonly appender: Appender;
   private readonly router: ReadRouter;
+  private readonly gathered: GatheredReads;
   private readonly own = new OwnEntries();
   private readonly turns = new StreamTurns();
   private readonly streamLog: StreamLog;
@@ -118,11 +120,13 @@ export class RlogClient {
     this.nodes = new Nodes({ urls: basesOf(urls), token: token === '' ? null : token, retryMs, fetch });
     this.appender = new Appender(this.nodes, this.own);
     this.router = new ReadRouter(this.nodes);
+    this.gathered = new GatheredReads(this.router);
     this.streamLog = {
       appendMany: async (lines, call, holds) => this.appender.appendMany(linesOf(lines), call, holds),
       streamInfo: (name, call) => this.streamInfo(name, call),
       wait: (event, call) => this.nodes.wait(event, call),
-      range: (read, suffices, holds) => this.rangeOf(read, [], suffices, [holds ?? []].flat()),
+      pages: (starts, terms, call) => this.gathered.read(starts, terms, call),
+      range: (read, holds) => this.rangeOf(read, [], [holds ?? []].flat()),
       tail: (tail, start) => tailOf(this.router, tail, start),
       patienceMs: Math.max(retryMs, PATIENCE_MS_MIN),
       findId: (id, call) => findId(this.nodes, id, call),
@@ -155,7 +159,7 @@ export class RlogClient {
 
   /**
    * Yields the entries that are there, in order: all of them and from one history, or it throws. After
-   * a lost connection it resumes at any node.
+   * a lost connection it resumes at any node. Concurrent reads of streams share requests.
    */
   read(options: ReadOptions & OfStreams): AsyncGenerator<Entry & InStream, void>;
   read(options?: ReadOptions): AsyncGenerator<Entry, void>;
@@ -364,7 +368,14 @@ export class RlogClient {
     iteration: Iteration,
   ): AsyncGenerator<Entry, void> {
     try {
-      for await (const batch of this.rangeOf(options, required).batches(iteration)) {
+      const read = this.rangeOf(options, required);
+      const first = read.canGather ? await read.gather(this.gathered, iteration) : null;
+      for (const entry of first?.entries ?? []) {
+        if (options.signal?.aborted) throw abortedError(options.signal, false);
+        yield entry;
+      }
+      if (first?.isAll) return;
+      for await (const batch of read.batches(iteration)) {
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;
@@ -375,15 +386,10 @@ export class RlogClient {
     }
   }
 
-  private rangeOf(
-    options: RangeOptions,
-    required: readonly Position[],
-    suffices?: Suffices,
-    holds?: readonly string[],
-  ): RangeRead {
+  private rangeOf(options: RangeOptions, required: readonly Position[], holds?: readonly string[]): RangeRead {
     const { minSeq } = checked('read', options, READ);
     const asked = minSeq === undefined ? [] : [this.own.positionOf(minSeq)];
-    return new RangeRead(this.router, options, [...asked, ...required], suffices, holds);
+    return new RangeRead(this.router, options, [...asked, ...required], holds);
   }
 
   private async orNull<Answer>(ask: Ask, options: RequestOptions): Promise<Answer | null> {

@@ -11,15 +11,15 @@ export class Places {
     private readonly what: string,
   ) {}
 
-  /** Takes a place. Throws a `ProblemError` (503 `overloaded`) when there is none. */
-  take(): void {
+  /** Takes places. Throws a `ProblemError` (503 `overloaded`) when none is free; the others may exceed the limit. */
+  take(count = 1): void {
     if (this.taken >= this.max) throw new ProblemError(overloaded(`${this.max} ${this.what} already`));
-    this.taken += 1;
+    this.taken += count;
   }
 
-  /** Gives a place back. */
-  give(): void {
-    this.taken -= 1;
+  /** Gives places back. */
+  give(count = 1): void {
+    this.taken -= count;
   }
 
   /** Runs `work` in a place of its own, which it has until the promise settles. */

@@ -107,6 +107,16 @@ export class StreamLookup {
     return page ?? { kind: 'trimmed', first: window.first, firstVersion: this.lastTrimmed(stream, window).version + 1 };
   }
 
+  /** The stream's head, and the seqs of up to `limit` entries from a version on; none if that was trimmed. */
+  seqsFrom(stream: string, version: number, limit: number, window: ReadWindow): { head: StreamHead; seqs: number[] } {
+    const head = this.headAt(stream, window.end);
+    if (version > head.version || version <= this.lastTrimmed(stream, window).version) return { head, seqs: [] };
+    const [from, to, count] = [window.first, head.seq, head.version - version + 1];
+    // Counting back from the head needs no search for the first seq.
+    if (count <= limit) return { head, seqs: this.seqs(stream, { from, to, limit: count, order: 'desc' }).reverse() };
+    return { head, seqs: this.seqs(stream, { from: this.startOf(stream, version, window), to, limit, order: 'asc' }) };
+  }
+
   /** Seqs of the stream's entries. Empty if the store has dropped one of them, or the log ends below `to`. */
   seqs(stream: string, scan: StreamRange): number[] {
     const { index, outline } = this;

@@ -75,6 +75,7 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
     { path: '/messages', headers: { Accept: 'image/png' } },
   ],
   'GET /streams': [{ path: '/streams' }, { path: '/streams?prefix=-' }],
+  'GET /stream-pages': [{ path: '/stream-pages?stream=a&stream=b,2' }, { path: '/stream-pages?stream=a&log=other' }],
   'GET /consumers': [{ path: '/consumers' }, { path: '/consumers?log=other' }],
   'GET /streams/{name}': [{ path: '/streams/orders' }, { path: '/streams/-' }],
   'GET /messages/{seq}': [

@@ -382,8 +382,11 @@ function isOutOfOrder(error: RlogError): boolean {
   return error instanceof RefusedError && error.kind === 'out-of-order';
 }
 
-/** 24 hex digits. `crypto.randomUUID` is missing on pages without TLS. */
+/** 24 hex digits. `crypto.randomUUID` is faster, and missing on pages without TLS. */
 export function randomName(): string {
+  const uuid = crypto.randomUUID?.();
+  // Without the digits for version and variant.
+  if (uuid !== undefined) return uuid.slice(0, 8) + uuid.slice(9, 13) + uuid.slice(24);
   const bytes = crypto.getRandomValues(new Uint8Array(12));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

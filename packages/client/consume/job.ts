@@ -112,7 +112,7 @@ export class Job {
     try {
       // A stream's tail is silent about later entries of other streams.
       const info = isPlainStream(input) ? await log.streamInfo(input.stream, options) : null;
-      const empty = log.range({ ...options, from: Number.MAX_SAFE_INTEGER }, undefined, this.token);
+      const empty = log.range({ ...options, from: Number.MAX_SAFE_INTEGER }, this.token);
       await Promise.all([empty.batches().next(), verify?.(call)]);
       if (empty.end < reached) throw otherHistory(name);
       return info?.seq ?? empty.end;

@@ -23,7 +23,7 @@ export async function observe({ log, job, input, checkpoint }: Waiting): Promise
   const { stopping: signal, token } = job;
   const stored = await checkpoint.inspect(signal);
   const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, linearizable: true, signal };
-  await log.range(nothing, undefined, token).batches().next();
+  await log.range(nothing, token).batches().next();
   job.token = stored.token ?? token;
   return stored;
 }

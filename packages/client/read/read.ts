@@ -4,14 +4,13 @@
  * node whose log holds the same entries. So a reader may be as slow as it likes.
  */
 import type { Entry } from '../answers';
-import { cutOffError, RefusedError, TimeoutError, UnreachableError } from '../errors';
+import { cutOffError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
 import type { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import type { Ask } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
-import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
 import {
   checkFromVersion,
@@ -23,6 +22,7 @@ import {
   isFiltering,
 } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
+import type { GatheredReads } from './gathered-reads';
 import { holding } from './holding';
 import type { Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
@@ -64,9 +64,6 @@ export const READ: Names<ReadOptions> = {
 
 export type RangeOptions = Resolved<ReadOptions>;
 
-/** Whether a plain answer with these headers will do in place of a linearizable one. */
-export type Suffices = (headers: ResponseHeaders) => boolean;
-
 const HEADERS = { Accept: 'application/x-ndjson' };
 /** A node that lags by more than this is left for the next one. */
 export const RESUME_WAIT_MS = 2_000;
@@ -103,25 +100,51 @@ export class RangeRead {
   token: string | null = null;
   /** Null until an entry was handed over: before that, a retry starts again. */
   private progress: Progress | null = null;
+  /** What `gather` has left of the time until the first entry. */
+  private timeoutMs: number | undefined;
 
   constructor(
     private readonly router: ReadRouter,
     private readonly options: Omit<RangeOptions, 'minSeq'>,
     /** The entries that the node must show. */
     private readonly required: readonly Position[],
-    /** Given: a linearizable read of a stream tries a plain one first. */
-    private readonly suffices?: Suffices | undefined,
     /** Resume tokens that the node must hold. */
     private readonly holds: readonly string[] = [],
   ) {
     filterQuery(options);
     checkFromVersion(options);
+    this.timeoutMs = options.timeoutMs;
+  }
+
+  /** Whether it is a plain read of a stream's committed entries. */
+  get canGather(): boolean {
+    const { stream, order = 'asc', from, limit, linearizable = false } = this.options;
+    const isToEnd = stream !== undefined && order === 'asc' && from === undefined && limit === undefined;
+    const isPlain = linearizable === false && this.required.length + this.holds.length === 0;
+    return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
+  }
+
+  /** The first entries, if any, from a request that other reads share. Unless they are all, `batches` continues. */
+  async gather(reads: GatheredReads, iteration: Iteration): Promise<{ entries: readonly Entry[]; isAll: boolean }> {
+    const { stream = '', fromVersion = 1, timeoutMs } = this.options;
+    const since = performance.now();
+    const page = (await reads.read([{ stream, fromVersion }], { source: 'any' }, this.options, iteration))?.pages[0];
+    if (page && fromVersion + page.entries.length > page.version) return { entries: page.entries, isAll: true };
+    if (!page?.token || page.entries.length === 0) {
+      this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+      return { entries: [], isAll: false };
+    }
+    const { token, version, entries } = page;
+    this.timeoutMs = undefined;
+    const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
+    return { entries: this.takeNext(entries, range), isAll: false };
   }
 
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */
   batches(iteration?: Iteration): AsyncGenerator<readonly Entry[], void> {
     if (isFiltering(this.options)) return new FilteredRead(this.pageSource(), this.options).batches(iteration);
-    const { signal, timeoutMs } = this.options;
+    const { signal } = this.options;
+    const { timeoutMs } = this;
     return this.router.nodes.stream(
       () => this.nextAsk(),
       (reply) => this.batchesOf(reply),
@@ -182,14 +205,12 @@ export class RangeRead {
     const { router, progress } = this;
     const { nodes } = router;
     if (progress === null) {
-      const plain = this.suffices && (await this.plainReply(ask, hangUp, this.suffices));
-      if (plain) return plain;
       // With a bare seq in `holds` a stale node refuses instead of waiting, which helps if there are others.
       const holds = this.required.filter(
         (each) => hasIdentity(each) || (each.seq > 0 && nodes.cluster.known.length > 1),
       );
       return router
-        .routeRead(holding(nodes, holds, ...this.holds), this.options.timeoutMs)(ask, hangUp)
+        .routeRead(holding(nodes, holds, ...this.holds), this.timeoutMs)(ask, hangUp)
         .catch(explainOldNode);
     }
     try {
@@ -199,23 +220,6 @@ export class RangeRead {
       const message = `the read cannot resume after entry ${progress.last.seq}: ${error.message}`;
       throw new UnreachableError(message, false, { cause: error });
     }
-  }
-
-  /** Null when the node refuses, or its answer does not suffice. */
-  private async plainReply(ask: Ask, hangUp: Attempt, suffices: Suffices): Promise<Reply | null> {
-    // A node that lacks the token is not waited for: the master decides.
-    const held = this.holds.length > 0 && { holds: this.holds, timeoutMs: 0 };
-    try {
-      const reply = await this.router.nodes.exchange(
-        { ...ask, query: { ...ask.query, linearizable: undefined, ...held } },
-        hangUp,
-      );
-      if (suffices(reply.headers)) return reply;
-      await reply.discard();
-    } catch (error) {
-      if (!(error instanceof RefusedError || (held && error instanceof TimeoutError))) throw error;
-    }
-    return null;
   }
 
   private async *batchesOf(reply: Reply): AsyncGenerator<readonly Entry[], void> {

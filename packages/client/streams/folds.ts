@@ -3,13 +3,13 @@
  * of an atomic append. Every read holds the token of the reads before it, so the states are of one history.
  *
  * The first read is plain: it costs no round through the broker, and may lack entries. `confirm` reads
- * the rest linearizably.
+ * the rest linearizably. Both get all streams with one request, and read them one by one if that fails.
  */
 import type { Entry } from '../answers';
 import { abortedError, isRefusal } from '../errors';
 import type { Position } from '../position';
+import type { PageTerms, StreamStart } from '../read/stream-pages';
 import type { CallOptions } from '../transport/call';
-import type { ResponseHeaders } from '../transport/transport';
 import { type Awaitable, isThenable } from '../values/awaitable';
 import { tagOf } from '../values/json-text';
 import { aheadError, foreignError, recordFolded, type Snapshot, trimmedError } from './snapshot';
@@ -41,6 +41,7 @@ export interface Folding<State> {
 
 /** What bounds the waits of an update. */
 export interface Bounds {
+  signal(): AbortSignal | undefined;
   /** The options of the next request. */
   request(): CallOptions;
   /** Awaits a callback until the update's deadline or signal. */
@@ -102,23 +103,9 @@ export class Folds<State> {
 
   /** The first read. It is linearizable after all if the node cannot serve it, or is behind. */
   async load(): Promise<void> {
-    // The first stream fixes the commit, and the snapshots of the others must not be beyond it.
-    const seqs = this.all
-      .slice(1)
-      .map(({ version, token }) => (version === 0 ? 0 : token === null ? null : seqOf(token)));
-    const commitMin = seqs.includes(null) ? null : Math.max(0, ...(seqs as number[]));
-    let isPlain = false;
-    const suffices = (headers: ResponseHeaders, { version }: Fold<State>, end: number | null): boolean => {
-      if (headers.has('Rlog-Stale') || Number(headers.get('Rlog-Version')) < version) return false;
-      if (Number(headers.get('Rlog-Commit')) < (end ?? commitMin ?? 0)) return false;
-      if (end !== null) return true;
-      const master = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
-      this.masterEnd = headers.get('Rlog-Role') === 'master' ? master : null;
-      isPlain = true;
-      return true;
-    };
-    await this.read(commitMin === null ? {} : { suffices });
-    this.isConfirmed = !isPlain;
+    if (await this.readTogether('master')) return;
+    await this.readEach();
+    this.isConfirmed = true;
   }
 
   async confirm(): Promise<News> {
@@ -130,58 +117,93 @@ export class Folds<State> {
       const isLater = masterEnd !== null && epoch === masterEnd.epoch && seq > masterEnd.head;
       news.wasStale ||= !isConfirmed && !isLater;
     };
-    await this.read({ onEntry });
+    // One stream needs no common commit, and an ordinary read has the retries.
+    if (this.all.length === 1 || !(await this.readTogether('linearizable', onEntry))) await this.readEach(onEntry);
     this.isConfirmed = true;
     return news;
   }
 
-  private async read(pass: Pass<State>): Promise<void> {
+  /** @returns false when only some streams were advanced, or none */
+  private async readTogether(source: PageTerms['source'], onEntry?: OnEntry): Promise<boolean> {
+    const { all } = this;
+    for (let done = 0, terms: PageTerms = { source }; done < all.length; ) {
+      const starts = all.slice(done).map((fold, nth): StreamStart => {
+        return {
+          stream: fold.stream,
+          fromVersion: fold.version + 1,
+          holds: holdsOf(fold, nth === 0 ? this.token : null),
+        };
+      });
+      const answer = await this.log.pages(starts, terms, this.bounds.request());
+      if (answer === null || answer.headers.has('Rlog-Stale')) return false;
+      const { headers, pages } = answer;
+      const at = Number(headers.get('Rlog-Commit'));
+      if (done === 0 && headers.get('Rlog-Role') === 'master')
+        this.masterEnd = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
+      terms = { source: 'master', at };
+      // Before any further read, which has to be of the same history as all of these pages.
+      for (const page of pages) this.hold(page?.token ?? null);
+      for (const page of pages) {
+        const fold = all[done++] as Fold<State>;
+        if (page === null || page.version < fold.version) return false;
+        fold.isUnproven = false;
+        fold.token = page.token ?? fold.token;
+        await this.foldIn(fold, page.entries, onEntry);
+        if (fold.version < page.version) await this.readStream(fold, at, onEntry);
+      }
+    }
+    return true;
+  }
+
+  private async readEach(onEntry?: OnEntry): Promise<void> {
     let end: number | null = null;
     for (const fold of this.all) {
-      try {
-        const covered: number = await this.readStream(fold, end, pass);
-        end ??= covered;
-      } catch (error) {
-        if (isRefusal(error, 'other-history') && fold.isUnproven) throw foreignError(error, fold.stream);
-        throw isRefusal(error, 'trimmed') ? trimmedError(error, fold.stream, fold.version) : error;
-      }
+      const commit: number = await this.readStream(fold, end, onEntry);
+      end ??= commit;
     }
   }
 
-  /** Folds the entries up to seq `end`. Returns the commit of the read. */
-  private async readStream(fold: Fold<State>, end: number | null, { onEntry, suffices }: Pass<State>): Promise<number> {
+  /** Folds the entries up to seq `end`, read linearizably. Returns the commit of the read. */
+  private async readStream(fold: Fold<State>, end: number | null, onEntry?: OnEntry): Promise<number> {
     const { stream, last, version } = fold;
-    const { signal, timeoutMs } = this.bounds.request();
-    const { decode, evolve } = this.folding;
     // Nodes of earlier releases lack `fromVersion`, so only a snapshot uses it.
     const start = last === undefined && version > 0 ? { fromVersion: version + 1 } : { from: (last?.seq ?? 0) + 1 };
-    const range = this.log.range(
-      { signal, timeoutMs, stream, ...start, minSeq: last, linearizable: true },
-      suffices && ((headers) => suffices(headers, fold, end)),
-      [...new Set([this.token, fold.isUnproven ? fold.token : null])].filter((token) => token !== null),
-    );
-    for await (const batch of range.batches()) {
-      for (const entry of batch) {
-        if (signal?.aborted) throw abortedError(signal, false);
-        if (end !== null && entry.seq > end) break;
-        this.hasOwnEntry ||= entry.id === this.id;
-        const decoded = decode(entry);
-        const next = evolve(fold.state, isThenable(decoded) ? await this.bounds.callback(decoded) : decoded);
-        this.isAsync ||= isThenable(next);
-        const state = isThenable(next) ? await this.bounds.callback(next) : next;
-        fold.version += 1;
-        advance(fold, state, fold.version);
-        fold.last = entry;
-        onEntry?.(entry);
-      }
+    const options = { ...this.bounds.request(), stream, ...start, minSeq: last, linearizable: true };
+    const range = this.log.range(options, holdsOf(fold, this.token));
+    try {
+      for await (const batch of range.batches())
+        await this.foldIn(fold, end === null ? batch : batch.filter(({ seq }) => seq <= end), onEntry);
+    } catch (error) {
+      if (isRefusal(error, 'other-history') && fold.isUnproven) throw foreignError(error, stream);
+      throw isRefusal(error, 'trimmed') ? trimmedError(error, stream, fold.version) : error;
     }
     if (range.version !== null && range.version < version)
       throw aheadError(stream, { snapshot: version, log: range.version });
     fold.isUnproven = false;
     fold.token = range.token ?? fold.token;
-    if (range.token !== null && (this.token === null || seqOf(range.token) >= seqOf(this.token)))
-      this.token = range.token;
+    this.hold(range.token);
     return range.end;
+  }
+
+  private async foldIn(fold: Fold<State>, entries: readonly Entry[], onEntry?: OnEntry): Promise<void> {
+    const signal = this.bounds.signal();
+    const { decode, evolve } = this.folding;
+    for (const entry of entries) {
+      if (signal?.aborted) throw abortedError(signal, false);
+      this.hasOwnEntry ||= entry.id === this.id;
+      const decoded = decode(entry);
+      const next = evolve(fold.state, isThenable(decoded) ? await this.bounds.callback(decoded) : decoded);
+      this.isAsync ||= isThenable(next);
+      const state = isThenable(next) ? await this.bounds.callback(next) : next;
+      fold.version += 1;
+      advance(fold, state, fold.version);
+      fold.last = entry;
+      onEntry?.(entry);
+    }
+  }
+
+  private hold(token: string | null): void {
+    if (token !== null && (this.token === null || seqOf(token) >= seqOf(this.token))) this.token = token;
   }
 }
 
@@ -191,11 +213,11 @@ export function advance<State>(fold: Fold<State>, state: State, version: number)
   fold.state = state;
 }
 
-/** One read of all streams. */
-interface Pass<State> {
-  readonly onEntry?: (entry: Entry) => void;
-  /** Judges a plain answer; `end` is the commit of the first stream, once it is read. */
-  readonly suffices?: (headers: ResponseHeaders, fold: Fold<State>, end: number | null) => boolean;
+type OnEntry = (entry: Entry) => void;
+
+/** The tokens that a node must hold to continue a fold, after the reads that `read` names. */
+function holdsOf({ isUnproven, token }: Fold<unknown>, read: string | null): string[] {
+  return [read, isUnproven && token !== read ? token : null].filter((each) => each !== null);
 }
 
 function seqOf(token: string): number {

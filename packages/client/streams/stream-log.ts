@@ -2,7 +2,8 @@
 import type { BulkReceipt, Entry, StreamInfo } from '../answers';
 import type { BulkLine } from '../append/check-lines';
 import type { BulkOptions } from '../append/pending-append';
-import type { RangeOptions, RangeRead, Suffices } from '../read/read';
+import type { GatheredReads } from '../read/gathered-reads';
+import type { RangeOptions, RangeRead } from '../read/read';
 import type { StreamInfoOptions } from '../read/stream-info';
 import type { FilteredTailOptions, TailEvent, TailProgress, TailStart } from '../read/tail';
 import type { CallOptions } from '../transport/call';
@@ -15,7 +16,8 @@ export interface StreamLog {
   /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
   wait(event: Promise<unknown>, options: CallOptions): Promise<void>;
   /** Reads only a log that holds the resume tokens `holds`. */
-  range(options: RangeOptions, suffices?: Suffices, holds?: string | readonly string[]): RangeRead;
+  range(options: RangeOptions, holds?: string | readonly string[]): RangeRead;
+  readonly pages: GatheredReads['read'];
   findId(id: string, options: CallOptions): Promise<Entry | 'trimmed' | null>;
   tail(options: FilteredTailOptions, start: TailStart): AsyncGenerator<TailEvent | TailProgress, void>;
   /** How long a call without a deadline of its own waits for a majority, in ms. */

@@ -86,6 +86,7 @@ export class Update<State> {
   private readonly ownConflicts: OwnConflicts;
   private turn: Turn | undefined;
   private readonly bounds: Bounds = {
+    signal: () => this.options.signal,
     request: () => ({ timeoutMs: this.log.patienceMs, ...this.call }),
     callback: async (pending) => {
       const { signal, timeoutMs } = this.options;

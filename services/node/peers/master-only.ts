@@ -12,7 +12,7 @@ export const MASTER_ROUTES = {
 } as const;
 
 /** Every node serves these, unless they are asked with `linearizable=true`. */
-const READS = ['/messages', '/streams', '/streams/:name', '/consumers', '/backup'];
+const READS = ['/messages', '/stream-pages', '/streams', '/streams/:name', '/consumers', '/backup'];
 
 const always = matcherOf(MASTER_ROUTES);
 const ifLinearizable = matcherOf({ get: READS });

@@ -39,6 +39,7 @@ export const SECTIONS: readonly Section[] = [
       'POST /messages': { json: EXAMPLE_APPEND, lines: LINES },
       'GET /messages': { parameters: { limit: 100 } },
       'GET /messages/:seq': { parameters: { seq: 1 } },
+      'GET /stream-pages': { parameters: { stream: 'greetings' } },
       'GET /streams': {},
       'GET /streams/:name': { parameters: { name: 'greetings' } },
       'GET /messages/:seq/replication': { parameters: { seq: 1 } },

@@ -6,7 +6,15 @@ import type { Operations } from '../openapi/operation';
 import { ENTRY, READ_HEADERS, SEQ_PATH, WHOLE } from '../openapi/schemas';
 import { PROBLEM_KINDS } from '../problem-kinds';
 import type { ConsumerSummary } from './lists/consumers';
-import { CONSUMERS_QUERY, LOG_QUERY, READING_QUERY, STREAM_PATH, STREAM_QUERY, STREAMS_QUERY } from './query';
+import {
+  CONSUMERS_QUERY,
+  LOG_QUERY,
+  READING_QUERY,
+  STREAM_PAGES_QUERY,
+  STREAM_PATH,
+  STREAM_QUERY,
+  STREAMS_QUERY,
+} from './query';
 
 const HEADERS = {
   ...READ_HEADERS,
@@ -42,6 +50,16 @@ const STREAM = z
     position: WHOLE.nullable().describe('The newest consumer position stored in it.'),
   } satisfies EveryField<StreamSummary>)
   .meta({ id: 'Stream', description: 'The state of a stream.' });
+
+const STREAM_PAGE = z
+  .strictObject({
+    stream: z.string(),
+    version: WHOLE.nullable().describe('Its version at the commit. Null: the stream was not read.'),
+    token: z.string().nullable().describe('Resume token of its last entry at the commit.'),
+    next: z.int().min(1).nullable().describe('The `fromVersion` to continue with at `GET /messages`. Null: complete.'),
+    entries: z.array(ENTRY),
+  })
+  .meta({ id: 'StreamPage', description: 'The first entries of a stream, from the requested version on.' });
 
 const CONSUMER = z
   .strictObject({
@@ -86,6 +104,20 @@ export const READING_OPERATIONS: Operations = {
       },
     },
     problems: [...READ_PROBLEMS, PROBLEM_KINDS.trimmed, PROBLEM_KINDS.notAcceptable],
+  },
+  'GET /stream-pages': {
+    summary: 'The entries of several streams, at one commit',
+    description:
+      'A stream that is long, slow, trimmed or damaged gets a short or empty page with a `next`. `GET /messages` sends the rest, or the problem.',
+    query: STREAM_PAGES_QUERY,
+    answers: {
+      200: {
+        description: 'A page for each `stream`, in their order.',
+        content: { 'application/json': z.array(STREAM_PAGE) },
+        headers: { ...HEADERS, 'Rlog-Role': 'master or secondary.' },
+      },
+    },
+    problems: [...READ_PROBLEMS, PROBLEM_KINDS.trimmed],
   },
   'GET /streams': {
     summary: 'The streams, most recently written first',

@@ -157,6 +157,45 @@ export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
     .describe('From `Link`: the seq from which the log is scanned backwards.'),
 });
 
+/** Each is read at the same time, with a buffer of its own. */
+const STARTS_MAX = 32;
+const START_RULE = `must be NAME, or NAME,VERSION with a version of 1 or more; 1 to ${STARTS_MAX} times`;
+
+export interface StreamStart {
+  readonly stream: string;
+  readonly fromVersion: number;
+}
+
+const startsField = z
+  .union([z.string(), z.array(z.string())], { error: START_RULE })
+  .transform((given, context): readonly StreamStart[] => {
+    const texts = [given].flat();
+    const starts: StreamStart[] = [];
+    for (const text of texts) {
+      const [stream = '', version = '1', more] = text.split(',');
+      const isValid = texts.length <= STARTS_MAX && more === undefined && /^[1-9][0-9]{0,15}$/.test(version);
+      const message = isValid ? streamNameFault(stream) : START_RULE;
+      if (message !== null) {
+        context.addIssue({ code: 'custom', message });
+        return z.NEVER;
+      }
+      starts.push({ stream, fromVersion: Number(version) });
+    }
+    return starts;
+  });
+
+/** The query of `GET /stream-pages`. */
+export const STREAM_PAGES_QUERY = STREAM_QUERY.extend({
+  stream: startsField.describe(
+    `\`NAME\`, or \`NAME,VERSION\` to begin at that version. Repeatable, up to ${STARTS_MAX} times.`,
+  ),
+  committed: isTrue
+    .refine((value) => value, 'must be true: the streams are read at one commit')
+    .default(true)
+    .describe('Always true: the streams are read at one commit.'),
+  at: wholeNumber(0).nullable().default(null).describe('Read at this commit: the `Rlog-Commit` of an earlier answer.'),
+});
+
 /** The path of `GET /streams/:name`. */
 export const STREAM_PATH = z.strictObject({ name: streamField.describe('The name of the stream.') });
 

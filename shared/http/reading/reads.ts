@@ -35,13 +35,14 @@ export class Reads {
   /**
    * Counts one more, until `response` closes. Throws a `ProblemError` (503 `overloaded`) when there
    * is no room for it.
+   * @param count of the reads that share the response
    */
-  begin(response: ServerResponse): Read {
+  begin(response: ServerResponse, count = 1): Read {
     const { readBytesMax } = this.limits;
     if (this.bytes >= readBytesMax) throw new ProblemError(overloaded(`${this.bytes} bytes wait for slow readers`));
     const chunkBytes = this.bytes < readBytesMax / 2 ? CHUNK_BYTES : SMALL_CHUNK_BYTES;
     if (response.closed) return { chunkBytes, hold: () => undefined };
-    this.places.take();
+    this.places.take(count);
     let held = 0;
     const hold = (bytes: number) => {
       if (response.closed) return;
@@ -50,7 +51,7 @@ export class Reads {
     };
     response.once('close', () => {
       this.bytes -= held;
-      this.places.give();
+      this.places.give(count);
     });
     return { chunkBytes, hold };
   }

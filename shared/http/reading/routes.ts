@@ -35,6 +35,7 @@ import { Reads } from './reads';
 import { staleNode } from './staleness';
 import { checkedStart, type ReadRequest, withStart } from './start';
 import { type EntryFormat, JSON_ARRAY, JSON_LINES } from './stream';
+import { sendStreamPages } from './stream-pages';
 import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
 import { waitUntilShown } from './wait';
 
@@ -92,7 +93,12 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): void 
     '/streams/:name',
     readsQuery((ctx) => sendStream(ctx, reading)),
   );
-  addListRoutes(router, { ...reading, shown: (ctx, query) => shown(ctx, query, reading) });
+  const parts = { ...reading, shown: (ctx: Context, query: ReadingQuery) => shown(ctx, query, reading) };
+  router.get(
+    '/stream-pages',
+    readsQuery((ctx) => sendStreamPages(ctx, parts)),
+  );
+  addListRoutes(router, parts);
 }
 
 /** The state of the log, once it shows what the query requires. Throws a `ProblemError`. */

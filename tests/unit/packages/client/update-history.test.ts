@@ -48,14 +48,15 @@ describe('a log that is replaced', () => {
     expect(await storedInSecond(stream)).toEqual(before);
   });
 
-  test('between the reads of two streams is not decided on', async () => {
+  test('between two reads of its streams is not decided on', async () => {
     await fillBoth('first', '5');
     await fillBoth('second', '5');
     onRequest = (url) => {
       if (url.includes('stream=second')) serving = 1;
     };
     const decide = jest.fn();
-    await expect(adding('first', { streams: ['first', 'second'], decide })).rejects.toMatchObject(OTHER_HISTORY);
+    const streams = ['first', ...Array.from({ length: 31 }, (_, at) => `filler-${at}`), 'second'];
+    await expect(adding('first', { streams, decide })).rejects.toMatchObject(OTHER_HISTORY);
     expect(decide).not.toHaveBeenCalled();
   });
 

@@ -36,16 +36,15 @@ function connect(...answers: (Response | undefined)[]) {
   const requests: string[] = [];
   const link = async (url, init) => {
     const kind = init.method === 'POST' ? 'append' : url.includes('linearizable') ? 'linearizable' : 'plain';
-    if (url.includes('/messages')) requests.push(kind);
+    if (/\/(messages|stream-pages)/.test(url)) requests.push(kind);
     return (url.includes('stream=') && kind === 'plain' && answers.shift()) || fetch(url, init);
   };
   return { log: new RlogClient({ urls: [master.url], fetch: link }), requests };
 }
 
 /** The answer that a node gives now, to be served later. */
-async function recorded(changes = {}, name = stream) {
-  const headers = { Accept: 'application/x-ndjson' };
-  const answer = await fetch(`${master.url}/messages?stream=${name}&committed=true`, { headers });
+async function recorded(changes = {}, names = [stream]) {
+  const answer = await fetch(`${master.url}/stream-pages?stream=${names.join('&stream=')}`);
   return new Response(await answer.text(), { headers: { ...Object.fromEntries(answer.headers), ...changes } });
 }
 
@@ -108,21 +107,39 @@ describe('a plain read', () => {
 
   test('of a stream that stays unchecked is confirmed before the append', async () => {
     const limit = `${stream}-limit`;
-    const { log } = connect(await recorded(), await recorded({}, limit));
+    const { log } = connect(await recorded({}, [stream, limit]));
     await add(limit);
     const decide = ([, limits]) => [{ stream, message: `${limits} limits` }];
     const { receipt } = await log.update(counting(decide, { streams: [stream, limit], allowUnchecked: true }));
     expect(await other.get(receipt)).toMatchObject({ message: '1 limits' });
   });
 
-  test('of a second stream from a node that lags more shows no half of a unit', async () => {
-    const names = [stream, `${stream}-b`];
-    const { log } = connect(undefined, await recorded({}, names[1]));
-    const both = names.map((name) => ({ stream: name, message: 'half' }));
-    await other.appendMany(both, { w: 'majority' });
+  test('gets all streams with one request, and so does its confirmation', async () => {
+    const { log, requests } = connect();
+    await log.update(counting(() => [], { streams: [stream, 'b', 'c'] }));
+    expect(requests).toEqual(['plain', 'linearizable']);
+  });
+
+  test.each([
+    ['more streams than a request takes', 40, 0, true],
+    ['a stream that is longer than its page', 30, 300, true],
+    ['a node without the route', 2, 0, false],
+  ])('shows no half of a unit with %s', async (_, count, length, hasRoute) => {
+    const names = Array.from({ length: count }, (_name, at) => `${stream}-${at}`);
+    const both = [names[0], names.at(-1)].map((name) => ({ stream: name, message: 'half' }));
+    await other.appendMany(Array(length).fill(both[1]));
+    let reads = 0;
+    const link = async (url, init) => {
+      if (!hasRoute && url.includes('/stream-pages')) return new Response('', { status: 404 });
+      if (url.includes('stream=') && ++reads <= 2) await other.appendMany(both, { w: 'majority' });
+      return fetch(url, init);
+    };
     const decide = jest.fn(() => both);
-    await log.update(counting(decide, { streams: names }));
-    expect(decide.mock.calls).toEqual([[[1, 1]]]);
+    await new RlogClient({ urls: [master.url], fetch: link }).update(counting(decide, { streams: names }));
+    expect(decide.mock.calls.map(([states]) => [states[0], states.at(-1) - length])).toEqual([
+      [1, 1],
+      [2, 2],
+    ]);
   });
 
   test.each([
@@ -197,6 +214,7 @@ describe('updates of one stream', () => {
       fail = () => reject(new Error('down'));
     });
     const link = (url) => {
+      if (url.includes('/stream-pages')) return Promise.reject(new Error('down'));
       if (url.includes('stream=')) waiting += 1;
       if (waiting === 4) fail();
       return waiting === 1 ? Promise.reject(new Error('down')) : allAsked;

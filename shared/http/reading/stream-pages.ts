@@ -1,0 +1,118 @@
+/**
+ * Serves `GET /stream-pages`: the first page of each of several streams, all at one commit.
+ *
+ * No stream holds up or fails the others. One that is long, slow, trimmed or damaged gets a short or empty
+ * page whose `next` says so. `GET /messages` then sends the rest, or the problem.
+ */
+import type { Context } from 'koa';
+import { tokenAt, tokenText } from '#protocol/resume-token';
+import { StorageError } from '#storage/log-store';
+import { invalidRequest, ProblemError } from '../problem';
+import { parseQuery, queryIn } from '../query';
+import { answerText } from '../text-answer';
+import { positionHeaders } from './headers';
+import { pinHistory } from './history-check';
+import type { ListParts } from './lists/routes';
+import type { LogReader, ReaderPosition } from './log-reader';
+import { trimmed } from './page';
+import { EVERYTHING, STREAM_PAGES_QUERY, type StreamStart } from './query';
+import { staleNode } from './staleness';
+
+/** Entries of one answer, shared equally by its streams: some 20 ms of work. */
+const ENTRIES_MAX = 8_192;
+/** Its bytes likewise, in the chunks of an ordinary read: 1 MiB, unless the node is short of memory. */
+const CHUNKS_MAX = 4;
+/** Once a page is ready, the others have so long. */
+const STRAGGLER_MS = 100;
+
+const COMMA = 0x2c;
+const NOTHING = new Uint8Array(0);
+
+interface PagesParts extends Pick<ListParts, 'reader' | 'reads' | 'shown'> {
+  readonly role?: 'master' | 'secondary';
+}
+
+interface Page {
+  /** Null: the stream was not read. */
+  readonly version: number | null;
+  readonly token: string | null;
+  readonly count: number;
+  /** The entries, separated by commas. */
+  readonly bytes: Uint8Array;
+}
+
+interface Share {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+const UNREAD: Page = { version: null, token: null, count: 0, bytes: NOTHING };
+
+export async function sendStreamPages(ctx: Context, { reader, reads, shown, role }: PagesParts): Promise<void> {
+  const query = parseQuery(STREAM_PAGES_QUERY, queryIn(ctx));
+  if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
+  const { stream: starts, at, ...asked } = query.data;
+  const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
+  const position = at === null ? current : { ...current, commit: at };
+  const isIntact = pinHistory(reader, position.commit);
+  const read = reads.begin(ctx.res, starts.length);
+  const share = {
+    entries: Math.floor(ENTRIES_MAX / starts.length),
+    bytes: Math.floor((CHUNKS_MAX * read.chunkBytes) / starts.length),
+  };
+  const pages = await withoutStragglers(starts.map((start) => pageOf(start, position, share, reader)));
+  if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
+  const text = bodyOf(starts, pages);
+  read.hold(text.length);
+  const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', 'application/json'];
+  answerText(ctx, { status: 200, headers: role === undefined ? headers : [...headers, 'Rlog-Role', role], text });
+}
+
+async function pageOf(start: StreamStart, position: ReaderPosition, share: Share, reader: LogReader): Promise<Page> {
+  const { commit: end } = position;
+  try {
+    const { head, seqs } = await reader.lookUp(() => {
+      // A trim may come while the lookup waits for the disk. The index has no versions from before it.
+      const range = reader.position();
+      if (end < range.first - 1) throw trimmed(end + 1, range);
+      return reader.streams.seqsFrom(start.stream, start.fromVersion, share.entries, { first: range.first, end });
+    });
+    const token = tokenAt(head.seq, position, reader.outline);
+    const { bytes, count } = await reader.readJoinedAt(seqs, share.bytes, COMMA);
+    // The entry that passes the share may have any size.
+    const fits = bytes.length <= 2 * share.bytes;
+    return {
+      version: head.version,
+      token: token && tokenText(token),
+      count: fits ? count : 0,
+      bytes: fits ? bytes.subarray(0, -1) : NOTHING,
+    };
+  } catch (error) {
+    if (error instanceof StorageError) return UNREAD;
+    throw error;
+  }
+}
+
+async function withoutStragglers(reading: readonly Promise<Page>[]): Promise<readonly Page[]> {
+  const pages = reading.map(() => UNREAD);
+  let timer: NodeJS.Timeout | undefined;
+  await new Promise((resolve, reject) => {
+    const keep = async (page: Promise<Page>, at: number): Promise<void> => {
+      pages[at] = await page;
+      if (reading.length > 1) timer ??= setTimeout(resolve, STRAGGLER_MS);
+    };
+    Promise.all(reading.map(keep)).then(resolve, reject);
+  });
+  clearTimeout(timer);
+  return pages;
+}
+
+function bodyOf(starts: readonly StreamStart[], pages: readonly Page[]): Buffer {
+  const pieces = starts.flatMap(({ stream, fromVersion }, at) => {
+    const { version, token, count, bytes } = pages[at] as Page;
+    const next = version === null || fromVersion + count <= version ? fromVersion + count : null;
+    const members = JSON.stringify({ stream, version, token, next }).slice(0, -1);
+    return [Buffer.from(`${at === 0 ? '[' : ']},'}${members},"entries":[`), bytes];
+  });
+  return Buffer.concat([...pieces, Buffer.from(']}]')]);
+}
