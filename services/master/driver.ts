@@ -69,6 +69,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   private readonly pace = new CatchUpPace();
   private readonly persistence = new BatchPersistence(() => this.parts.machine.view.members);
   private isConfirming = false;
+  private alarm: NodeJS.Timeout | undefined;
 
   constructor(parts: MasterDriverParts) {
     super(parts);
@@ -85,6 +86,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.parts.queues?.stop();
     this.parts.retention?.stop();
     await this.drain();
+    clearTimeout(this.alarm);
     await super.stop();
   }
 
@@ -183,6 +185,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
         return this.run(this.confirmLock(effect.round));
       case 'answer':
         return requests.answer(effect.request, effect.answer);
+      case 'wake':
+        return this.wakeAfter(effect.afterMs);
       case 'took':
         return requests.took(effect);
       case 'load':
@@ -194,6 +198,12 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
       case 'removeMember':
         return this.run(this.removeQueue(effect.node));
     }
+  }
+
+  private wakeAfter(ms: number): void {
+    clearTimeout(this.alarm);
+    // Timers count whole milliseconds, and can fire up to one early.
+    this.alarm = setTimeout(() => this.dispatch({ type: 'flush' }), ms + 1);
   }
 
   /** One question at a time: the machine asks again with each tick. */

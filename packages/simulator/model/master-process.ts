@@ -302,6 +302,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
         });
       case 'answer':
         return this.answer(effect.request, effect.answer);
+      case 'wake':
+        return this.later(effect.afterMs, () => this.dispatch({ type: 'flush' }));
       case 'took':
         return this.took?.(effect.count);
       case 'load':

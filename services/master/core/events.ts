@@ -28,7 +28,7 @@ export interface Append {
   readonly writeConcern: WriteConcern;
   /** As in `AppendRequest`. Not together with `separate`. */
   readonly expectedSeq?: number | null;
-  /** As in `AppendRequest`. No decision depends on it. */
+  /** As in `AppendRequest`. Only the timing of a batch depends on it. */
   readonly requestId?: string | undefined;
   readonly order?: RequestOrder | undefined;
   /** As in `AppendRequest`. */
@@ -278,6 +278,8 @@ export type MasterEffect =
   /** Ask the broker whether this process still has the lock; `lockConfirmed` reports that it has, with this `round`. */
   | { readonly do: 'confirmLock'; readonly round?: number }
   | { readonly do: 'answer'; readonly request: number; readonly answer: Answer }
+  /** Asks for a `flush` after this time, which is shorter than a tick. Replaces an earlier request. */
+  | { readonly do: 'wake'; readonly afterMs: number }
   /** A `separate` append stands for its first `count` entries only. In its first step, before any answer. */
   | { readonly do: 'took'; readonly request: number; readonly count: number }
   /** Read these records of the log for a request; `loaded` reports them. */

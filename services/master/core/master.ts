@@ -92,7 +92,7 @@ export class MasterMachine {
     this.handle(event, step);
     const { reigning, declaration, publisher, stalls } = this.state;
     if (event.type === 'wire' && reigning !== null) stalls?.checkMajority(now, step.out);
-    if (reigning !== null && declaration.isDone) publisher.publish(reigning, step.out);
+    if (reigning !== null && declaration.isDone) publisher.publish(now, reigning, step.out);
     if (reigning !== null) this.leading.answerReads(reigning, step);
     if (reigning !== null) this.trimming.proceed(reigning, step);
     if (reigning === null || this.state.isStopping) this.leading.endHandover(step);

@@ -2,7 +2,8 @@
  * Decides when durable records are published, while this master has the lock. A batch is published
  * once a majority holds the one before. Records that become durable meanwhile go out as one batch,
  * which costs the broker and each secondary hardly more than one record. If no majority acks, a
- * batch waits for the second tick after the one before it.
+ * batch waits for the second tick after the one before it. A small batch also waits for the clients
+ * that the one before it has released (crowd.ts).
  *
  * If nobody waits for another node, as with w=1, a few records wait for the next tick (as in
  * Nagle's algorithm, RFC 896): a batch for each of them would take the CPU from the next append.
@@ -64,15 +65,18 @@ export class Publisher {
     this.retainedBytesMax = inFlightBytesMax / 2;
   }
 
-  publish(reign: Reign, out: MasterEffect[]): void {
+  publish(now: number, reign: Reign, out: MasterEffect[]): void {
+    const { crowd } = reign.clients;
+    const isHeld = crowd.isAwaited(now, reign.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(reign.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
-    if (this.travelling !== null && !this.isDueAfter(this.travelling, reign)) return;
+    if (this.travelling !== null && (isHeld || !this.isDueAfter(this.travelling, reign))) return;
     const batch = this.window.take(this.limit.bytesMax);
     const [first, last] = [batch?.records[0], batch?.records.at(-1)];
     if (batch === null || first === undefined || last === undefined) return;
     out.push({ do: 'publish', publish: batch, header: reign.header(first.index - 1) });
     this.travelling = { lastIndex: last.index, ticks: 0 };
+    crowd.recordPublished();
   }
 
   /**

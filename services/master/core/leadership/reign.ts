@@ -110,6 +110,10 @@ export class Reign {
     return this.parts.log.commitIndex;
   }
 
+  get durableIndex(): number {
+    return this.parts.log.durableIndex;
+  }
+
   /**
    * Is the reign's first configuration durable? Before, the reign is not announced: a crash could
    * remove the log or branch, and nodes that heard of it would be bound to it.
@@ -161,7 +165,8 @@ export class Reign {
     if (last === undefined) throw new Error(`request ${request} appends nothing`);
     const { index, seq } = last;
     const first = seq - records.length + 1;
-    this.clients.add({ request, first, seq, id: last.id ?? '', writeConcern, versions: written }, index, false);
+    const client = event.order?.producer ?? event.requestId;
+    this.clients.add({ request, first, seq, id: last.id ?? '', writeConcern, versions: written, client }, index, false);
     if (!holds) this.parts.log.flush(out);
   }
 

@@ -9,6 +9,7 @@
  */
 import type { WriteConcern } from '#protocol/write-concern';
 import type { StreamVersions } from '../append';
+import type { ClientKey } from './crowd';
 
 /** A client that waits for an entry, the last one of its append. */
 export interface Waiter {
@@ -27,6 +28,7 @@ export interface Waiter {
   readonly writeConcern: WriteConcern;
   /** Nodes that must hold the record, the master included. */
   readonly needed: number;
+  readonly client?: ClientKey;
   /** For the receipt of an atomic append. */
   readonly versions?: StreamVersions | undefined;
 }

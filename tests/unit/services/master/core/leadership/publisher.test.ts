@@ -1,6 +1,7 @@
 import { BrokerLink } from '#master/core/broker-link';
 import { noCounts } from '#master/core/counters';
 import type { MasterEffect } from '#master/core/events';
+import { Crowd } from '#master/core/leadership/crowd';
 import { Publisher } from '#master/core/leadership/publisher';
 import type { Reign } from '#master/core/leadership/reign';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
@@ -15,11 +16,17 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX 
   const counters = noCounts();
   const publisher = new Publisher(broker, { bytesMax: MESSAGE_BYTES_MAX }, counters, { inFlightBytesMax });
   const source = new RecordSource();
-  const reign = { replicatedIndex: 0, header: () => ({}), needsOthersAfter: () => isAwaited } as unknown as Reign;
+  const reign = {
+    clients: { crowd: new Crowd() },
+    durableIndex: 0,
+    replicatedIndex: 0,
+    header: () => ({}),
+    needsOthersAfter: () => isAwaited,
+  } as unknown as Reign;
   const sent: { id: number; indexes: number[] }[] = [];
   const publish = (): number[][] => {
     const out: MasterEffect[] = [];
-    publisher.publish(reign, out);
+    publisher.publish(0, reign, out);
     const batches = out.flatMap((effect) => (effect.do === 'publish' ? [effect.publish] : []));
     const added = batches.map(({ id, records }) => ({ id, indexes: records.map(({ index }) => index) }));
     sent.push(...added);
