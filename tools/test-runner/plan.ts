@@ -53,10 +53,12 @@ export const RABBITMQ_4_TEST = 'tests/integration/amqp/odd-input.test.ts';
 
 const TSC = 'node_modules/typescript/bin/tsc';
 export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
+const ESLINT_BIN = 'node_modules/eslint/bin/eslint.js';
 /** It needs the types of every file, which takes longer than `npm test` can spare. */
-const ESLINT = check('eslint', 'node_modules/eslint/bin/eslint.js', '.');
+const ESLINT = check('eslint', ESLINT_BIN, '.');
 const CHECKS = [
   check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
+  check('import rules', ESLINT_BIN, '-c', 'tools/import-rules.config.mjs', 'services', 'shared', 'packages', 'tools'),
   check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
   check('types of the console', TSC, '-p', 'packages/console'),
 ];

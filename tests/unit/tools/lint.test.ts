@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../..');
-const CONFIGURATION = ['package.json', '.gitignore', 'biome.json', 'eslint.config.mjs'].concat(
+const IMPORT_RULES = 'tools/import-rules.config.mjs';
+const CONFIGURATION = [IMPORT_RULES, 'package.json', '.gitignore', 'biome.json', 'eslint.config.mjs'].concat(
   ['.', 'tests', 'packages/console', 'tests/integration/console'].map((folder) => `${folder}/tsconfig.json`),
 );
 const CORES = ['services/master/core', 'services/secondary/core/voting', 'services/promotable/core', 'shared/protocol'];
@@ -137,6 +138,13 @@ test.each(VIOLATIONS)('$rule rejects $code in $folder', ({ file, rule }) => {
 
 test.each(['value', 'type'])('a cycle of %s imports is rejected', (kind) => {
   expect(rulesBrokenBy(`shared/http/${kind}-a.ts`)).toContain('noImportCycles');
+});
+
+test('npm test finds the same imports and impurities, without types', () => {
+  const found = lint('eslint/bin/eslint.js', '-c', IMPORT_RULES, '--quiet', '--format=json', '.').flatMap(
+    ({ filePath, messages }) => messages.map(({ ruleId }) => ({ file: filePath, rule: ruleId })),
+  );
+  expect(found).toEqual(findings.filter(({ rule }) => rule.startsWith('no-restricted-')));
 });
 
 test('a pure file passes', () => {
