@@ -15,6 +15,8 @@ export interface Options {
   readonly peers: readonly PeerName[];
   /** Beside the peers, also read from a log with ten times the streams. */
   readonly hasLargeLog: boolean;
+  /** Added to every sync of every system in a comparison; 0: nothing. */
+  readonly syncDelayMs: number;
   /** Measurements on three hosts to make instead of the rows; empty: none. */
   readonly hosts: readonly HostGroup[];
   /** How often each measurement on three hosts is made. */
@@ -62,6 +64,7 @@ export const PROGRAM = defineProgram({
     ),
     '--peers': option('a,b', `compare our cluster with these: ${PEER_NAMES.join(',')}`, wordsField(PEER_NAMES)),
     '--large-log': flag('with --peers: also measure the row read in a log ten times as large'),
+    '--sync-delay': option('MS', 'with --peers postgres: add this to every sync; needs Linux and cc', positiveField(0)),
     '--hosts': option('a,b', `no rows, but outages on three hosts: ${HOST_GROUPS.join(',')}`, wordsField(HOST_GROUPS)),
     '--repeat': option(
       'N',
@@ -95,12 +98,16 @@ Exit codes: 0 measured; 1 a ratio has fallen too far, or a row failed; 2 wrong u
 });
 
 export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Options {
+  // Other peers may sync without the C library, which is where the delay is added.
+  if (values['--sync-delay'] > 0 && values['--peers'].join() !== 'postgres')
+    throw new Error('--sync-delay needs --peers postgres');
   const peerSeconds = values['--quick'] ? 0.3 : 2;
   return {
     isQuick: values['--quick'],
     rows: (values['--rows'] ?? '').split(',').filter((row) => row !== ''),
     peers: values['--peers'],
     hasLargeLog: values['--large-log'],
+    syncDelayMs: values['--sync-delay'],
     hosts: values['--hosts'],
     repeat: values['--repeat'],
     overloadMinutes: values['--overload-minutes'],

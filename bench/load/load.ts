@@ -68,6 +68,16 @@ export async function inClosedLoop(
   return { perSecond: Math.round(histogram.count / seconds), latencyMs: histogram.percentiles, answers };
 }
 
+/** Warms a system by count, not by time: a slower one would otherwise be measured colder. */
+export async function warmUp(asks: readonly (() => Promise<unknown>)[], operations: number): Promise<void> {
+  let left = operations;
+  await Promise.all(
+    asks.map(async (ask) => {
+      while (left-- > 0) await ask();
+    }),
+  );
+}
+
 /** @param perSecond the offered rate */
 export async function openLoop(load: Load, perSecond: number): Promise<Measured> {
   const { target, request, clients, seconds, warmUpSeconds = Math.min(1, seconds / 4), expected = EXPECTED } = load;

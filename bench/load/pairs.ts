@@ -1,14 +1,13 @@
 /** Compares two measurements in interleaved rounds, so that other load on the machine affects both. */
 import { digits } from '../digits';
 import type { BenchContext, RowResult } from '../row';
-import { median } from './histogram';
 
 /** Measures for this many seconds. */
 export type Measure = (seconds: number) => Promise<number>;
 
 type Compared = Required<Pick<RowResult, 'value' | 'ratio' | 'limit' | 'judged' | 'notes'>>;
 
-/** The medians of both measurements and of their ratios. `what` names the baseline. */
+/** The round with the median ratio. `what` names the baseline. */
 export async function inPairs(
   context: BenchContext,
   measure: Measure,
@@ -28,12 +27,21 @@ export async function inPairs(
     context.say(`against ${what}: round ${round} of ${rounds}`);
     for (const turn of round % 2 === 1 ? turns : turns.toReversed()) await turn();
   }
-  const ratios = values.map((value, round) => value / (limits[round] ?? Number.NaN));
+  return medianRound(
+    values.map((value, round) => [value, limits[round] ?? Number.NaN]),
+    what,
+  );
+}
+
+/** The figures of the round whose ratio is the median, so that a ratio agrees with the figures beside it. */
+export function medianRound(rounds: readonly (readonly [value: number, limit: number])[], what: string): Compared {
+  const sorted = rounds.toSorted(([a, b], [c, d]) => a / b - c / d);
+  const [value = 0, limit = 0] = sorted[(sorted.length - 1) >> 1] ?? [];
   return {
-    value: median(values),
-    ratio: digits(median(ratios)),
-    limit: { what, value: median(limits) },
+    value,
+    ratio: digits(value / limit),
+    limit: { what, value: limit },
     judged: 'ratio',
-    notes: [`ratios of the rounds: ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}`],
+    notes: [`ratios of the rounds: ${rounds.map(([own, other]) => (own / other).toFixed(2)).join(', ')}`],
   };
 }

@@ -1,10 +1,9 @@
 /**
  * Measures our cluster and its peers side by side. All systems stay up, and one at a time is under
- * load. For each load, every system gets the same warm-up time and then one turn in each round. The
+ * load. For each load, every system gets the same number of warm-up operations and then one turn in each round. The
  * order is reversed from round to round, so that what the machine does meanwhile meets all of them.
  */
-import { digits } from '../digits';
-import { median } from '../load/histogram';
+
 import type { Options } from '../options';
 import { describeCommit, describeMachine, shown, systemLoad } from '../report/report';
 import { Contender, type Side } from './contender';
@@ -21,12 +20,13 @@ import { profiled } from './profiles';
 import { rabbitmq } from './rabbitmq';
 import { type PeerRow, peerRowsOf } from './ratios';
 import { redis } from './redis';
+import { delaySyncs } from './sync-delay';
 
 const PEERS: Readonly<Record<PeerName, System>> = { nats, etcd, redis, postgres, rabbitmq };
 
 const TERMS = {
-  full: { rounds: 5, streams: 25_000, quietMsMax: 2_000 },
-  quick: { rounds: 1, streams: 200, quietMsMax: 0 },
+  full: { rounds: 5, streams: 25_000, quietMsMax: 2_000, warmUp: { one: 3_000, many: 20_000, bulk: 2_000 } },
+  quick: { rounds: 1, streams: 200, quietMsMax: 0, warmUp: { one: 20, many: 200, bulk: 20 } },
 };
 
 /** A profile covers so many turns' time. */
@@ -45,7 +45,6 @@ export class PeerComparison {
   private readonly ours: readonly Contender[];
   private readonly contenders: readonly Contender[];
   private readonly syncMs: number[] = [];
-  private readonly busyShares: number[] = [];
   private readonly load = systemLoad();
   private installed: Promise<void> | null = null;
   private running: Promise<PeersRun> | null = null;
@@ -87,6 +86,7 @@ export class PeerComparison {
   }
 
   private async runLoads(onProgress: (run: PeersRun) => void): Promise<PeersRun> {
+    if (this.options.syncDelayMs > 0) delaySyncs(this.options.syncDelayMs);
     for (const contender of this.contenders) await this.attempt(contender, () => this.start(contender));
     for (const load of LOAD_NAMES.filter((name) => this.rows.some((row) => row.load === name))) {
       await this.measure(load);
@@ -112,14 +112,14 @@ export class PeerComparison {
   }
 
   private async measure(load: LoadName): Promise<void> {
-    const { seconds } = this.options;
+    const operations = this.terms.warmUp[load === 'bulk' ? load : LOADS[load].clients === 1 ? 'one' : 'many'];
     const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
     this.say(`${LOADS[load].title} …`);
     if (load === 'read')
       for (const { contender } of turns) await this.attempt(contender, () => cacheFilesIn(contender.sandbox.directory));
     for (const { contender, side } of turns) {
       const accesses = turns.filter((turn) => turn.contender === contender).length;
-      await this.attempt(contender, () => contender.turn(side, load, seconds / accesses));
+      await this.attempt(contender, () => contender.warmUp(side, load, operations / accesses));
     }
     for (let round = 0; round < this.terms.rounds; round += 1)
       for (const turn of round % 2 === 0 ? turns : turns.toReversed())
@@ -138,7 +138,7 @@ export class PeerComparison {
   }
 
   private async record({ contender, side }: Turn, load: LoadName, round: number): Promise<void> {
-    this.busyShares.push(await untilQuiet(this.terms.quietMsMax));
+    await untilQuiet(this.terms.quietMsMax);
     const value = await contender.turn(side, load, this.options.seconds);
     side.rounds[round] = { ...side.rounds[round], [load]: value };
     this.say(`    round ${round + 1}, ${contender.system.title}, ${side.access.name}: ${shown(value)}`);
@@ -163,7 +163,7 @@ export class PeerComparison {
       secondsEach: this.options.seconds,
       syncMs: this.syncMs,
       streams: this.terms.streams,
-      busyShare: digits(median(this.busyShares)),
+      ...(this.options.syncDelayMs > 0 && { syncDelayMs: this.options.syncDelayMs }),
       systems: this.contenders.map(({ result }) => result),
     };
   }

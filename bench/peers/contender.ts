@@ -2,7 +2,7 @@
  * One system during a comparison: it is started and filled once, takes its turns, and is stopped at
  * the end. A system that is not installed or that fails is skipped from then on, with the reason.
  */
-import { inClosedLoop } from '../load/load';
+import { inClosedLoop, warmUp } from '../load/load';
 import { versionOfOfficialClient } from './official/install';
 import {
   type Access,
@@ -22,6 +22,8 @@ import { EVENTS_PER_STREAM, Workload } from './workload';
 const STALL_MS_MAX = 60_000;
 /** A fill that is slower than this has stalled. */
 const FILL_PER_SECOND_MIN = 1_000;
+/** So has a warm-up. */
+const WARM_UP_PER_SECOND_MIN = 20;
 /** The unmeasured start of a turn, relative to its length: all clients begin at the same moment. */
 const LEAD_IN = 0.1;
 
@@ -96,11 +98,18 @@ export class Contender {
     await running.afterFill?.();
   }
 
+  async warmUp(side: Side, name: LoadName, operations: number): Promise<void> {
+    await this.inBound(warmUp(this.asksOf(side, name), operations), operations / WARM_UP_PER_SECOND_MIN);
+  }
+
+  private asksOf({ clients }: Side, name: LoadName): (() => Promise<unknown>)[] {
+    return clients.slice(0, LOADS[name].clients).map((client) => () => this.workload.perform(LOADS[name], client));
+  }
+
   /** Runs the load for this long. @returns its result, as `Load.clients` describes it */
-  async turn({ clients }: Side, name: LoadName, seconds: number): Promise<number> {
+  async turn(side: Side, name: LoadName, seconds: number): Promise<number> {
     const load = LOADS[name];
-    const asks = clients.slice(0, load.clients).map((client) => () => this.workload.perform(load, client));
-    const loop = inClosedLoop(asks, { seconds, warmUpSeconds: seconds * LEAD_IN });
+    const loop = inClosedLoop(this.asksOf(side, name), { seconds, warmUpSeconds: seconds * LEAD_IN });
     const { latencyMs, perSecond } = await this.inBound(loop, seconds);
     const peaks = this.running?.nodes?.map((node) => [node.id, Math.ceil(node.peakRssBytes() / 2 ** 20)] as const);
     this.peakRssMiB = peaks && Object.fromEntries(peaks);

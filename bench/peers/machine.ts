@@ -12,10 +12,8 @@ const QUIET_SHARE = 0.1;
 /**
  * Waits until the CPUs are nearly idle, so that the deferred work of one system (a checkpoint, a
  * compaction, a lagging replica) does not fall into the turn of the next.
- *
- * @returns the share of CPU time that was in use at the end, from 0 to 1
  */
-export async function untilQuiet(waitMsMax: number): Promise<number> {
+export async function untilQuiet(waitMsMax: number): Promise<void> {
   const deadline = performance.now() + waitMsMax;
   for (;;) {
     const before = cpuMs();
@@ -23,7 +21,7 @@ export async function untilQuiet(waitMsMax: number): Promise<number> {
     const after = cpuMs();
     const busy = after.busy - before.busy;
     const share = busy / Math.max(1, busy + after.idle - before.idle);
-    if (share <= QUIET_SHARE || performance.now() >= deadline) return share;
+    if (share <= QUIET_SHARE || performance.now() >= deadline) return;
   }
 }
 

@@ -27,7 +27,8 @@ export function ownSystem(
       sandbox.onStop(() => broker.stop());
       const { amqpUrl } = broker;
       const directory = sandbox.folder('cluster');
-      const env = profile === null ? {} : profilerEnvironment(profile);
+      const { LD_PRELOAD } = process.env;
+      const env = { ...(LD_PRELOAD && { LD_PRELOAD }), ...(profile !== null && profilerEnvironment(profile)) };
       const cluster = new BenchCluster({ amqpUrl, dist, directory, logName: name, secondaries: 2, env });
       sandbox.onStop(() => cluster.stop());
       await cluster.start();

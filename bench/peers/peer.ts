@@ -128,8 +128,8 @@ export interface PeersRun {
   readonly syncMs: readonly number[];
   /** Streams in each system's log. */
   readonly streams?: number;
-  /** Median share of the machine's CPU time that was in use just before a turn, from 0 to 1. */
-  readonly busyShare?: number;
+  /** Added to every sync of every system. Left out: nothing. */
+  readonly syncDelayMs?: number;
   /** Ours first. */
   readonly systems: readonly SystemResult[];
 }

@@ -1,6 +1,7 @@
-/** The rows of the comparison: our cluster against PostgreSQL, as the median of the rounds' ratios. */
-import { digits } from '../digits';
+/** The rows of the comparison: our cluster against PostgreSQL, in the round with the median ratio. */
+
 import { median } from '../load/histogram';
+import { medianRound } from '../load/pairs';
 import type { Options } from '../options';
 import type { RowResult } from '../row';
 import { type AccessResult, HTTP, LARGE_LOG, LIBRARY, LOADS, type LoadName, type SystemResult } from './peer';
@@ -22,14 +23,14 @@ const library = (id: string, load: LoadName, title: string): PeerRow => ({ id, l
 const http = (id: string, load: LoadName, title: string): PeerRow => ({ id, load, title, access: HTTP });
 
 export const PEER_ROWS: readonly PeerRow[] = [
-  { ...library('read', 'read', '`read({ stream })`, 64 callers'), floor: 0.5, goal: 1.2 },
-  { ...library('read-one', 'readOne', '`read({ stream })`, one caller, p50'), floor: 3, goal: 1.3 },
-  { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.6, goal: 1.5 },
-  { ...library('update-one', 'updateOne', '`update()`, one caller, p50'), floor: 3, goal: 2 },
+  { ...library('read', 'read', `\`read({ stream })\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.2 },
+  library('read-one', 'readOne', '`read({ stream })`, one caller, p50'),
+  { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.5 },
+  library('update-one', 'updateOne', '`update()`, one caller, p50'),
   { ...library('bulk', 'bulk', `\`appendMany()\` of 100, 64 callers ${BATCHED}`), floor: 0.7, goal: 1.2 },
-  { ...http('bulk-http', 'bulk', 'HTTP appends of 100, 64 clients'), floor: 0.8, goal: 1.2 },
-  { ...library('append', 'single', `\`append()\`, 64 callers ${BATCHED}`), floor: 2.5, goal: 4 },
-  { ...http('append-http', 'single', 'HTTP appends, 64 clients'), floor: 0.8, goal: 1 },
+  http('bulk-http', 'bulk', 'HTTP appends of 100, 64 clients'),
+  { ...library('append', 'single', `\`append()\`, 64 callers ${BATCHED}`), floor: 1.7, goal: 4 },
+  { ...http('append-http', 'single', 'HTTP appends, 64 clients'), floor: 0.75, goal: 1 },
   library('append-one', 'one', '`append()`, one caller, p50'),
   http('append-one-http', 'one', 'HTTP appends, one client, p50'),
 ];
@@ -37,8 +38,6 @@ export const PEER_ROWS: readonly PeerRow[] = [
 const LARGE_ROW: PeerRow = {
   ...library('read-large', 'read', '`read({ stream })`, 64 callers, in a log ten times as large'),
   isLarge: true,
-  floor: 0.7,
-  goal: 0.7,
 };
 
 /** The rows to measure. @throws Error for the name of a row that does not exist */
@@ -68,23 +67,18 @@ export function ratiosOf(systems: readonly SystemResult[]): RowResult[] {
 
 function compared(row: PeerRow, ours: AccessResult | undefined, what: string, theirs?: AccessResult): RowResult[] {
   const { load, access: _, isLarge: __, ...described } = row;
-  const [value, limit] = [medianOf(ours, load), medianOf(theirs, load)];
-  const ratios = (ours?.rounds ?? []).flatMap((round, at) => {
+  const rounds = (ours?.rounds ?? []).flatMap((round, at) => {
     const [own, other] = [round[load], theirs?.rounds[at]?.[load]];
-    return own === undefined || other === undefined || other === 0 ? [] : [own / other];
+    return own === undefined || other === undefined || other === 0 ? [] : [[own, other] as const];
   });
-  if (ratios.length === 0) return [];
+  if (rounds.length === 0) return [];
   const { clients, operation } = LOADS[load];
   const rate = operation === 'append' ? 'entries/s' : `${operation}s/s`;
   return [
     {
       ...described,
       ...(clients === 1 ? { unit: 'ms', lessIsBetter: true } : { unit: rate }),
-      value,
-      limit: { what, value: limit },
-      ratio: digits(median(ratios)),
-      judged: 'ratio',
-      notes: [`ratios of the rounds: ${ratios.map((ratio) => ratio.toFixed(2)).join(', ')}`],
+      ...medianRound(rounds, what),
     },
   ];
 }

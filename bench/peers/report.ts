@@ -86,13 +86,22 @@ export function peersNotes({ systems }: PeersRun): string {
 }
 
 /** When, where, how long, and what the disk asks for. */
-export function peersFacts({ at, machine, load, secondsEach, syncMs, streams, busyShare, systems }: PeersRun): string {
+export function peersFacts({
+  at,
+  machine,
+  load,
+  secondsEach,
+  syncMs,
+  streams,
+  syncDelayMs,
+  systems,
+}: PeersRun): string {
   const rounds = Math.max(0, ...systems.map(({ accesses }) => accesses[0]?.rounds.length ?? 0));
   return [
     `${at.slice(0, 10)}, ${machine}; system load ${load[0]} at the start, ${load[1]} at the end (the benchmark's own processes included).`,
     `${rounds === 1 ? 'One round' : `Medians of ${rounds} rounds`}, ${secondsEach} s for each number; one short write with its fdatasync took ${syncMs.join(', ')} ms (median).`,
     ...(streams === undefined ? [] : [`Each log began with ${shown(streams)} streams of ${EVENTS_PER_STREAM} events.`]),
-    ...(busyShare === undefined ? [] : [`Between turns, ${Math.round(busyShare * 100)}% of the CPU time was in use.`]),
+    ...(syncDelayMs === undefined ? [] : [`Every sync of every system was delayed by ${syncDelayMs} ms more.`]),
   ].join(' ');
 }
 

@@ -27,6 +27,11 @@ const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
 const LISTS_PLACE = ['<!-- lists: written by npm run bench -- --rows lists --docs -->', '<!-- /lists -->'] as const;
+const PAUSES_PLACE = [
+  '<!-- pauses: written by npm run bench -- --rows soak,turns --docs -->',
+  '<!-- /pauses -->',
+] as const;
+const SYNC_PLACE = ['<!-- sync: written by npm run bench -- --sync-delay … --docs -->', '<!-- /sync -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
 
 /** HTTP and the client library do about the same in these. */
@@ -42,6 +47,8 @@ export function writeDocs(run: Run, saved: Run | null, root: string): void {
   if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
   if (run.rows.some(({ id }) => id.startsWith('lists-')))
     return replace(join(root, 'docs', 'performance.md'), LISTS_PLACE, [factsOf(run), resultsTable(run.rows)]);
+  if (run.rows.some(({ id }) => id.startsWith('turns-')))
+    return replace(join(root, 'docs', 'performance.md'), PAUSES_PLACE, [factsOf(run), resultsTable(run.rows)]);
   const images = join(root, 'docs', 'images');
   mkdirSync(images, { recursive: true });
   const plots = allPlots(run, saved);
@@ -86,10 +93,18 @@ export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly
  */
 export function writePeersDocs(run: PeersRun, root: string): void {
   const rows = ratiosOf(run.systems);
-  const missing = PEER_ROWS.map(({ id }) => id).filter((id) => !rows.some((row) => row.id === id));
+  const isDelayed = run.syncDelayMs !== undefined;
+  // Reads do not sync.
+  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !(isDelayed && id.startsWith('read')));
+  const ids = all.filter((id) => !NOT_IN_DOCS.includes(id));
+  const missing = (isDelayed ? ids : all).filter((id) => !rows.some((row) => row.id === id));
   if (missing.length > 0)
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
-  const ids = PEER_ROWS.map(({ id }) => id).filter((id) => !NOT_IN_DOCS.includes(id));
+  if (isDelayed)
+    return replace(join(root, 'docs', 'performance.md'), SYNC_PLACE, [
+      `${commitOf(run)}, ${peersFacts(run)}`,
+      ratiosTable(run, ids),
+    ]);
   const table = [ratiosTable(run, ids), BATCHING_NOTE];
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];

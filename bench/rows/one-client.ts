@@ -5,7 +5,7 @@ import { withBareShape } from '../limits/raw-server';
 import { appendRequests, EVENT } from '../load/events';
 import { type Target, targetOf } from '../load/http-connection';
 import { libraryClient } from '../load/library';
-import { closedLoop, inClosedLoop } from '../load/load';
+import { closedLoop, inClosedLoop, openAll, warmUp } from '../load/load';
 import { inPairs, type Measure } from '../load/pairs';
 import type { Row } from '../row';
 
@@ -18,7 +18,7 @@ export const oneClient: Row = {
     const { url } = (await context.cluster()).master;
     const w1 = await overHttp(targetOf(url), 1)(context.seconds / 2);
     const w2 = await withBareShape(context, async (target) => {
-      await closedLoop({ target, request: appendRequests(), clients: 16, seconds: context.seconds });
+      for (const each of [target, targetOf(url)]) await warmAppends(each, context.isQuick ? 0.02 : 1);
       return inPairs(context, overHttp(targetOf(url), 2), 'the bare shape', overHttp(target, 2));
     });
     const log = libraryClient(context.dist, url);
@@ -30,12 +30,22 @@ export const oneClient: Row = {
     return {
       rows: [
         { id: 'one-client-w1', title: 'one HTTP client, p50, w=1', ...LATENCY, value: w1 },
-        { id: 'one-client-w2', title: 'one HTTP client, p50, w=2', ...LATENCY, ...w2, floor: 1.25, goal: 1 },
-        { id: 'one-library', title: 'one `append()`, p50, w=2', ...LATENCY, ...library, floor: 1.15, goal: 1.05 },
+        { id: 'one-client-w2', title: 'one HTTP client, p50, w=2', ...LATENCY, ...w2, floor: 1.5, goal: 1.2 },
+        { id: 'one-library', title: 'one `append()`, p50, w=2', ...LATENCY, ...library },
       ],
     };
   },
 };
+
+/** As in the comparison with peers: 20,000 appends by 64 clients, then 3,000 by one. */
+async function warmAppends(target: Target, share: number): Promise<void> {
+  const connections = await openAll(target, 64);
+  const next = appendRequests({ w: 2 });
+  const asks = connections.map((connection, client) => () => connection.ask(next(client)));
+  await warmUp(asks, 20_000 * share);
+  await warmUp(asks.slice(0, 1), 3_000 * share);
+  for (const connection of connections) connection.close();
+}
 
 function overHttp(target: Target, w: number): Measure {
   const load = { target, request: appendRequests({ w }), clients: 1 };

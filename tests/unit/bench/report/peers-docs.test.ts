@@ -50,7 +50,7 @@ test('both pages get their rows against PostgreSQL, the losses too, and keep the
   const table = tableIn(performance);
   expect(table).toEqual([
     '| Measurement | replicated-log | PostgreSQL 15 | Ratio |',
-    '| `read({ stream })`, 64 callers | 500 reads/s | 5,000 | 0.10, slower |',
+    '| `read({ stream })`, 64 callers † | 500 reads/s | 5,000 | 0.10, slower |',
     '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 4.00, slower |',
     '| `update()`, 64 callers † | 3,000 updates/s | 2,000 | 1.50, faster |',
     '| `update()`, one caller, p50 | 1 ms | 2 | 0.50, faster |',
