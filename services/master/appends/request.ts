@@ -93,13 +93,13 @@ export function readSingle(body: unknown, outside: Outside): Single | { readonly
 export function termsOf(own: Terms, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitTerms {
   return {
     writeConcern: agreed('w', own.w, query?.w, faults) ?? defaultWriteConcern,
-    timeoutMs: agreed('timeoutMs', bounded(own.timeoutMs), bounded(query?.timeoutMs), faults) ?? null,
+    timeoutMs: bounded(agreed('timeoutMs', own.timeoutMs, query?.timeoutMs, faults)),
     expectedSeq: agreed('expectedSeq', own.expectedSeq, query?.expectedSeq, faults) ?? null,
   };
 }
 
-function bounded(timeoutMs: number | undefined): number | undefined {
-  return typeof timeoutMs === 'number' ? Math.min(timeoutMs, WAIT_MS_MAX) : timeoutMs;
+function bounded(timeoutMs: number | undefined): number | null {
+  return typeof timeoutMs === 'number' ? Math.min(timeoutMs, WAIT_MS_MAX) : null;
 }
 
 /** In the order of the body's schema, with unknown names last. */

@@ -68,6 +68,7 @@ it.each([
   ['a timeout', m({ id: null }), { query: 'w=2&timeoutMs=0' }],
   ['too many nodes', m(), { query: 'w=3' }],
   ['terms that differ from the query', m({ w: 2, timeoutMs: 5, type: 1 }), { query: 'w=1&timeoutMs=6' }],
+  ['timeouts that differ beyond the longest wait', m({ timeoutMs: 9e9 }), { query: 'timeoutMs=8000000000' }],
   ['a bulk line with terms', '{"entries":["a","b"],"w":1,"expectedSeq":2}', {}],
   ['a bulk line with every fault', '{"entries":[1,{}],"w":0,"timeoutMs":5,"x":1}', { query: 'w=1&timeoutMs=6' }],
   ['invalid fields', '{"mesage":"m","w":0,"stream":"a b","id":""}', {}],
