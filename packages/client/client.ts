@@ -369,13 +369,8 @@ export class RlogClient {
   ): AsyncGenerator<Entry, void> {
     try {
       const read = this.rangeOf(options, required);
-      const first = read.canGather ? await read.gather(this.gathered, iteration) : null;
-      for (const entry of first?.entries ?? []) {
-        if (options.signal?.aborted) throw abortedError(options.signal, false);
-        yield entry;
-      }
-      if (first?.isAll) return;
-      for await (const batch of read.batches(iteration)) {
+      const gathered = read.canGather ? await read.gather(this.gathered, iteration) : null;
+      for await (const batch of gathered === null ? read.batches(iteration) : [gathered]) {
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;

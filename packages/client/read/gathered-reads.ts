@@ -9,19 +9,22 @@ import { RefusedError, RlogError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import { nextTurn } from '../transport/next-turn';
-import { isPassing } from '../transport/retries';
+import { isPassing, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
 import type { ReadRouter } from './read-router';
 import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from './stream-pages';
 
-/** After so long the readers of a request go alone, so that whatever delays one delays the others no more. */
-const SHARED_MS_MAX = 1_000;
+/**
+ * After so long each caller of a shared request also asks alone, and takes the first answer. To abort the
+ * request instead would cost the callers on a slow link this time.
+ */
+const HEDGE_MS = 1_000;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
 const NO_ROUTE = [403, 404, 405, 414];
-/** An upgrade is noticed after this time. */
-const NO_ROUTE_MS = 10_000;
+/** For so long a missing route is not asked for, and no request is shared after a slow one. */
+const REMEMBERED_MS = 10_000;
 
 export interface Pages {
   readonly headers: ResponseHeaders;
@@ -29,19 +32,30 @@ export interface Pages {
   readonly pages: readonly (StreamPage | null)[];
 }
 
-/** A request and the callers that still wait for it. */
+interface Caller {
+  readonly starts: readonly StreamStart[];
+  /** The requests that ask for it. */
+  readonly sharing: Shared[];
+  /** Only its first call counts. */
+  readonly tell: (pages: Pages | null) => void;
+}
+
 interface Shared {
-  readonly terms: PageTerms;
   readonly request: PagesRequest;
-  readonly callers: Set<(all: Pages | null) => void>;
+  /** Those that still wait, each with the place of its first stream in the request. */
+  readonly callers: Map<Caller, number>;
+  /** Null unless it is in flight. */
   attempt: Attempt | null;
 }
 
 export class GatheredReads {
-  private unsent: Shared[] = [];
+  private readonly unsent: Shared[] = [];
+  /** The last unsent request, by its terms. */
+  private readonly open = new Map<string, Shared>();
   /** The end of this turn, once reads have left in it. */
   private turnEnd: Promise<void> | null = null;
   private noRouteUntil = 0;
+  private aloneUntil = 0;
 
   constructor(private readonly router: ReadRouter) {}
 
@@ -55,32 +69,31 @@ export class GatheredReads {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
     const count = new PagesRequest(terms).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
-    const shared = this.join(starts.slice(0, count), terms);
-    const end = shared.request.starts.length;
     return new Promise((resolve) => {
-      const tell = (all: Pages | null): void => {
-        shared.callers.delete(tell);
-        if (all === null && shared.callers.size === 0) shared.attempt?.abort();
+      const tell = (pages: Pages | null): void => {
+        resolve(pages);
         clearTimeout(timer);
         unwatch?.();
-        resolve(all && { headers: all.headers, pages: all.pages.slice(end - count, end) });
+        for (const { callers, attempt } of caller.sharing.splice(0)) {
+          callers.delete(caller);
+          if (callers.size === 0) attempt?.abort();
+        }
       };
-      const leave = (): void => void (shared.callers.has(tell) && tell(null));
-      const timer = timeoutMs < SHARED_MS_MAX ? setTimeout(leave, timeoutMs) : undefined;
-      const unwatch = signal && whenAborted(signal, leave);
-      shared.callers.add(tell);
-      iteration?.watch(leave);
+      const caller: Caller = { starts: starts.slice(0, count), sharing: [], tell };
+      const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
+      const unwatch = signal && whenAborted(signal, () => tell(null));
+      join(this.sharedFor(caller, terms), caller);
+      iteration?.watch(() => tell(null));
     });
   }
 
-  private join(starts: readonly StreamStart[], terms: PageTerms): Shared {
-    if (this.unsent.length === 0) void Promise.resolve(this.turnEnd).then(() => this.flush());
-    let shared = this.unsent.findLast((each) => each.terms.source === terms.source && each.terms.at === terms.at);
-    if (shared === undefined || shared.request.roomFor(starts) < starts.length) {
-      shared = { terms, request: new PagesRequest(terms), callers: new Set(), attempt: null };
-      this.unsent.push(shared);
-    }
-    for (const start of starts) shared.request.add(start);
+  private sharedFor({ starts }: Caller, terms: PageTerms): Shared {
+    const key = `${terms.source} ${terms.at} ${terms.timeoutMs}`;
+    const last = this.open.get(key);
+    if (last?.request.roomFor(starts) === starts.length) return last;
+    const shared = newShared(terms);
+    if (this.unsent.push(shared) === 1) void Promise.resolve(this.turnEnd).then(() => this.flush());
+    if (performance.now() >= this.aloneUntil) this.open.set(key, shared);
     return shared;
   }
 
@@ -89,35 +102,54 @@ export class GatheredReads {
       nextTurn()?.then(() => {
         this.turnEnd = null;
       }) ?? null;
+    this.open.clear();
     for (const shared of this.unsent.splice(0)) {
       // An ordinary read serves a lone reader with one request, however long its stream is.
-      if (shared.callers.size > (shared.terms.source === 'any' ? 1 : 0)) void this.send(shared);
+      if (shared.callers.size > (shared.request.terms.source === 'any' ? 1 : 0)) void this.send(shared);
       else tellAll(shared, null);
     }
   }
 
   private async send(shared: Shared): Promise<void> {
-    const { router } = this;
-    const { request } = shared;
+    const { nodes } = this.router;
+    const { request, callers } = shared;
     const attempt = new Attempt();
     shared.attempt = attempt;
-    const timer = setTimeout(tellAll, SHARED_MS_MAX, shared, null);
+    const timer = callers.size > 1 ? setTimeout(() => this.hedge(shared), HEDGE_MS) : undefined;
     try {
-      const reply = await router.routeRead((ask, hangUp) => router.nodes.exchange(ask, hangUp))(request.ask, attempt);
+      const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.terms.timeoutMs);
+      const reply = await exchange(request.ask, attempt);
       const pages = request.pagesIn(await reply.json());
+      shared.attempt = null;
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
     } catch (error) {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status))
-        this.noRouteUntil = performance.now() + NO_ROUTE_MS;
-      else if (shared.callers.size > 0 && error instanceof RlogError && isPassing(error))
-        router.nodes.recordFailure(attempt);
+        this.noRouteUntil = performance.now() + REMEMBERED_MS;
+      else if (callers.size > 0 && error instanceof RlogError && isPassing(error)) nodes.recordFailure(attempt);
       tellAll(shared, null);
     } finally {
       clearTimeout(timer);
     }
   }
+
+  private hedge({ request, callers }: Shared): void {
+    this.aloneUntil = performance.now() + REMEMBERED_MS;
+    for (const caller of callers.keys()) void this.send(join(newShared(request.terms), caller));
+  }
+}
+
+function newShared(terms: PageTerms): Shared {
+  return { request: new PagesRequest(terms), callers: new Map(), attempt: null };
+}
+
+function join(shared: Shared, caller: Caller): Shared {
+  shared.callers.set(caller, shared.request.starts.length);
+  caller.sharing.push(shared);
+  for (const start of caller.starts) shared.request.add(start);
+  return shared;
 }
 
 function tellAll({ callers }: Shared, all: Pages | null): void {
-  for (const tell of callers) tell(all);
+  for (const [{ starts, tell }, at] of callers)
+    tell(all && { headers: all.headers, pages: all.pages.slice(at, at + starts.length) });
 }

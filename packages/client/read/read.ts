@@ -124,20 +124,18 @@ export class RangeRead {
     return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
   }
 
-  /** The first entries, if any, from a request that other reads share. Unless they are all, `batches` continues. */
-  async gather(reads: GatheredReads, iteration: Iteration): Promise<{ entries: readonly Entry[]; isAll: boolean }> {
+  /**
+   * All entries, from a request that other reads share. Null: `batches` has to read them. It does not
+   * continue a short page, because a trim could take the rest while the caller works on that page.
+   */
+  async gather(reads: GatheredReads, iteration: Iteration): Promise<readonly Entry[] | null> {
     const { stream = '', fromVersion = 1, timeoutMs } = this.options;
     const since = performance.now();
-    const page = (await reads.read([{ stream, fromVersion }], { source: 'any' }, this.options, iteration))?.pages[0];
-    if (page && fromVersion + page.entries.length > page.version) return { entries: page.entries, isAll: true };
-    if (!page?.token || page.entries.length === 0) {
-      this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
-      return { entries: [], isAll: false };
-    }
-    const { token, version, entries } = page;
-    this.timeoutMs = undefined;
-    const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
-    return { entries: this.takeNext(entries, range), isAll: false };
+    const answer = await reads.read([{ stream, fromVersion }], { source: 'any', timeoutMs }, this.options, iteration);
+    const page = answer?.pages[0];
+    if (page && fromVersion + page.entries.length > page.version) return page.entries;
+    this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
+    return null;
   }
 
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */

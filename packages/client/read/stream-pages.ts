@@ -22,6 +22,8 @@ export interface PageTerms {
   readonly source: 'any' | 'master' | 'linearizable';
   /** The commit of an earlier answer. Left out: the node's. */
   readonly at?: number | undefined;
+  /** Of the reads. It bounds their wait for the client's own write, and their search for a current node. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface StreamPage {
@@ -37,7 +39,7 @@ export class PagesRequest {
   private readonly holds: string[] = [];
   private length = 0;
 
-  constructor(private readonly terms: PageTerms) {}
+  constructor(readonly terms: PageTerms) {}
 
   /** The number of the first `starts` that are valid and fit in. */
   roomFor(starts: readonly StreamStart[]): number {

@@ -126,12 +126,13 @@ export class Folds<State> {
   /** @returns false when only some streams were advanced, or none */
   private async readTogether(source: PageTerms['source'], onEntry?: OnEntry): Promise<boolean> {
     const { all } = this;
+    let held = this.token;
     for (let done = 0, terms: PageTerms = { source }; done < all.length; ) {
       const starts = all.slice(done).map((fold, nth): StreamStart => {
         return {
           stream: fold.stream,
           fromVersion: fold.version + 1,
-          holds: holdsOf(fold, nth === 0 ? this.token : null),
+          holds: holdsOf(fold, nth === 0 ? held : null),
         };
       });
       const answer = await this.log.pages(starts, terms, this.bounds.request());
@@ -141,6 +142,7 @@ export class Folds<State> {
       if (done === 0 && headers.get('Rlog-Role') === 'master')
         this.masterEnd = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
       terms = { source: 'master', at };
+      held = headers.get('Rlog-Position');
       // Before any further read, which has to be of the same history as all of these pages.
       for (const page of pages) this.hold(page?.token ?? null);
       for (const page of pages) {
@@ -149,7 +151,8 @@ export class Folds<State> {
         fold.isUnproven = false;
         fold.token = page.token ?? fold.token;
         await this.foldIn(fold, page.entries, onEntry);
-        if (fold.version < page.version) await this.readStream(fold, at, onEntry);
+        if (fold.version < page.version)
+          await this.readStream(fold, page.token === null ? at : seqOf(page.token), onEntry);
       }
     }
     return true;

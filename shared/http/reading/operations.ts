@@ -114,7 +114,7 @@ export const READING_OPERATIONS: Operations = {
       200: {
         description: 'A page for each `stream`, in their order.',
         content: { 'application/json': z.array(STREAM_PAGE) },
-        headers: { ...HEADERS, 'Rlog-Role': 'master or secondary.' },
+        headers: { ...HEADERS, 'Rlog-Role': 'master or secondary.', 'Rlog-Position': 'Resume token of the commit.' },
       },
     },
     problems: [...READ_PROBLEMS, PROBLEM_KINDS.trimmed],

@@ -159,7 +159,7 @@ export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
 
 /** Each is read at the same time, with a buffer of its own. */
 const STARTS_MAX = 32;
-const START_RULE = `must be NAME, or NAME,VERSION with a version of 1 or more; 1 to ${STARTS_MAX} times`;
+const STARTS_RULE = `must be given 1 to ${STARTS_MAX} times`;
 
 export interface StreamStart {
   readonly stream: string;
@@ -167,14 +167,16 @@ export interface StreamStart {
 }
 
 const startsField = z
-  .union([z.string(), z.array(z.string())], { error: START_RULE })
+  .union([z.string(), z.array(z.string())], { error: STARTS_RULE })
   .transform((given, context): readonly StreamStart[] => {
     const texts = [given].flat();
     const starts: StreamStart[] = [];
     for (const text of texts) {
       const [stream = '', version = '1', more] = text.split(',');
-      const isValid = texts.length <= STARTS_MAX && more === undefined && /^[1-9][0-9]{0,15}$/.test(version);
-      const message = isValid ? streamNameFault(stream) : START_RULE;
+      const isVersion = more === undefined && /^[1-9][0-9]{0,15}$/.test(version);
+      const fault =
+        streamNameFault(stream) ?? (isVersion ? null : `"${stream}," must be followed by a version of 1 or more`);
+      const message = texts.length > STARTS_MAX ? STARTS_RULE : fault;
       if (message !== null) {
         context.addIssue({ code: 'custom', message });
         return z.NEVER;

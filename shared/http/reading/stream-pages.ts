@@ -25,6 +25,8 @@ const CHUNKS_MAX = 4;
 /** Once a page is ready, the others have so long. */
 const STRAGGLER_MS = 100;
 
+const AT_IS_FIXED = { path: 'at', message: 'cannot be combined with linearizable, or with a higher minSeq' };
+
 const COMMA = 0x2c;
 const NOTHING = new Uint8Array(0);
 
@@ -52,6 +54,7 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   const query = parseQuery(STREAM_PAGES_QUERY, queryIn(ctx));
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
   const { stream: starts, at, ...asked } = query.data;
+  if (at !== null && (asked.linearizable || asked.minSeq > at)) throw new ProblemError(invalidRequest([AT_IS_FIXED]));
   const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
   const position = at === null ? current : { ...current, commit: at };
   const isIntact = pinHistory(reader, position.commit);
@@ -65,7 +68,10 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   const text = bodyOf(starts, pages);
   read.hold(text.length);
   const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', 'application/json'];
-  answerText(ctx, { status: 200, headers: role === undefined ? headers : [...headers, 'Rlog-Role', role], text });
+  const token = tokenAt(position.commit, position, reader.outline);
+  if (token !== null) headers.push('Rlog-Position', tokenText(token));
+  if (role !== undefined) headers.push('Rlog-Role', role);
+  answerText(ctx, { status: 200, headers, text });
 }
 
 async function pageOf(start: StreamStart, position: ReaderPosition, share: Share, reader: LogReader): Promise<Page> {

@@ -21,7 +21,7 @@ async function start() {
   [log, urls, shared] = [new StreamLog(), [], fetch];
   service = await HttpService.start(({ stopping }) => {
     const router = new Router();
-    addReadingRoutes(router, { reader: log.reader, stopping });
+    addReadingRoutes(router, { reader: log.reader, stopping, linearize: async () => ({ head: 0 }) });
     return createHttpApp({ logger: new LogLines().logger, router, stopping });
   });
   const link = (url, init) => {
@@ -58,6 +58,8 @@ describe('the route', () => {
     const earlier = await get('stream=a&stream=b&at=1');
     expect([earlier.headers['rlog-commit'], earlier.json()]).toMatchObject(['1', [{ version: 1 }, { version: 0 }]]);
     expect((await get('stream=a&at=4&timeoutMs=0')).status).toBe(504);
+    for (const later of ['linearizable=true', 'minSeq=2'])
+      expect((await get(`stream=a&at=1&${later}`)).status).toBe(400);
     log.trim(3);
     expect((await get('stream=a&at=1')).status).toBe(410);
   });
@@ -131,13 +133,34 @@ describe('concurrent reads', () => {
     expect(paths().length).toBeLessThan(10);
   });
 
-  test('continue a long stream behind its page, up to the same commit', async () => {
+  test('yield all of a stream that is longer than its page, although it is trimmed meanwhile', async () => {
     log.append(...Array(300).fill('long'));
-    const expected = stored('long');
-    shared = (url, init) => fetch(url, init).finally(() => log.append('long'));
-    const [long] = await Promise.all(['long', ...Array(31).fill('none')].map((name) => read(name)));
-    expect(long).toEqual(expected);
-    expect(urls.at(-1).searchParams.get('from')).toBe('257');
+    const long = client.read({ stream: 'long' });
+    const [first] = await Promise.all([long.next(), ...Array.from({ length: 31 }, () => read('none'))]);
+    log.trim(290);
+    expect([first.value, ...(await all(long))]).toEqual(stored('long'));
+  });
+
+  test('share a request only if they may wait equally long for their own writes', async () => {
+    await Promise.all([30_000, 40_000, 30_000].map((timeoutMs, at) => read(`s${at}`, { timeoutMs })));
+    expect(urls.map(({ searchParams }) => searchParams.getAll('stream').join())).toEqual(['s0,s2', 's1']);
+  });
+
+  test('also ask alone when the shared request is slow, and take the first answer', async () => {
+    log.append('a', 'b');
+    let release = null;
+    shared = (url, init) => {
+      if (release !== null) return (url.includes('stream=a') ? fetch : hanging)(url, init);
+      return new Promise((resolve) => {
+        release = () => resolve(fetch(url, init));
+      });
+    };
+    const [a, b] = [read('a'), read('b')];
+    expect(await a).toEqual(stored('a'));
+    release();
+    expect(await b).toEqual(stored('b'));
+    await Promise.all([read('a'), read('b')]);
+    expect(paths()).toEqual([...Array(3).fill('/stream-pages'), '/messages', '/messages']);
   });
 
   const rewritten = (change) => async (url, init) => {
@@ -146,7 +169,6 @@ describe('concurrent reads', () => {
   };
   test.each([
     ['fails', () => Promise.reject(new Error('reset'))],
-    ['hangs', hanging],
     ['is cut off', rewritten((text) => text.slice(0, -9))],
     ['lacks an entry', rewritten((text) => text.replace(/\{"seq":1,.*?\},/, ''))],
     ['is no list', rewritten(() => '{}')],
@@ -178,4 +200,22 @@ describe('concurrent reads', () => {
     release();
     expect([await c, paths()]).toEqual([stored('c'), ['/stream-pages']]);
   });
+});
+
+test.each([
+  ['the rest of a long stream', ['a', 'b'], 600_000],
+  ['further streams', ['a', ...Array.from({ length: 31 }, (_, at) => `s${at}`), 'b'], 1],
+])('an update sees no half of a pair when a restore comes before it reads %s', async (_, streams, length) => {
+  log.append({ stream: 'a', message: 'x'.repeat(length) }, 'a', 'z', 'z');
+  shared = async (url, init) => {
+    const answer = await fetch(url, init);
+    shared = fetch;
+    log.truncateAfter(2);
+    log.append('a', 'b');
+    return answer;
+  };
+  const gaps = new Set();
+  const decide = (counts) => void gaps.add(counts[0] - counts.at(-1));
+  await client.update({ streams, initial: () => 0, evolve: (count) => count + 1, decide });
+  expect([...gaps]).toEqual([2]);
 });
