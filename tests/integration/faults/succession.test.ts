@@ -2,6 +2,8 @@
  * Any node may lead (PROMOTABLE=true): three equal nodes go on without any one of them, the master
  * included, and a planned change of master costs no client its append.
  */
+import { once } from 'node:events';
+import { get } from 'node:http';
 import type { Entry } from '#protocol/entry';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -133,9 +135,12 @@ test(
     const master = await cluster.start();
     const transfer = master.ask({ method: 'POST', path: '/members/transfer' });
     await master.process.line('a change of role', ({ event }) => event === 'role.changing');
-    const health = master.get('/health');
+    // A shutdown resets a connection whose request it has not read. "100 Continue" shows that it has.
+    const request = get(`${master.url}/health`, { headers: { Expect: '100-continue' }, agent: false });
+    const health = once(request, 'response');
+    await once(request, 'continue');
     expect(await master.stop()).toEqual({ code: 0, signal: null });
-    expect([(await health).status, (await transfer).status]).toEqual([200, 409]);
+    expect([(await health)[0].resume().statusCode, (await transfer).status]).toEqual([200, 409]);
   }),
   60_000,
 );
