@@ -75,7 +75,21 @@ export function scanFields(bytes: Uint8Array, start: number): EntryFields | null
   const type = line.skip(KEYS.type) ? line.string() : undefined;
   if (line.skip(KEYS.headers)) line.skipHeaders();
   const position = line.skip(KEYS.position) ? line.count() : undefined;
-  return line.skip(KEYS.message) ? { seq, stream, version, type, position } : null;
+  return line.skip(KEYS.message) ? new Fields(seq, stream, version, type, position) : null;
+}
+
+/**
+ * A class has a V8 shape of its own. A literal shares it with unrelated ones that begin with `seq`, and its
+ * first use can then cost more than the scan of the line.
+ */
+class Fields implements EntryFields {
+  constructor(
+    readonly seq: number,
+    readonly stream: string | undefined,
+    readonly version: number | undefined,
+    readonly type: string | undefined,
+    readonly position: number | undefined,
+  ) {}
 }
 
 /** The offsets of the member `headers` with the comma before it. Null: the line has none where writer.ts puts it. */
