@@ -1,19 +1,23 @@
 /** The conditions of a comparison: what else uses the CPUs, and how fast the disk syncs. */
+import { execFile } from 'node:child_process';
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { Histogram } from '../load/histogram';
 
 /** Ten ticks of each CPU. */
 const LOOK_MS = 100;
 const QUIET_SHARE = 0.1;
+const FLUSH_MS_MAX = 120_000;
 
 /**
- * Waits until the CPUs are nearly idle, so that the deferred work of one system (a checkpoint, a
- * compaction, a lagging replica) does not fall into the turn of the next.
+ * Flushes the page cache and waits until the CPUs are nearly idle, so that the deferred work of one system
+ * (writeback, a checkpoint, a compaction, a lagging replica) does not fall into the turn of the next.
  */
 export async function untilQuiet(waitMsMax: number): Promise<void> {
+  if (waitMsMax > 0) await promisify(execFile)('sync', { timeout: FLUSH_MS_MAX });
   const deadline = performance.now() + waitMsMax;
   for (;;) {
     const before = cpuMs();

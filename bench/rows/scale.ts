@@ -3,7 +3,8 @@
  * all three nodes. The scrub is off, so that only the operation counts. Needs Linux.
  */
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { TEMPORARY_RUN } from '#storage/disk/ids/run-writer';
 import { FRAME_MAGIC } from '#storage/disk/segments/frame';
 import { type BenchCluster, eventually } from '../cluster';
 import { digits } from '../digits';
@@ -126,6 +127,7 @@ class Operations {
 
   private async failover(leader: BenchNode): Promise<Cost> {
     await untilWell(this.cluster);
+    await eventually('the indexes are merged', async () => !this.cluster.nodes.some(isWritingRun), SETTLE_MS_MAX);
     await leader.stop('SIGKILL');
     const others = this.cluster.nodes.filter((node) => node !== leader);
     const cost = await this.costOf(() => appendAnywhere(others, performance.now()));
@@ -161,6 +163,10 @@ function totalsOf(pid: number): Cost {
     Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8'), 10),
   );
   return [nanos.reduce((sum, each) => sum + each, 0) / 1e6, kbOf('rchar'), kbOf('wchar')];
+}
+
+function isWritingRun({ dataDir }: BenchNode): boolean {
+  return readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).some((path) => TEMPORARY_RUN.test(basename(path)));
 }
 
 function segmentsOf({ dataDir }: BenchNode): string[] {
