@@ -8,9 +8,8 @@ import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { RlogClient } from '#client/client';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
-import { digits } from '../digits';
 import { EVENT } from '../load/events';
-import { median } from '../load/histogram';
+import { medianRound } from '../load/pairs';
 import type { BenchContext, Row } from '../row';
 
 const IN_FLIGHT = 100;
@@ -51,11 +50,8 @@ export const relay: Row = {
         await rateOf(context, plainTo(proxy.url), `p${round}`),
       ]);
     await Promise.all([proxy.close(), cluster.stop()]);
-    const limit = { what: 'plain amqplib', value: Math.round(median(rounds.map(([, plain]) => plain))) };
-    const value = Math.round(median(rounds.map(([own]) => own)));
-    const ratio = digits(median(rounds.map(([own, plain]) => own / plain)));
-    const row = { id: this.id, title: this.title, value, unit: 'messages/s', limit, ratio };
-    return { rows: [{ ...row, judged: 'ratio', floor: 0.5, goal: 0.8 }] };
+    const row = { id: this.id, title: this.title, unit: 'messages/s', floor: 0.5, goal: 0.8 };
+    return { rows: [{ ...row, ...medianRound(rounds, 'plain amqplib') }] };
   },
 };
 
@@ -96,5 +92,5 @@ async function rateOf({ amqpUrl }: BenchContext, publish: Publish, name: string)
   );
   const ms = await Promise.race([received, late]).finally(end);
   await connection.close();
-  return ((MESSAGES - WARM_UP) * 1_000) / ms;
+  return Math.round(((MESSAGES - WARM_UP) * 1_000) / ms);
 }
