@@ -1,7 +1,7 @@
 /**
  * Measures our cluster and its peers side by side. All systems stay up, and one at a time is under
- * load. For each load, every system gets the same number of warm-up operations and then one turn in each round. The
- * order is reversed from round to round, so that what the machine does meanwhile meets all of them.
+ * load. For each load, every system gets the same number of warm-up operations and then one turn in each
+ * round. The order is reversed from round to round, so that other load on the machine affects all of them.
  */
 
 import type { Options } from '../options';

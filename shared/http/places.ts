@@ -11,7 +11,7 @@ export class Places {
     private readonly what: string,
   ) {}
 
-  /** Takes places. Throws a `ProblemError` (503 `overloaded`) when none is free; the others may exceed the limit. */
+  /** One free place admits all `count`. Throws a `ProblemError` (503 `overloaded`) when none is free. */
   take(count = 1): void {
     if (this.taken >= this.max) throw new ProblemError(overloaded(`${this.max} ${this.what} already`));
     this.taken += count;

@@ -1,4 +1,4 @@
-/** Hands the clients' requests to the core, which decides them (core/admission/), and performs its effects for them. */
+/** Hands requests to the core, which decides them (core/admission/), and performs its effects for them. */
 import type { WaitingClient } from '#http/wait-signal';
 import type { NewEntry } from '#protocol/entry';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';

@@ -28,7 +28,7 @@ export class Producers {
   private history = '';
 
   /**
-   * Records the arrival of a request, or of a further section of it.
+   * Records the arrival of a request, or of a further run of it.
    * @param history differs whenever accepted entries may have left the log
    * @returns whether its new entries may be appended now
    */

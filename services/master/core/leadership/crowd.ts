@@ -46,7 +46,7 @@ export class Crowd {
     this.lastClient = client;
   }
 
-  /** Whether the next batch should wait. To be called in every step: the wait begins with that of the answers. */
+  /** Whether the next batch should wait. Call it in every step: the wait begins with the answers. */
   isAwaited(now: number, durableIndex: number, out: MasterEffect[]): boolean {
     if (this.arrived >= this.awaited && this.index <= durableIndex) return false;
     if (this.until === null) {

@@ -19,7 +19,7 @@ import { Units } from './units';
 
 type Limits = Pick<AppendOptions, 'messageBytesMax' | 'bodyBytesMax'>;
 
-/** Masters up to 0.3.0 would accept the successor of a request with an invalid line, so no producer may rely on it. */
+/** Masters up to 0.3.0 would accept the successor of a request with an invalid line. */
 const OVERLAPPING_FAIL_STOP: RequestFault = {
   path: 'Rlog-Order: after',
   message: 'cannot be combined with failStop=true when atomic=false; wait for the previous response',
