@@ -99,9 +99,11 @@ export class Cluster {
     this.rows.set(url, { ...this.rows.get(url), life: { state: NAMED, askedAt: now } });
   }
 
-  /** A request has failed at this node, for a cause that may pass. */
+  /** A request has failed at this node, for a cause that may pass. Only a failed probe stays on record. */
   recordFailure(url: string): void {
-    this.rows.delete(url);
+    const positions = this.rows.get(url)?.positions;
+    if (positions?.state === null) this.rows.set(url, { positions });
+    else this.rows.delete(url);
     this.line = [...this.line.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
   }
 

@@ -79,8 +79,11 @@ class WatchedNode {
     this.prober.ask(base, 'life', { since, everyMs });
     const older = (ms: number): Request[] => requests.filter((request) => now - request.since >= ms);
     const silence = `it has not answered a probe for ${PROBE_MS_MAX} ms`;
-    if (cluster.silentMs(base, now) >= PROBE_MS_MAX && requests.length <= PROBED_MAX)
+    if (cluster.silentMs(base, now) >= PROBE_MS_MAX && requests.length <= PROBED_MAX) {
+      // The probe may be abandoned with the last request, just before it would fail.
+      cluster.record(base, null, now - PROBE_MS_MAX);
       this.end(older(PROBE_MS_MAX), lostError(base, new Error(silence)));
+    }
     if (cluster.isReplaced(base, since)) this.move(older(OWN_MS.other), 'is cut off, and another master was elected');
     this.leaveIfStale(now, requests.filter(moves('current')));
     if (forMaster.length > 0) this.findMaster(now, forMaster);

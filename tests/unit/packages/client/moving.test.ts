@@ -114,3 +114,20 @@ test('a node that hangs holds up only the first read at a lagging one', async ()
   }
   expect(times).toEqual([2_000, 50, 50]);
 });
+
+test.each([1, 64])('%i reads that have left a silent node do not wait for it again at a stale one', async (count) => {
+  const headers = { ...SECONDARY, 'Rlog-Stale': 'no-master', 'Rlog-Count': 0, 'Content-Type': 'application/x-ndjson' };
+  const fetch = (url, { signal }) =>
+    new Promise((resolve, reject) => {
+      signal.addEventListener('abort', () => reject(new Error('aborted')));
+      if (new URL(url).host !== 'a') resolve(new Response('', { headers }));
+    });
+  const log = new RlogClient({ urls: ['a', 'b', 'c'], fetch });
+  const ended = [];
+  for (let at = 0; at < count; at += 1) {
+    const entries = log.read({ stream: `order-${at}` });
+    void entries.next().then(({ done }) => ended.push(done));
+  }
+  await jest.advanceTimersByTimeAsync(3_500);
+  expect(ended).toEqual(Array(count).fill(true));
+});
