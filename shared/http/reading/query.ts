@@ -174,8 +174,8 @@ const startsField = z
     for (const text of texts) {
       const [stream = '', version = '1', more] = text.split(',');
       const isVersion = more === undefined && /^[1-9][0-9]{0,15}$/.test(version);
-      const fault =
-        streamNameFault(stream) ?? (isVersion ? null : `"${stream}," must be followed by a version of 1 or more`);
+      const noVersion = `"${stream}," must be followed by a version of 1 or more; repeat stream= for another stream`;
+      const fault = streamNameFault(stream) ?? (isVersion ? null : noVersion);
       const message = texts.length > STARTS_MAX ? STARTS_RULE : fault;
       if (message !== null) {
         context.addIssue({ code: 'custom', message });
