@@ -10,6 +10,7 @@ const RELEASE_0_1 = '8ae4093';
 const RELEASE_0_2 = '4f3fc41';
 const RELEASE_0_3 = 'c9158b94';
 const RELEASE_0_4 = '92c4f64e';
+const RELEASE_0_5 = 'f943f7ec';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 
@@ -141,22 +142,24 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it.each([RELEASE_0_3, RELEASE_0_4])('a cluster of %s is upgraded under load, and can roll back', (commit) =>
-  onClusterOf(commit, async (cluster, former) => {
-    await cluster.start();
-    await underLoad(cluster, async () => {
-      await exchange(cluster, 'secondary-1');
-      await expectReplication(await exchange(cluster, 'master'));
-      await expectReplication(await exchange(cluster, 'master', 'old'));
-      const master = await exchange(cluster, 'master');
-      await exchange(cluster, 'secondary-2');
-      await expectReplication(master);
-    });
-    await expectStreamsAndOldClient(cluster, buildClientBeside(former));
-  })(),
+it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
+  'a cluster of %s is upgraded under load, and can roll back',
+  (commit) =>
+    onClusterOf(commit, async (cluster, former) => {
+      await cluster.start();
+      await underLoad(cluster, async () => {
+        await exchange(cluster, 'secondary-1');
+        await expectReplication(await exchange(cluster, 'master'));
+        await expectReplication(await exchange(cluster, 'master', 'old'));
+        const master = await exchange(cluster, 'master');
+        await exchange(cluster, 'secondary-2');
+        await expectReplication(master);
+      });
+      await expectStreamsAndOldClient(cluster, buildClientBeside(former));
+    })(),
 );
 
-it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4])(
+it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(
