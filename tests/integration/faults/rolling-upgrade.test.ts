@@ -237,24 +237,35 @@ it(
   }),
 );
 
-it.each([RELEASE_0_2, RELEASE_0_3])('concurrent bulk appends stay whole and in order at a master of %s', (commit) =>
+// A master of 0.2.0 ignores Rlog-Order, so overlapping requests can overtake each other there.
+it.each([
+  ['whole and once', RELEASE_0_2],
+  ['whole, once and in call order', RELEASE_0_3],
+])('concurrent bulk appends are stored %s at a master of %s', (_, commit) =>
   onClusterOf(commit, async (cluster) => {
     await cluster.start();
     const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
     const sent: string[] = [];
+    const acknowledged: string[] = [];
     const appendUnits = async () => {
       const calls = Array.from({ length: 8 }, async () => {
-        const unit = [`a${sent.length}`, `b${sent.length}`];
-        const last = sent.push(...unit);
-        expect(await client.appendMany(unit, { w: 'majority' })).toMatchObject({ first: last - 1, last });
+        const unit = [`a${sent.length}`, `b${sent.length}`] as const;
+        sent.push(...unit);
+        const { first, last } = await client.appendMany(unit, { w: 'majority' });
+        expect(last).toBe(first + 1);
+        [acknowledged[first - 1], acknowledged[last - 1]] = unit;
       });
       await Promise.all(calls);
     };
     await exchange(cluster, 'master');
     await appendUnits();
+    expect(acknowledged).toEqual(sent);
     await exchange(cluster, 'master', 'old');
     await appendUnits();
     await appendUnits();
-    expect((await cluster.agreed(sent.length)).map(({ message }) => message)).toEqual(sent);
+    const stored = (await cluster.agreed(sent.length)).map(({ message }) => message);
+    expect(stored).toEqual(acknowledged);
+    expect(stored.toSorted()).toEqual(sent.toSorted());
+    if (commit !== RELEASE_0_2) expect(stored).toEqual(sent);
   })(),
 );
