@@ -18,7 +18,7 @@ import type { CatchUpReport } from './catch-up-report';
 import type { SecondaryEffect, SecondaryEvent } from './core/events';
 import type { SecondaryMachine } from './core/secondary';
 import { DeliveryHandles } from './delivery-handles';
-import type { FaultInjector } from './faults/injector';
+import { type FaultInjector, hasEntries } from './faults/injector';
 import type { FaultChange } from './faults/settings';
 import type { LagWatch } from './lag-watch';
 import type { SecondaryLines } from './replication-lines';
@@ -62,7 +62,8 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
-    this.parts.injector.take({ hand, lose: () => undefined, injected: this.parts.lines?.arrive(message, 'fetched') });
+    const injected = this.parts.lines?.arrive(message, 'fetched');
+    this.parts.injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });
   }
 
   receiveDelivery(message: WireMessage, handle: DeliveryHandle): void {
@@ -70,7 +71,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const tag = this.handles.add(handle);
     const hand = (fail: boolean) => this.dispatch({ type: 'delivery', message, tag, fail });
     const injected = this.parts.lines?.arrive(message, handle.isRedelivered ? 'redelivered' : 'queued');
-    this.parts.injector.take({ hand, lose: () => this.handles.settle(tag), injected });
+    this.parts.injector.take({ hasEntries: hasEntries(message), hand, lose: () => this.handles.settle(tag), injected });
   }
 
   /** The broker brings again what was not settled. */

@@ -7,7 +7,7 @@ import { type Sender, type WireMessage, withAnswerQueue } from '#protocol/wire/m
 import type { SecondaryEffect, SecondaryEvent } from '#secondary/core/events';
 import type { SecondaryMachine } from '#secondary/core/secondary';
 import type { SecondaryView } from '#secondary/core/view';
-import type { FaultInjector } from '#secondary/faults/injector';
+import { type FaultInjector, hasEntries } from '#secondary/faults/injector';
 import type { Connection } from './connection';
 import type { ControlSession } from './control-session';
 import type { DiskModel } from './disk';
@@ -135,7 +135,7 @@ export class SecondaryProcess extends SimProcess {
     const message = this.decode(parcel);
     const { replyTo } = parcel;
     if (message === null || this.takeRepairMessage(message, replyTo)) return;
-    this.take(message.type, {
+    this.take(message, {
       hand: (fail) => this.dispatch({ type: 'wire', message, replyTo, fail }),
       lose: () => undefined,
     });
@@ -144,17 +144,17 @@ export class SecondaryProcess extends SimProcess {
   private receiveDelivery(parcel: Envelope, tag: number): void {
     const message = this.decode(parcel);
     if (message === null) return this.settleTag(tag);
-    this.take(message.type, {
+    this.take(message, {
       hand: (fail) => this.dispatch({ type: 'delivery', message, tag, fail }),
       lose: () => this.settleTag(tag),
     });
   }
 
   /** The faults that its settings inject. */
-  private take(type: string, { hand, lose }: { hand: (fail: boolean) => void; lose: () => void }): void {
+  private take(message: WireMessage, { hand, lose }: { hand: (fail: boolean) => void; lose: () => void }): void {
     const { random, faults } = this.world;
-    if (type !== 'entries') return hand(false);
-    if (this.injector !== null) return this.injector.take({ hand, lose });
+    if (message.type !== 'entries') return hand(false);
+    if (this.injector !== null) return this.injector.take({ hasEntries: hasEntries(message), hand, lose });
     if (random.chance(faults.dropRate)) return lose();
     const times = random.chance(faults.repeatRate) ? 2 : 1;
     for (let time = 0; time < times; time += 1) {

@@ -5,15 +5,22 @@
  *
  *     batch ─▶ lost (dropRate) | held back behind the next ones (reorderRate) | delayed (delayMs) ─▶ handed over, once or twice
  */
+import type { WireMessage } from '#protocol/wire/messages';
 import type { FaultChange, FaultSettings } from './settings';
 
 export interface FaultyDelivery {
+  readonly hasEntries: boolean;
   /** Gives it to the machine. `fail`: an internal error shall follow the append, before the ack. */
   readonly hand: (fail: boolean) => void;
   /** It is lost: whoever sent it need not keep it. */
   readonly lose: () => void;
   /** Learns of each fault before it takes effect. */
   readonly injected?: ((fault: InjectedFault, facts?: object) => void) | undefined;
+}
+
+/** False for a batch of control records, and for the empty answer to a probe. */
+export function hasEntries(message: WireMessage): boolean {
+  return message.type === 'entries' && message.records.some(({ control }) => control === null);
 }
 
 type InjectedFault = 'delay' | 'failure' | 'loss' | 'duplicate' | 'reorder';
@@ -39,8 +46,8 @@ interface HeldDelivery extends FaultyDelivery {
 export class FaultInjector {
   private faults: FaultSettings;
   private held: HeldDelivery[] = [];
-  /** What cancels each batch that is delayed. */
-  private readonly delayed = new Set<() => void>();
+  /** The delayed batches in order of arrival, each with the function that cancels its timer. */
+  private readonly delayed = new Map<FaultyDelivery, () => void>();
 
   constructor(
     faults: FaultSettings,
@@ -77,7 +84,7 @@ export class FaultInjector {
   /** Forgets what is here: its channel has gone, and the broker will bring it again. */
   clear(): void {
     for (const { cancel } of this.held) cancel();
-    for (const cancel of this.delayed) cancel();
+    for (const cancel of this.delayed.values()) cancel();
     this.held = [];
     this.delayed.clear();
   }
@@ -102,15 +109,24 @@ export class FaultInjector {
     this.delay(held);
   }
 
+  /** A batch without entries waits only for the delayed batches before it, so that an append is delayed once. */
   private delay(batch: FaultyDelivery): void {
     const { delayMs } = this.faults;
-    if (delayMs === 0) return this.hand(batch);
+    if (delayMs === 0 || (!batch.hasEntries && this.delayed.size === 0)) return this.hand(batch);
     batch.injected?.('delay', { delayMs });
-    const cancel = this.timer(delayMs, () => {
-      this.delayed.delete(cancel);
-      this.hand(batch);
-    });
-    this.delayed.add(cancel);
+    const cancel = this.timer(delayMs, () => this.endDelay(batch));
+    this.delayed.set(batch, cancel);
+  }
+
+  private endDelay(batch: FaultyDelivery): void {
+    this.delayed.delete(batch);
+    this.hand(batch);
+    for (const [next, cancel] of this.delayed) {
+      if (next.hasEntries) return;
+      cancel();
+      this.delayed.delete(next);
+      this.hand(next);
+    }
   }
 
   private hand(batch: FaultyDelivery): void {

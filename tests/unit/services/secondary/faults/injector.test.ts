@@ -17,6 +17,7 @@ function injectorOf(faults: Partial<FaultSettings>, random: () => number = () =>
   const handed: string[] = [];
   const lost: string[] = [];
   const batchOf = (name: string): FaultyDelivery => ({
+    hasEntries: !name.startsWith('control'),
     hand: (fail) => handed.push(fail ? `${name}!` : name),
     lose: () => lost.push(name),
   });
@@ -58,6 +59,21 @@ test('a delayed batch is handed over when its time has come, and counts as in ha
   jest.advanceTimersByTime(1);
   expect(handed).toEqual(['a', 'b']);
   expect(injector.inHand).toBe(0);
+});
+
+test('a batch without entries adds no delay, and does not overtake a delayed batch', () => {
+  const { take, handed, injector } = injectorOf({ delayMs: 500 });
+  take('control-1', 'a');
+  jest.advanceTimersByTime(300);
+  take('control-2', 'control-3', 'b');
+  jest.advanceTimersByTime(199);
+  take('control-4');
+  expect(handed.splice(0)).toEqual(['control-1']);
+  jest.advanceTimersByTime(1);
+  expect(handed.splice(0)).toEqual(['a', 'control-2', 'control-3']);
+  jest.advanceTimersByTime(300);
+  expect(handed).toEqual(['b', 'control-4']);
+  expect([injector.inHand, jest.getTimerCount()]).toEqual([0, 0]);
 });
 
 test('a duplicated batch comes twice', () => {
