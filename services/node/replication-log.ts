@@ -1,7 +1,7 @@
 /**
  * Writes the `replication.*` lines of LOG_REPLICATION=true, at a rate that a person can read.
  *
- *     lines ──more than LINES_MAX within a second──▶ summaries ──a second with at most that many──▶ lines
+ *     lines ──more than LINES_MAX of a kind in a second──▶ summaries ──a second within that limit──▶ lines
  *
  * Every event is either written or counted in a summary. Lines name seqs, never a client's text.
  */
@@ -10,8 +10,8 @@ import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { LogRecord } from '#protocol/record';
 
-/** Four appends on the master of three nodes, and about a screenful. */
-const LINES_MAX = 20;
+/** For each step and peer, so that a script's burst of appends is logged whole in a cluster of any size. */
+const LINES_MAX = 30;
 const WINDOW_MS = 1_000;
 
 const PREFIX = 'replication.';
@@ -27,7 +27,7 @@ export interface Seqs {
 export class ReplicationLog {
   /** Ends the present second; null: none has begun. */
   private timer: NodeJS.Timeout | null = null;
-  private eventsInWindow = 0;
+  private readonly eventsByKind = new Map<string, number>();
   private isSummarising = false;
   /** Of the events in this second that were not written: their numbers, and the entries that they name. */
   private counts: Record<string, number> = {};
@@ -38,8 +38,10 @@ export class ReplicationLog {
   /** @param seqs null: the event concerns no entry of the log */
   write(event: ReplicationEvent, seqs: Seqs | null, facts: object = {}): void {
     this.timer ??= setTimeout(() => this.flush(), WINDOW_MS).unref();
-    this.eventsInWindow += 1;
-    this.isSummarising ||= this.eventsInWindow > LINES_MAX;
+    const kind = 'peer' in facts ? `${event} ${facts.peer}` : event;
+    const events = (this.eventsByKind.get(kind) ?? 0) + 1;
+    this.eventsByKind.set(kind, events);
+    this.isSummarising ||= events > LINES_MAX;
     if (!this.isSummarising) return logEvent(this.logger, 'info', event, { ...shown(seqs), ...facts });
     const step = event.slice(PREFIX.length);
     this.counts[step] = (this.counts[step] ?? 0) + 1;
@@ -53,9 +55,9 @@ export class ReplicationLog {
     if (this.timer !== null) clearTimeout(this.timer);
     if (Object.keys(this.counts).length > 0)
       logEvent(this.logger, 'info', 'replication.summary', { ...shown(this.counted), counts: this.counts });
-    this.isSummarising = this.eventsInWindow > LINES_MAX;
+    this.isSummarising = Math.max(...this.eventsByKind.values()) > LINES_MAX;
     this.timer = this.isSummarising ? setTimeout(() => this.flush(), WINDOW_MS).unref() : null;
-    this.eventsInWindow = 0;
+    this.eventsByKind.clear();
     this.counts = {};
     this.counted = null;
   }

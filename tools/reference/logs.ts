@@ -34,8 +34,8 @@ With \`LOG_REPLICATION=true\`, a node logs each step of an append at \`info\`, a
 | Secondary | \`*-injected\`, for each [injected fault](../tutorial.md#the-exercise) | \`delayMs\` |
 
 A line names the entry \`seq\`, or the entries from \`first\` to \`seq\`. A gap names the missing
-ones. Beyond 20 lines a second, a node writes one \`replication.summary\` a second instead, whose
-\`counts\` say how many lines of each kind it replaces.
+ones. Beyond 30 lines a second for one step and peer, a node writes one \`replication.summary\` a
+second instead, whose \`counts\` say how many lines of each kind it replaces.
 
 ## Events and their messages
 

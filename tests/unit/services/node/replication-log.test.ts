@@ -28,10 +28,10 @@ test('a line names one entry by its seq, and several by the first too', () => {
   ]);
 });
 
-test('beyond 20 lines a second, one summary a second replaces them until the load has passed', () => {
-  expect(second(1, 20)).toHaveLength(20);
-  const burst = second(21, 25);
-  expect(burst).toHaveLength(21);
+test('beyond 30 lines of a kind a second, one summary a second replaces them until the load has passed', () => {
+  expect(second(1, 30)).toHaveLength(30);
+  const burst = second(11, 35);
+  expect(burst).toHaveLength(31);
   expect(burst.at(-1)).toMatchObject({ event: 'replication.summary', first: 41, seq: 45, counts: { stored: 5 } });
   expect(second(46, 1_000)).toMatchObject([{ first: 46, seq: 1_045, counts: { stored: 1_000 } }]);
   expect(second(1_046, 2)).toMatchObject([{ counts: { stored: 2 } }]);
@@ -39,8 +39,18 @@ test('beyond 20 lines a second, one summary a second replaces them until the loa
   expect(jest.getTimerCount()).toBe(0);
 });
 
+test('a burst of twenty appends with six secondaries is logged whole', () => {
+  for (let seq = 1; seq <= 20; seq += 1) {
+    const seqs = { first: seq, seq };
+    for (const step of ['appended', 'published', 'answered'] as const) log.write(`replication.${step}`, seqs);
+    for (const peer of 'abcdef') log.write('replication.acknowledged', seqs, { peer });
+  }
+  log.flush();
+  expect(lines).toHaveLength(20 * 9);
+});
+
 test('a node that stops writes its last summary', () => {
-  for (let count = 0; count < 22; count += 1) log.write('replication.answered', null);
+  for (let count = 0; count < 32; count += 1) log.write('replication.answered', null);
   log.flush();
   expect(lines.at(-1)).toEqual({
     level: 30,
