@@ -56,9 +56,8 @@ test('a voter that this master has never heard may be on disk, so the refusal as
 
 test('a master that cannot readmit does not promise that a restart ends the refusal', () => {
   const cluster = started(TWO);
-  cluster.broker.severNode('master');
-  cluster.run(3_000);
   stop(cluster, ...TWO);
+  cluster.broker.severNode('master');
   cluster.run(10_000);
   expect(refusalOf(cluster)).toMatch(/force/);
 });

@@ -56,12 +56,33 @@ test('a long catch-up does not make the master release its lock, and a waiting a
   expect(cluster.messages('secondary-1')).toEqual(['kept', 'waits']);
 });
 
-test('a master that has reconnected since its election readmits nobody', () => {
-  const cluster = ready();
-  cluster.broker.severNode('master');
+test.each([1, 2, 3, 4, 5, 6])('secondaries rejoin after a broker restart and one append (seed %i)', (seed) => {
+  const cluster = ready({ seed });
+  cluster.world.stopBroker(seed % 2 === 0);
   cluster.run(3_000);
-  acknowledge(cluster, 'after the reconnection');
+  cluster.world.startBroker();
+  cluster.runUntil('appends resume', () => isOpen(cluster));
+  acknowledge(cluster, 'reconnected');
   stop(cluster, BOTH);
+  cluster.start(...BOTH);
+  cluster.runUntil('appends resume', () => isOpen(cluster), 3_000);
+  acknowledge(cluster, 'rejoined');
+  for (const node of BOTH) expect(cluster.messages(node)).toEqual(['kept', 'reconnected', 'rejoined']);
+});
+
+test('neither new stores nor delayed answers to an earlier round confirm a new lock', () => {
+  const cluster = ready();
+  const answers = [];
+  cluster.world.onStep = (_node, event) => {
+    if (event.message?.type === 'ack' && event.message.round !== undefined) answers.push(event);
+  };
+  cluster.broker.severNode('master');
+  cluster.runUntil('both have confirmed the second lock', () => answers.length >= 2);
+  cluster.world.onStep = null;
+  stop(cluster, BOTH);
+  cluster.broker.severNode('master');
+  cluster.runUntil('the third lock is taken', () => cluster.world.masterOf('master').locksTaken === 3);
+  for (const answer of answers) cluster.tellMaster('master', answer);
   cluster.start(...BOTH);
   expectReadOnly(cluster, /lost its lock.*rlog force/);
 });

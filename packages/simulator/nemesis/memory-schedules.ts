@@ -1,12 +1,18 @@
 /**
  * Schedules in which secondaries with their stores in memory restart together.
  *
- * restarts                 the master keeps its lock, so every guarantee holds and appends must resume
+ * restarts                 the master keeps its lock or has it confirmed, so every guarantee holds and
+ *                          appends must resume
  * restarts after failover  the restarts erase the election of the standby, and each master gets some of
- *                          the new stores; the former master must not commit with them
+ *                          the new stores; the former master must not commit with them, although delayed
+ *                          acks of the old stores reach it under its new lock
  */
+import type { MasterEvent } from '#master/core/events';
 import { reigningMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
+
+/** Time for all nodes to reconnect, and to answer a read round. */
+const RECONNECTED_MS = 8_000;
 
 export function restarts(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
@@ -17,13 +23,23 @@ export function restarts(nemesis: Nemesis): void {
         if (random.chance(0.8)) nemesis.plan(random.below(300), () => restart(nemesis, node, nemesis.some()));
       nemesis.plan(random.between(100, 5_000), again);
     };
-    again();
+    if (random.chance(0.5)) return again();
+    for (const node of [master, ...profile.secondaries]) nemesis.act('blink', node);
+    nemesis.plan(RECONNECTED_MS, () => (reigningMaster(nemesis) === master ? again() : undefined));
   });
 }
 
 export function restartsAfterFailover(nemesis: Nemesis): void {
   const { random, world, profile, ledger } = nemesis;
+  const lastAcks = new Map<string, MasterEvent>();
+  const { onStep } = world;
+  world.onStep = (node, stepped, effects) => {
+    onStep?.(node, stepped, effects);
+    const event = stepped as MasterEvent;
+    if (event.type === 'wire' && event.message.type === 'ack') lastAcks.set(event.message.node, event);
+  };
   whenAllVote(nemesis, (former) => {
+    world.onStep = onStep;
     nemesis.cut(former);
     const isReplaced = (): boolean => ![null, former].includes(reigningMaster(nemesis));
     when(nemesis, isReplaced, () => nemesis.plan(random.between(200, 1_500), () => restartAll(former)), 6_000);
@@ -35,7 +51,18 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
     nemesis.plan(random.below(2_000), () => {
       for (const node of profile.masters) if (node !== former) nemesis.cut(node);
       world.allow(former);
+      deliverDelayedAcks(former);
     });
+  }
+
+  function deliverDelayedAcks(former: string): void {
+    const master = world.masterOf(former);
+    if (master === null) return;
+    const { locksTaken } = master;
+    const deliver = (): void => {
+      for (const ack of lastAcks.values()) master.enter(() => master.dispatch(ack));
+    };
+    when(nemesis, () => master.locksTaken > locksTaken, deliver, 6_000);
   }
 }
 

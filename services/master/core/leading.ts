@@ -122,6 +122,7 @@ export class Leading {
     const hasAnswered = (voter: Voter, round: number) =>
       sameVoter(voter, self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
     const isConfirmed = (round: number) => isMajority(configuration.voters, (voter) => hasAnswered(voter, round));
+    if (reads.takeLock(isConfirmed)) this.state.readmission.trustLock();
     for (const { request, head } of reads.take(isConfirmed))
       step.out.push({ do: 'reply', to: 'readIndex', request, reply: { outcome: 'confirmed', head } });
     for (const { request } of reads.takeBefore(step.now - settings.unhealthyAfterMs)) {

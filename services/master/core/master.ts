@@ -247,9 +247,12 @@ export class MasterMachine {
     // If the reign's configuration is durable, the new session has declared the exchange.
     this.state.declaration.recordSession(event.freshBroker, this.state.reigning?.isFounded === true);
     this.elections.recordLock(step.now);
-    // Only a claim that is made under this lock lets the reign readmit members (members/readmission.ts).
-    const { claiming, settings } = this.state;
-    if (claiming !== null && settings.inMemory && settings.promotable !== true) this.state.becomeStandby();
+    // A readmission needs an election or a read round under this lock (members/readmission.ts).
+    const { claiming, reigning, settings } = this.state;
+    if (settings.inMemory && settings.promotable !== true) {
+      if (claiming !== null) this.state.becomeStandby();
+      reigning?.reads.beginLock();
+    }
     this.resume(event.reign, step);
   }
 

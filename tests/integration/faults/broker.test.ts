@@ -13,7 +13,7 @@ import { rmSync } from 'node:fs';
 import type { OwnBroker } from '#launcher/broker/own-broker';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
-import { onShared, RealCluster } from '#tests/support/real/cluster';
+import { onCluster, onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
 import { expectPromised } from './promised';
 
@@ -192,5 +192,22 @@ it(
     await clients.append('majority');
     await expectRecovered(toldBeforeLoss);
   }),
+  TEST_MS,
+);
+
+it(
+  'in-memory secondaries rejoin without a force after a broker restart',
+  () =>
+    onCluster({ brokerUrl: broker.amqpUrl, env: { LOG_STORE: 'memory' } }, async (inMemory) => {
+      await inMemory.start();
+      const writers = new Clients(() => inMemory.master);
+      await broker.halt();
+      await broker.start();
+      await writers.append('all');
+      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.node(id).kill()));
+      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.startSecondary(id)));
+      await writers.append('all');
+      expect(await inMemory.agreed()).toHaveLength(2);
+    })(),
   TEST_MS,
 );

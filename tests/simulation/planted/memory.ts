@@ -1,5 +1,7 @@
 /** Planted bugs in the readmission of restarted in-memory members. */
+
 import { BrokerLink } from '#master/core/broker-link';
+import { Leading } from '#master/core/leading';
 import { Readmission } from '#master/core/members/readmission';
 import type { PlantedBug } from './planted-bug';
 import { replace } from './planting';
@@ -11,6 +13,18 @@ function forgetsLostLocks(): () => void {
     value() {
       becomeUp.call(this);
       this.locksTaken = 1;
+    },
+  });
+}
+
+/** Every ack counts as the answer to the newest read round. */
+function trustsOrdinaryAcks(): () => void {
+  const { receiveFromFollower } = Leading.prototype;
+  return replace(Leading.prototype, 'receiveFromFollower', {
+    value(...[message, replyTo, reign, step]: Parameters<typeof receiveFromFollower>) {
+      const round = reign.reads.repeatedRound;
+      if (message.type === 'ack' && round !== null) reign.reads.recordAnswer(message, round);
+      receiveFromFollower.call(this, message, replyTo, reign, step);
     },
   });
 }
@@ -29,5 +43,19 @@ export const PLANTED_MEMORY_BUGS: readonly PlantedBug[] = [
     schedule: 'restarts after failover',
     rule: 'S6',
     plant: forgetsLostLocks,
+  },
+  {
+    name: 'a new lock is never trusted for a readmission',
+    seeds: 40,
+    schedule: 'restarts',
+    rule: 'L1',
+    plant: () => replace(Readmission.prototype, 'trustLock', { value: () => undefined }),
+  },
+  {
+    name: 'ordinary acks confirm a new lock',
+    seeds: 40,
+    schedule: 'restarts after failover',
+    rule: 'S6',
+    plant: trustsOrdinaryAcks,
   },
 ];

@@ -87,19 +87,18 @@ export class Announcer {
   }
 
   announceTo(queue: string, reign: Reign, out: MasterEffect[]): void {
-    if (reign.isFounded) out.push({ do: 'send', to: queue, message: this.announcement(reign) });
+    if (reign.isFounded)
+      out.push({ do: 'send', to: queue, message: this.announcement(reign, reign.reads.repeatedRound) });
   }
 
   /** An announcement for all members, with a new round if a read waits. */
   private next(now: number, reign: Reign): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };
-    const round = reign.reads.nextRound();
-    const message = this.announcement(reign);
-    return round === null ? message : { ...message, round };
+    return this.announcement(reign, reign.reads.nextRound());
   }
 
-  private announcement(reign: Reign): MessageOf<'announce'> {
+  private announcement(reign: Reign, round: number | null = null): MessageOf<'announce'> {
     const { self, log, members, edge, stalls } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
@@ -122,6 +121,6 @@ export class Announcer {
       httpUrl,
     } as const;
     const checksum = log.checksumAt(headIndex);
-    return { ...message, ...(checksum !== null && { checksum }), ...stalls?.said };
+    return { ...message, ...(checksum !== null && { checksum }), ...stalls?.said, ...(round !== null && { round }) };
   }
 }

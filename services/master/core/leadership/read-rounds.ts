@@ -11,6 +11,8 @@
  *
  * An answer to an earlier round proves nothing: an election may have come after it. One round is on
  * its way at a time; reads that begin meanwhile share the next one.
+ *
+ * A master in memory confirms a new lock in the same way (members/readmission.ts).
  */
 import type { Voter } from '#protocol/record';
 import type { MasterEffect } from '../events';
@@ -33,11 +35,13 @@ export class ReadRounds {
   /** Number of the round that was announced last. */
   private announced = 0;
   private waiting: readonly Read[] = [];
+  /** The first round that can confirm the new lock; null: no lock waits for that. */
+  private lockRound: number | null = null;
   /** The last round that each node has answered, and its store. */
   private readonly answers = new Map<string, { readonly store: string; readonly round: number }>();
 
   get isEmpty(): boolean {
-    return this.waiting.length === 0;
+    return this.waiting.length === 0 && this.lockRound === null;
   }
 
   /** Does a read wait for a round, and is none on its way? */
@@ -49,7 +53,24 @@ export class ReadRounds {
     this.waiting = [...this.waiting, { ...read, round: this.announced + 1 }];
   }
 
-  /** The round of the announcement that is sent now; null: no read waits. */
+  /** The master has taken its lock again. */
+  beginLock(): void {
+    this.lockRound = this.announced + 1;
+  }
+
+  /** The round for a member that has just reconnected; null: no lock waits for its answer. */
+  get repeatedRound(): number | null {
+    return this.lockRound !== null && this.lockRound <= this.announced ? this.announced : null;
+  }
+
+  /** Returns true once, when the new lock is confirmed. */
+  takeLock(isConfirmed: (round: number) => boolean): boolean {
+    if (this.lockRound === null || !isConfirmed(this.lockRound)) return false;
+    this.lockRound = null;
+    return true;
+  }
+
+  /** The round of the announcement that is sent now; null: nothing waits. */
   nextRound(): number | null {
     if (this.isEmpty) return null;
     this.announced += 1;

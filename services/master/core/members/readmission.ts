@@ -10,6 +10,9 @@
  * it. Each master could then readmit one member and commit. Only the lock rules that out: a node with a
  * fixed role needs it to claim an epoch. So this master must have held it on one connection from its own
  * claim until after the new stores were heard, and the broker must confirm that.
+ *
+ * A later lock is as good once a majority of the voters has answered a read round that began under it:
+ * they had elected nobody by then. An ordinary ack proves nothing, because it may predate their votes.
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
@@ -45,6 +48,11 @@ export class Readmission {
     this.proposal = null;
   }
 
+  /** A majority of the voters has answered a read round that began under the present lock. */
+  trustLock(): void {
+    this.claim.lock = this.broker.locksTaken;
+  }
+
   /** Takes the message of any node, a member or not. */
   recordHeard(message: MemberMessage, isReigning: boolean): void {
     if (!this.settings.inMemory) return;
@@ -70,7 +78,7 @@ export class Readmission {
     if (settings.promotable === true || this.hasHeardPromotable) return 'a promotable node may have been elected';
     if (this.claim.isOutbid) return 'a node has reported a higher epoch';
     if (!broker.hasLock || broker.locksTaken !== this.claim.lock)
-      return 'this master has lost its lock since its election, so a standby may have been elected';
+      return 'this master has lost its lock and no majority has confirmed it since, so a standby may have been elected';
     return null;
   }
 
