@@ -13,6 +13,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { JSON_CONTENT_TYPE } from '#http/text-answer';
 import { nodeLabel } from '#protocol/node-label';
 import { freePorts } from './broker/ports';
 import { removeControlFile, writeControlFile } from './control-file';
@@ -97,7 +98,7 @@ export class Control {
     request.resume();
     try {
       this.requireToken(request);
-      send(response, 200, 'application/json', await this.handle(request));
+      send(response, 200, JSON_CONTENT_TYPE, await this.handle(request));
     } catch (error) {
       const { status, title, message, headers } =
         error instanceof Refusal ? error : new Refusal(500, 'It failed', String(error));

@@ -58,8 +58,6 @@ interface HttpAppOptions {
   readonly forward?: Forward | undefined;
   /** Called for each request when its answer is decided, and before it is written. */
   readonly onAnswer?: (ctx: Context) => void;
-  /** Explains a method that is not allowed at a path; null for the general explanation. */
-  readonly wrongMethod?: (ctx: Context) => Pick<Problem, 'detail' | 'members'> | null;
 }
 
 /**
@@ -225,11 +223,17 @@ function requestIdFor(ctx: Context): string {
 /** What people try for `/messages`, also below a prefix such as `/api`. */
 const GUESSED_PATH = /\/(?:appends?|messages?|msgs?|entry|entries|events?|logs?|list|add|send|publish|write)\/?$/i;
 
-function answerUnrouted({ wrongMethod, router }: Edge, ctx: Context): void {
+/** What a request without a route may have meant; '' if nothing is likely, or this app serves no log. */
+function hintFor(router: Router, path: string): string {
+  if (!router.match(APPEND_PATH, 'GET').route) return '';
+  if (/^\/faults\/?$/.test(path)) return '; GET and PUT /faults need a secondary with FAULT_INJECTION=true';
+  return path === '/' || GUESSED_PATH.test(path) ? '; append with POST /messages, and read with GET /messages' : '';
+}
+
+function answerUnrouted({ router }: Edge, ctx: Context): void {
   const allowed = methodsAt(ctx);
+  const hint = hintFor(router, ctx.path);
   if (allowed.length === 0) {
-    const meansLog = GUESSED_PATH.test(ctx.path) && router.match(APPEND_PATH, 'GET').route;
-    const hint = meansLog ? '; append with POST /messages, and read with GET /messages' : '';
     sendProblem(ctx, { kind: PROBLEM_KINDS.notFound, detail: `there is nothing at ${ctx.path}${hint}` });
     return;
   }
@@ -239,8 +243,8 @@ function answerUnrouted({ wrongMethod, router }: Edge, ctx: Context): void {
     ctx.status = 204;
     return;
   }
-  const said = wrongMethod?.(ctx) ?? { detail: `${ctx.path} takes ${allow}, not ${ctx.method}` };
-  sendProblem(ctx, { kind: PROBLEM_KINDS.methodNotAllowed, ...said, headers: { Allow: allow } });
+  const detail = `${ctx.path} takes ${allow}, not ${ctx.method}${hint}`;
+  sendProblem(ctx, { kind: PROBLEM_KINDS.methodNotAllowed, detail, headers: { Allow: allow } });
 }
 
 /** Methods of the routes at the request's path; empty when there is no such path. */

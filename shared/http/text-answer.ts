@@ -8,6 +8,9 @@
 import { type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Context } from 'koa';
 
+/** JSON needs no charset, but Windows PowerShell decodes a response without one as Latin-1. */
+export const JSON_CONTENT_TYPE = 'application/json; charset=utf-8';
+
 /** An answer with a text as its body; the length is added. */
 export interface TextAnswer<Text = string> {
   readonly status: number;

@@ -3,9 +3,11 @@
  * a bulk append as a range of seqs. A receipt that is a line of a response also has what the status and
  * the headers would say.
  */
+
 import type { LogReader } from '#http/reading/log-reader';
 import { CHUNK_BYTES } from '#http/reading/reads';
 import type { TextAnswer } from '#http/text-answer';
+import { JSON_CONTENT_TYPE } from '#http/text-answer';
 import type { Outcome, OutcomeOf } from '#master/core/append';
 import { entryOf } from '#protocol/record';
 import { reignRunAt, tokenAt, tokenText } from '#protocol/resume-token';
@@ -20,7 +22,7 @@ export interface ReceiptForm {
   readonly isLine?: boolean;
 }
 
-const JSON_TYPE = ['Content-Type', 'application/json'];
+const JSON_TYPE = ['Content-Type', JSON_CONTENT_TYPE];
 const LINE_FEED = 0x0a;
 
 export function isSuccess(outcome: Outcome): outcome is Success {

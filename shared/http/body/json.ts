@@ -50,7 +50,13 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
 
 /** The problem of a body for which the parser threw `error`. */
 export function unparsedBody(text: string, error: unknown): JsonBody {
-  return invalidBody(isUtf16(text) ? UTF16_FAULT : jsonFault(error));
+  return invalidBody(isUtf16(text) ? UTF16_FAULT : jsonFault(error) + quotingHint(text));
+}
+
+/** Windows PowerShell and cmd.exe turn the argument '{"a": 1}' into {a: 1}; cmd.exe also keeps the single quotes. */
+export function quotingHint(text: string): string {
+  if (!/^\s*(?:'|\[?\{\s*\\?\w)/.test(text)) return '';
+  return '; JSON needs double quotes, which a shell such as PowerShell may have removed: send the body from a file, or use rlog';
 }
 
 export const UTF16_FAULT = 'UTF-16, not UTF-8; save it as UTF-8, or convert it with iconv';

@@ -2,9 +2,10 @@
  * Makes the few pages that a node shows to a browser. They load nothing: no script, no font, and
  * the one style sheet is in the page, so they work offline and under a strict policy.
  */
+
 import { createHash } from 'node:crypto';
 import type { Context } from 'koa';
-import { answerText } from '../text-answer';
+import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
 
 /** Text that is HTML already, and is not escaped again. */
 export class Html {
@@ -76,6 +77,6 @@ ${body}
 
 /** Answers with a value as JSON, where a browser would get a page. */
 export function sendJson(ctx: Context, value: unknown): void {
-  const headers = ['Content-Type', 'application/json', 'Vary', 'Accept'];
+  const headers = ['Content-Type', JSON_CONTENT_TYPE, 'Vary', 'Accept'];
   answerText(ctx, { status: 200, headers, text: JSON.stringify(value) });
 }

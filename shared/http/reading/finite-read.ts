@@ -55,7 +55,7 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
     'Vary',
     'Accept',
     'Content-Type',
-    format.mediaType,
+    format.contentType,
   ];
   if (reading.role !== undefined) headers.push('Rlog-Role', reading.role);
   sendBody(ctx, headers, body);

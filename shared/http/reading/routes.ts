@@ -4,6 +4,7 @@
  * headers (Rlog-Head, Rlog-Commit …) say which state that was. As server-sent events (tail.ts) the
  * answer continues from there.
  */
+
 import { createHash } from 'node:crypto';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -14,6 +15,7 @@ import { reportStalledReader, setCommonHeaders } from '../app';
 import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { parseQuery, queryIn, readsQuery } from '../query';
+import { JSON_CONTENT_TYPE } from '../text-answer';
 import { filterOf } from './filters/filter';
 import { Slices } from './filters/slices';
 import { sendPage, viewOf } from './finite-read';
@@ -265,7 +267,7 @@ async function sendEntry(ctx: Context, reader: LogReader, seq: number): Promise<
   setPosition(ctx, position);
   if (entry === undefined) throw noSuchEntry(seq, reader.position());
   ctx.status = 200;
-  ctx.set({ ETag: etagOf(entry), 'Cache-Control': 'no-cache', 'Content-Type': 'application/json' });
+  ctx.set({ ETag: etagOf(entry), 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
   if (ctx.fresh) ctx.status = 304;
   else ctx.body = Buffer.from(entry.buffer, entry.byteOffset, entry.byteLength);
 }

@@ -4,12 +4,13 @@
  * No stream holds up or fails the others. One that is long, slow, trimmed or damaged gets a short or empty
  * page whose `next` says so. `GET /messages` then sends the rest, or the problem.
  */
+
 import type { Context } from 'koa';
 import { tokenAt, tokenText } from '#protocol/resume-token';
 import { StorageError } from '#storage/log-store';
 import { invalidRequest, ProblemError } from '../problem';
 import { parseQuery, queryIn } from '../query';
-import { answerText } from '../text-answer';
+import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
 import { positionHeaders } from './headers';
 import { pinHistory } from './history-check';
 import type { ListParts } from './lists/routes';
@@ -67,7 +68,7 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
   const text = bodyOf(starts, pages);
   read.hold(text.length);
-  const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', 'application/json'];
+  const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', JSON_CONTENT_TYPE];
   const token = tokenAt(position.commit, position, reader.outline);
   if (token !== null) headers.push('Rlog-Position', tokenText(token));
   if (role !== undefined) headers.push('Rlog-Role', role);

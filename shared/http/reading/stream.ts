@@ -3,8 +3,10 @@
  * next chunk is read when the client has taken the last one, so a slow reader costs two chunks of
  * memory, which reads.ts bounds, and a client that left costs nothing.
  */
+
 import { Readable } from 'node:stream';
 import { escapeLineBreaks } from '../line-breaks';
+import { JSON_CONTENT_TYPE } from '../text-answer';
 import { type Pin, pinHistory } from './history-check';
 import type { LogReader } from './log-reader';
 import { CHUNK_BYTES, type Read } from './reads';
@@ -13,6 +15,7 @@ import { type Chunk, type EntryScan, readChunk } from './scan';
 /** A format of an answer with several entries. */
 export interface EntryFormat {
   readonly mediaType: string;
+  readonly contentType: string;
   readonly open: Buffer;
   /** The byte between two entries. */
   readonly separator: number;
@@ -25,6 +28,7 @@ export interface EntryFormat {
 /** A JSON array of entries. */
 export const JSON_ARRAY: EntryFormat = {
   mediaType: 'application/json',
+  contentType: JSON_CONTENT_TYPE,
   open: Buffer.from('['),
   separator: 0x2c,
   close: 0x5d,
@@ -34,6 +38,7 @@ export const JSON_ARRAY: EntryFormat = {
 /** One entry a line (https://github.com/ndjson/ndjson-spec). */
 export const JSON_LINES: EntryFormat = {
   mediaType: 'application/x-ndjson',
+  contentType: 'application/x-ndjson',
   open: Buffer.alloc(0),
   separator: 0x0a,
   close: 0x0a,

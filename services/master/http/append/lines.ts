@@ -1,6 +1,6 @@
 /** Splits an NDJSON body into lines and parses each, for both modes of a bulk append. */
 import { isUtf8 } from 'node:buffer';
-import { isUtf16, textOf, UTF16_FAULT } from '#http/body/json';
+import { isUtf16, quotingHint, textOf, UTF16_FAULT } from '#http/body/json';
 import type { Sliced } from '#http/body/sliced';
 import { normalizeAppend } from '#master/appends/request';
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
@@ -141,5 +141,5 @@ function hintFor(line: string): string {
   if (line.includes('\r')) return '; lines must end with LF or CRLF, not CR alone';
   if (/^\[\s*["{]/.test(line)) return `; for a JSON array, ${ARRAY_HINT}`;
   if (line === '{') return '; each object must be on one line, as jq -c prints it';
-  return line.endsWith(',') ? '; a line must not end with a comma' : '';
+  return line.endsWith(',') ? '; a line must not end with a comma' : quotingHint(line);
 }

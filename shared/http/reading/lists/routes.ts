@@ -1,10 +1,12 @@
 /** Serves `GET /streams` and `GET /consumers`, in the same way on every node. */
+
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { z } from 'zod';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { parseQuery, queryIn, readsQuery } from '#http/query';
 import { tokenAt, tokenText } from '#protocol/resume-token';
+import { JSON_CONTENT_TYPE } from '../../text-answer';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';
@@ -122,7 +124,7 @@ function interrupted(stopping: AbortSignal): ProblemError {
 function sendList(ctx: Context, position: ReaderPosition, list: readonly object[]): number {
   const body = JSON.stringify(list);
   setHeaders(ctx, positionHeaders(position));
-  ctx.set({ 'Cache-Control': 'no-cache', 'Content-Type': 'application/json; charset=utf-8' });
+  ctx.set({ 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
   ctx.body = body;
   return body.length;
 }
