@@ -29,7 +29,7 @@ export async function play(step: Step, { actorFor, ...venue }: Venue): Promise<v
     const env = { ...venue.env, ...SETTINGS, ...step.env };
     const log = await launchLog({ ...venue, env, absent, signal }, say, cleanup);
     for (const name of NODES.filter((each) => !absent.includes(each))) {
-      const notReady = await awaitReady(log.launcher.node(name).plan, 0, signal);
+      const notReady = await awaitReady(log.launcher.node(name), 0, signal);
       check(notReady === null, `${name} is not ready: ${notReady}`);
     }
     await step.play(new Stage(log, actorFor(log), signal));

@@ -20,6 +20,7 @@ import { resumeLeftovers } from './control-file';
 import { type GreetedNode, type GreetingFacts, renderGreeting } from './greeting';
 import { findLogId, keepLogId, prepareLog } from './kept-log';
 import type { LauncherHost } from './launcher-host';
+import { type LogNameLock, lockLogName } from './log-name-lock';
 import { Node, READY_MS_MAX } from './node';
 import { checkNodes, environmentOf, planNodes } from './node-plan';
 import type { LauncherSettings } from './options';
@@ -40,6 +41,7 @@ export class Launcher {
   private readonly signal: AbortSignal;
   private readonly startFailed = new AbortController();
   private lock: StoreLock | null = null;
+  private logNameLock: LogNameLock | null = null;
   private broker: ProvidedBroker | null = null;
   private control: Control | null = null;
   private nodes: readonly Node[] = [];
@@ -69,21 +71,32 @@ export class Launcher {
     const ports = plans.map(({ name, port }) => `${name} (${port})`).join(', ');
     say(`Setting up a replicated log in ${memory ? 'memory' : shownPath(dataDir)}: RabbitMQ, ${ports}`);
     this.lock = await takeLock(dataDir);
-    if (this.lock.takenFrom !== null) resumeLeftovers(dataDir);
-    await this.requirePorts(this.lock.takenFrom !== null);
+    if (this.lock.takenFrom !== null) {
+      say('  the previous launcher was killed: waiting for its nodes to exit');
+      resumeLeftovers(dataDir);
+    }
+    await this.afterLeftovers(() => this.requirePorts());
     const providing = this.provideBroker();
     this.host.busy = providing;
     const broker = await providing;
     this.broker = broker;
     say(`  ${broker.describe()}`);
+    const amqpUrl = await this.reserveLog(broker);
+    // Again, because the broker has taken seconds.
+    await this.requirePorts();
     const kept = keepsId ? await prepareLog(dataDir, folders) : { id: null, isGone: false };
     const control = await Control.open(dataDir, () => this.nodes);
     this.control = control;
     const rlog = rlogFor(dataDir);
     say(`  starting ${this.names}`);
     const onHopeless = (error: LaunchError) => this.startFailed.abort(error);
+    const surroundings = {
+      broker: { amqpUrl, management: broker.management },
+      logId: kept.id,
+      controlUrl: control.url,
+    };
     this.nodes = plans.map((plan) => {
-      const environment = environmentOf(plan, settings, { broker, logId: kept.id, controlUrl: control.url });
+      const environment = environmentOf(plan, settings, surroundings);
       return new Node({ plan, environment, logLevel, logsDir, signal, say, rlog, onHopeless });
     });
     const present = this.nodes.filter(({ name }) => !absent.includes(name));
@@ -128,6 +141,7 @@ export class Launcher {
         `  the nodes have stopped${killed.length === 0 ? '' : `; killed after the shutdown timeout: ${killed.join(', ')}`}`,
       );
     }
+    await this.logNameLock?.release();
     const isStopped = await Promise.race([broker?.stop().then(() => true), late]);
     if (isOwn) say(isStopped ? '  RabbitMQ has stopped' : '  RabbitMQ is still shutting down');
     await this.lock?.release();
@@ -143,16 +157,23 @@ export class Launcher {
     });
   }
 
-  /** Nodes of a start that was killed get time to end. @throws LaunchError that names the ports. */
-  private async requirePorts(hasPredecessor: boolean): Promise<void> {
-    const { host } = this.settings;
-    if (hasPredecessor) this.say('  the previous launcher was killed: waiting for its nodes to exit');
-    const attempt = async () => {
-      const refused = await findRefused(host, this.plans);
-      const remedy = `Stop what listens there, or use other ports: ${START} --port N`;
-      if (refused.length > 0) throw new LaunchError(['Ports are unavailable:', ...refused, remedy].join('\n'));
-    };
-    await (hasPredecessor ? retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal }) : attempt());
+  /** Retries while the nodes of a killed launcher may still be exiting. */
+  private afterLeftovers<T>(attempt: () => Promise<T>): Promise<T> {
+    return this.lock?.takenFrom === null ? attempt() : retry(attempt, { ...LEFTOVER_WAIT, signal: this.signal });
+  }
+
+  /** @throws LaunchError that names the ports. */
+  private async requirePorts(): Promise<void> {
+    const refused = await findRefused(this.settings.host, this.plans);
+    const remedy = `Stop what listens there, or use other ports: ${START} --port N`;
+    if (refused.length > 0) throw new LaunchError(['Ports are unavailable:', ...refused, remedy].join('\n'));
+  }
+
+  /** Returns an AMQP_URL at which the nodes meet no other launcher's. @throws LaunchError */
+  private async reserveLog(broker: ProvidedBroker): Promise<string> {
+    if (broker instanceof OwnBroker) return broker.privateUrl;
+    this.logNameLock = await this.afterLeftovers(() => lockLogName(broker.reachedUrl, this.settings, this.signal));
+    return broker.amqpUrl;
   }
 
   private provideBroker(): Promise<ProvidedBroker> {
@@ -179,7 +200,10 @@ export class Launcher {
       await broker.start(signal);
       say('RabbitMQ is back.');
     } catch (error) {
-      void this.reviveBroker(messageOf(error));
+      const isTaken = error instanceof LaunchError && error.code === 'port-taken';
+      void this.reviveBroker(
+        `${messageOf(error)}${isTaken ? '\nTo use other ports, press Ctrl-C and start again' : ''}`,
+      );
     }
   }
 
@@ -187,8 +211,8 @@ export class Launcher {
   private async awaitNodes(present: readonly Node[]): Promise<GreetingFacts['nodes']> {
     const signal = AbortSignal.any([this.signal, this.startFailed.signal]);
     const look = async (node: Node): Promise<GreetedNode> => {
-      const notReady = await awaitReady(node.plan, READY_MS_MAX, signal);
-      const health = await readHealth(node.plan, this.settings.token?.value ?? null);
+      const notReady = await awaitReady(node, READY_MS_MAX, signal);
+      const health = await readHealth(node, this.settings.token?.value ?? null);
       return { plan: node.plan, pid: node.pid, notReady, health };
     };
     const nodes = await Promise.all(present.map(look));
@@ -198,10 +222,11 @@ export class Launcher {
 
   /** Keeps the id of the log for the next starts, once the master reigns in it. */
   private async keepLogId(kept: string | null): Promise<void> {
-    const { settings, signal, plans } = this;
+    const { settings, signal } = this;
+    const master = this.node('master');
     try {
-      await awaitReady(plans[0], Number.POSITIVE_INFINITY, signal);
-      const log = (await readHealth(plans[0], settings.token?.value ?? null))?.log ?? kept;
+      await awaitReady(master, Number.POSITIVE_INFINITY, signal);
+      const log = (await readHealth(master, settings.token?.value ?? null))?.log ?? kept;
       if (log !== null && log !== kept) await keepLogId(settings.dataDir, log);
     } catch (error) {
       if (!signal.aborted) this.say(`The log id could not be saved: ${messageOf(error)}`);

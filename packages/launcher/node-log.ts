@@ -31,6 +31,8 @@ const pretty = prettyFactory({
 });
 
 export class NodeLog {
+  /** The node's present process has logged that it listens. */
+  hasListened = false;
   private recent: string[] = [];
   private isWritable = true;
   private fileBytes = 0;
@@ -50,6 +52,7 @@ export class NodeLog {
     this.write(() => this.append(`${line}\n`));
     const fields = fieldsOf(line);
     const { level = null, event } = fields ?? {};
+    this.hasListened ||= event === 'http.listening';
     const isReplication = fields?.event?.startsWith('replication.') === true;
     const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);

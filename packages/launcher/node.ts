@@ -97,6 +97,14 @@ export class Node {
     return this.plan.url;
   }
 
+  get certificate(): NodePlan['certificate'] {
+    return this.plan.certificate;
+  }
+
+  get isListening(): boolean {
+    return this.log.hasListened;
+  }
+
   /** null: it is not running. */
   get pid(): number | null {
     return this.child?.pid ?? null;
@@ -128,7 +136,7 @@ export class Node {
   async awaitAnswer(): Promise<void> {
     const end = new AbortController();
     void this.closed.then(() => end.abort());
-    await awaitAnswer(this.plan, LISTEN_MS_MAX, AbortSignal.any([end.signal, this.options.signal]));
+    await awaitAnswer(this, LISTEN_MS_MAX, AbortSignal.any([end.signal, this.options.signal]));
   }
 
   /** Freezes its process, as a machine that hangs, or lets it go on. Returns whether it runs at all. */
@@ -186,6 +194,7 @@ export class Node {
       return [1, null] as const;
     });
     this.child = null;
+    this.log.hasListened = false;
     this.isPaused = false;
     if (this.isOver) return;
     if (this.isHalted) this.crashes = 0;
@@ -213,7 +222,7 @@ export class Node {
   private async followRestart(): Promise<void> {
     const { plan, say, signal } = this.options;
     say(`${plan.name} was restarted (pid ${this.pid}).`);
-    const reason = await awaitReady(plan, READY_MS_MAX, signal).catch(() => undefined);
+    const reason = await awaitReady(this, READY_MS_MAX, signal).catch(() => undefined);
     if (reason !== undefined) say(`${plan.name} is ${reason === null ? 'ready' : `not ready yet: ${reason}`}.`);
   }
 }

@@ -31,7 +31,10 @@ export interface NodeHealth {
 }
 
 /** Where a node is asked, and the files of its certificate when it speaks HTTPS. */
-type Asked = Pick<NodePlan, 'url' | 'certificate'>;
+interface Asked extends Pick<NodePlan, 'url' | 'certificate'> {
+  /** False: only another process could answer at its address. */
+  readonly isListening?: boolean;
+}
 
 /**
  * Returns null as soon as the node is ready, or, when the time is over, why it is not.
@@ -73,10 +76,11 @@ export async function readHealth(node: Asked, apiToken: string | null): Promise<
  * that wants to see a client's is shown the same one.
  */
 async function ask(
-  { url, certificate }: Asked,
+  { url, certificate, isListening }: Asked,
   path: string,
   headers = {},
 ): Promise<{ status: number; body: unknown }> {
+  if (isListening === false) throw new Error('not listening');
   const options = { headers, agent: false, signal: AbortSignal.timeout(ANSWER_MS_MAX) };
   const request =
     certificate === null

@@ -3,17 +3,20 @@
  * the settings and ports of that start, and removed at every end. What it stores is in a volume of
  * its own, which stays unless the broker is temporary.
  */
+
 import { createHash } from 'node:crypto';
-import { chmodSync, copyFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { runCommand } from './command';
 import { messageOf } from './launch-error';
-import { LOGIN, OwnBroker, type StartOptions } from './own-broker';
-import { freePorts } from './ports';
+import type { Command } from './leash/leash';
+import { OwnBroker, type StartOptions } from './own-broker';
 import { SHARED_CONF } from './private-node';
 
 /** As in rabbitmq/Dockerfile: a minor version, because a volume cannot skip one or go back. */
 export const IMAGE = 'rabbitmq:4.4-management';
+
+const DEFINITIONS = '/etc/rabbitmq/definitions.json';
 
 /** An engine that runs answers within milliseconds. */
 const ENGINE_MS = 3_000;
@@ -83,28 +86,30 @@ export async function tryContainer(options: StartOptions): Promise<OwnBroker | s
 }
 
 function startContainer(options: StartOptions): Promise<OwnBroker> {
-  return OwnBroker.launch(options, async (dataDir) => {
-    const [amqp = 0, management = 0] = await freePorts([options.ports?.amqp, options.ports?.management]);
+  return OwnBroker.launch(options, ({ dataDir, ports, definitions }) => {
     // Of this data folder: two checkouts must not take each other's container.
     const name = `replicated-log-${options.name}-${createHash('sha256').update(dataDir).digest('hex').slice(0, 8)}`;
     const log = join(dataDir, 'log', 'container.log');
-    // `docker cp` keeps the mode and makes root the owner, so a strict umask would lock the broker out.
-    const conf = join(dataDir, 'container.conf');
-    copyFileSync(SHARED_CONF, conf);
-    chmodSync(conf, 0o644);
+    const conf = `${readFileSync(SHARED_CONF, 'utf8')}\nload_definitions = ${DEFINITIONS}\n`;
+    const copy = (target: string, text: string): Command => {
+      const file = join(dataDir, basename(target));
+      writeFileSync(file, text);
+      // `docker cp` keeps the mode and makes root the owner, so a strict umask would lock the broker out.
+      chmodSync(file, 0o644);
+      return ['docker', 'cp', file, `${name}:${target}`];
+    };
     options.log(`starting the container ${name} of ${IMAGE}`);
     return {
       title: `container ${name}`,
-      amqpUrl: `amqp://${LOGIN}:${LOGIN}@127.0.0.1:${amqp}`,
-      management: `http://${LOGIN}:${LOGIN}@127.0.0.1:${management}`,
       env: options.env,
       logs: [log],
       wipe: [['docker', 'volume', 'rm', '--force', `${name}-data`]],
       files: {},
       prepare: [
-        ['docker', ...createArguments({ name, amqp, management })],
+        ['docker', ...createArguments({ name, ...ports })],
         // Copied, not mounted: the engine need not see our folders, nor its user read them.
-        ['docker', 'cp', conf, `${name}:/etc/rabbitmq/conf.d/90-replicated-log.conf`],
+        copy('/etc/rabbitmq/conf.d/90-replicated-log.conf', conf),
+        copy(DEFINITIONS, definitions),
       ],
       command: ['docker', 'start', '--attach', name],
       halt: ['docker', 'stop', name],
@@ -121,7 +126,6 @@ export function createArguments(spec: { name: string; amqp: number; management: 
     ...['--hostname', 'replicated-log', '--volume', `${spec.name}-data:/var/lib/rabbitmq`],
     // Only for this machine.
     ...['--publish', `127.0.0.1:${spec.amqp}:5672`, '--publish', `127.0.0.1:${spec.management}:15672`],
-    ...['--env', `RABBITMQ_DEFAULT_USER=${LOGIN}`, '--env', `RABBITMQ_DEFAULT_PASS=${LOGIN}`],
     IMAGE,
   ];
 }

@@ -34,7 +34,7 @@ export async function useGiven(urls: string, env: Environment, signal?: AbortSig
     try {
       const description = `${await greet(url)} at ${redact(url)}, given by AMQP_URL`;
       const management = env.MANAGEMENT_URL || undefined;
-      return { amqpUrl: urls, management, describe: () => description, stop: async () => undefined };
+      return { amqpUrl: urls, reachedUrl: url, management, describe: () => description, stop: async () => undefined };
     } catch (error) {
       failures.push(`  ${redact(url)}: ${messageOf(error)}`);
     }

@@ -1,9 +1,9 @@
 /**
  * `unreachable`: AMQP_URL is set and nothing usable answers there. `no-way`: no way to a broker
- * works on this machine. `start-failed`: our broker did not become ready. `refused`:
- * options, ports or folders that cannot be used; a node that cannot run.
+ * works on this machine. `start-failed`: our broker did not become ready. `port-taken`: another
+ * process listens on its port. `refused`: options, ports or folders that cannot be used; a node that cannot run.
  */
-type LaunchErrorCode = 'unreachable' | 'no-way' | 'start-failed' | 'refused';
+type LaunchErrorCode = 'unreachable' | 'no-way' | 'start-failed' | 'port-taken' | 'refused';
 
 /**
  * Something could not be started, and the operator can mend it: `message` says how, and is shown

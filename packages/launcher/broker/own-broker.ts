@@ -18,6 +18,8 @@ import { runCommand } from './command';
 import { greet } from './given-broker';
 import { LaunchError, messageOf } from './launch-error';
 import type { Command, Leash } from './leash/leash';
+import { DOCUMENTED_LOGIN, type Login, newPrivateLogin, renderDefinitions } from './logins';
+import { findRefused, freePorts, LOOPBACK } from './ports';
 import { retry } from './retry';
 
 export interface StartOptions {
@@ -35,10 +37,19 @@ export interface StartOptions {
   readonly onDied?: ((how: string) => void) | undefined;
 }
 
+/** `distribution` and `epmd` are Erlang's, and only a private node listens on them. */
+export type Ports = Readonly<Record<'amqp' | 'management' | 'distribution' | 'epmd', number>>;
+
+/** What one attempt to launch a broker is given. */
+interface BrokerSetup {
+  readonly dataDir: string;
+  readonly ports: Ports;
+  /** Its users, as JSON. */
+  readonly definitions: string;
+}
+
 export interface BrokerSpec extends Omit<Leash, 'folder' | 'orphaned'> {
   readonly title: string;
-  readonly amqpUrl: string;
-  readonly management: string;
   readonly env: Environment;
   /** Files whose ends explain a failed start. */
   readonly logs: readonly string[];
@@ -46,11 +57,8 @@ export interface BrokerSpec extends Omit<Leash, 'folder' | 'orphaned'> {
   readonly wipe: readonly Command[];
 }
 
-/**
- * User and password of every broker that we start. Not guest, whom RabbitMQ lets in from its own machine
- * only, which a container is.
- */
-export const LOGIN = 'rlog';
+/** RabbitMQ listens seconds after its ports were chosen, and another launcher may have chosen the same. */
+const LAUNCHES_MAX = 3;
 /** A cold start takes 3–4 s on a laptop. More frequent questions are noise in the broker's log. */
 const READY_WAIT = { boundMs: 60_000, everyMs: 200 };
 /** A full disk of queues takes a second. */
@@ -64,6 +72,8 @@ const REMOVE_FOLDER = `fs.rmSync(process.argv[1], ${JSON.stringify(DELETE)})`;
 
 export class OwnBroker {
   readonly amqpUrl: string;
+  /** Like `amqpUrl`, with a login that no other broker accepts. */
+  readonly privateUrl: string;
   /** URL of the management API, with the login in it. */
   readonly management: string;
   /** Its leash (leash/leash.ts); undefined: it is down. */
@@ -75,27 +85,36 @@ export class OwnBroker {
 
   private constructor(
     private readonly spec: BrokerSpec,
-    private readonly dataDir: string,
+    private readonly setup: BrokerSetup,
     private readonly options: StartOptions,
+    privateLogin: Login,
   ) {
-    this.amqpUrl = spec.amqpUrl;
-    this.management = spec.management;
+    const address = ({ user, password }: Login, port: number): string => `${user}:${password}@${LOOPBACK}:${port}`;
+    this.amqpUrl = `amqp://${address(DOCUMENTED_LOGIN, setup.ports.amqp)}`;
+    this.privateUrl = `amqp://${address(privateLogin, setup.ports.amqp)}`;
+    this.management = `http://${address(DOCUMENTED_LOGIN, setup.ports.management)}`;
   }
 
   /**
-   * In a data folder that exists. @throws LaunchError `start-failed`; the signal's reason. In both
+   * In a data folder that exists. @throws LaunchError, as `start` does; the signal's reason. In both
    * cases nothing is left running, and no temporary folder.
    */
-  static async launch(options: StartOptions, specify: (dataDir: string) => Promise<BrokerSpec>): Promise<OwnBroker> {
-    const dataDir = resolve(options.dataDir ?? mkdtempSync(join(tmpdir(), 'replicated-log-broker-')));
-    mkdirSync(join(dataDir, 'log'), { recursive: true });
-    const broker = new OwnBroker(await specify(dataDir), dataDir, options);
-    try {
-      await broker.start(options.signal);
-      return broker;
-    } catch (error) {
-      await broker.stop();
-      throw error;
+  static async launch(options: StartOptions, specify: (setup: BrokerSetup) => BrokerSpec): Promise<OwnBroker> {
+    const login = newPrivateLogin(options.name);
+    for (let launches = 1; ; launches += 1) {
+      const dataDir = resolve(options.dataDir ?? mkdtempSync(join(tmpdir(), 'replicated-log-broker-')));
+      mkdirSync(join(dataDir, 'log'), { recursive: true });
+      const ports = await choosePorts(launches === 1 ? options.ports : undefined);
+      const setup = { dataDir, ports, definitions: renderDefinitions(login) };
+      const broker = new OwnBroker(specify(setup), setup, options, login);
+      try {
+        await broker.start(options.signal);
+        return broker;
+      } catch (error) {
+        await broker.stop();
+        if ((error as LaunchError).code !== 'port-taken' || launches === LAUNCHES_MAX) throw error;
+        options.log('another process has taken its port; choosing other ports');
+      }
     }
   }
 
@@ -108,7 +127,7 @@ export class OwnBroker {
     return `${this.product}, ${this.spec.title}`;
   }
 
-  /** Returns when AMQP is served. @throws LaunchError `start-failed` with the end of its log. */
+  /** Returns when AMQP is served. @throws LaunchError `port-taken`, or `start-failed` with the end of its log. */
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
     const hasOldData = this.ended === undefined && existsSync(this.spec.log);
@@ -122,12 +141,13 @@ export class OwnBroker {
       // Before it, the server that answers may be one that a killed leash has left.
       await Promise.race([once(child, 'message'), ended]);
       const either = AbortSignal.any([signal, death.signal]);
-      this.product = await retry(() => greet(this.amqpUrl), { ...READY_WAIT, signal: either });
+      this.product = await retry(() => greet(this.privateUrl), { ...READY_WAIT, signal: either });
     } catch (cause) {
       const logs = this.spec.logs.filter((path) => existsSync(path)).map(tail);
       // Half booted, an orderly stop can take long, and is worth nothing.
       await this.end('SIGUSR2');
       signal.throwIfAborted();
+      await this.requireFreePorts();
       logs.unshift(`RabbitMQ did not start: ${messageOf(cause)}`);
       if (hasOldData) logs.push(resetAdvice(this.spec.wipe));
       throw new LaunchError(logs.join('\n'), { code: 'start-failed', cause });
@@ -164,11 +184,22 @@ export class OwnBroker {
     await this.end('SIGTERM');
     if (this.options.dataDir !== undefined) return;
     await this.wipe();
-    await rm(this.dataDir, DELETE);
+    await rm(this.setup.dataDir, DELETE);
+  }
+
+  /** Called while it is down, so a listener on one of its ports is another process. */
+  private async requireFreePorts(): Promise<void> {
+    // Not epmd: our own may still be exiting.
+    const { epmd: _, ...ports } = this.setup.ports;
+    const wanted = Object.entries(ports).map(([name, port]) => ({ name, port }));
+    const refused = await findRefused(LOOPBACK, wanted);
+    if (refused.length > 0)
+      throw new LaunchError(['another process has taken its port:', ...refused].join('\n'), { code: 'port-taken' });
   }
 
   private spawn(): ChildProcess {
-    const { spec, dataDir, options } = this;
+    const { spec, options } = this;
+    const { dataDir } = this.setup;
     const orphaned: Command[] =
       options.dataDir === undefined ? [...spec.wipe, [process.execPath, '-e', REMOVE_FOLDER, dataDir]] : [];
     const { files, prepare, command, halt, log, clear } = spec;
@@ -195,6 +226,12 @@ export class OwnBroker {
     if (child?.connected) child.send(signal, () => undefined);
     await this.ended;
   }
+}
+
+async function choosePorts(preferred: StartOptions['ports']): Promise<Ports> {
+  const free = await freePorts([preferred?.amqp, preferred?.management, undefined, undefined]);
+  const [amqp = 0, management = 0, distribution = 0, epmd = 0] = free;
+  return { amqp, management, distribution, epmd };
 }
 
 function resetAdvice(wipe: readonly Command[]): string {

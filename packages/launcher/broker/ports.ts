@@ -10,7 +10,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-const LOOPBACK = '127.0.0.1';
+export const LOOPBACK = '127.0.0.1';
 const RANGE = { from: 20_000, to: 30_000 };
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'is in use',

@@ -10,8 +10,8 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, extname, join } from 'node:path';
 import type { Environment } from '#process/settings';
 import { cachedCommandFolders } from './download/cache';
-import { LOGIN, OwnBroker, type StartOptions } from './own-broker';
-import { freePorts } from './ports';
+import { DOCUMENTED_LOGIN, renderImport } from './logins';
+import { OwnBroker, type Ports, type StartOptions } from './own-broker';
 
 /** Of the checkout or the package. */
 export const ROOT = join(__dirname, extname(__filename) === '.ts' ? '../../..' : '../../../..');
@@ -51,9 +51,6 @@ export function findExecutable(name: string, env: Environment, more: readonly st
   return folders.map((folder) => join(folder, name)).find(existsSync);
 }
 
-/** `distribution`: for the command-line tools. `epmd`: Erlang's name service, of our own. */
-type Ports = Readonly<Record<'amqp' | 'management' | 'distribution' | 'epmd', number>>;
-
 /** What the nodes of a cluster have in common. */
 export interface NodeCluster {
   /** The secret by which they let each other in. */
@@ -80,11 +77,9 @@ export async function tryPrivateNode(
   if ('missing' in found) return found.missing;
   const { script, epmd } = found;
   const { cluster } = options;
-  return OwnBroker.launch(options, async (dataDir) => {
-    const preferred = [options.ports?.amqp, options.ports?.management, undefined, undefined];
-    const [amqp = 0, management = 0, distribution = 0, ownEpmd = 0] = await freePorts(preferred);
+  return OwnBroker.launch(options, ({ dataDir, ports: free, definitions }) => {
     const nodeName = `${options.name}@localhost`;
-    const ports = { amqp, management, distribution, epmd: cluster?.epmd ?? ownEpmd };
+    const ports = { ...free, epmd: cluster?.epmd ?? free.epmd };
     const env = {
       ...foreignEnvironment(options.env),
       ...nodeEnvironment(dataDir, nodeName, ports),
@@ -95,19 +90,17 @@ export async function tryPrivateNode(
     const mark = `replicated_log_node ${nodeName}`;
     options.log(`starting a private RabbitMQ node, ${nodeName}, in ${dataDir}`);
     mkdirSync(env.HOME, { recursive: true });
-    const login = loginFor(env);
+    const definitionsFile = join(dataDir, 'definitions.json');
     return {
       title: `a private node in ${dataDir}`,
-      amqpUrl: `amqp://${login}:${login}@127.0.0.1:${amqp}`,
-      management: `http://${login}:${login}@127.0.0.1:${management}`,
       env,
       logs: [env.RABBITMQ_LOGS, log],
       wipe: [['rm', '-rf', env.RABBITMQ_MNESIA_BASE]],
       files: {
         [env.RABBITMQ_CONFIG_FILE]:
-          renderConf({ ...ports, login }) + (cluster ? renderClusterConf([...cluster.peers, options.name]) : ''),
-        // Named by the environment, so it has to exist; without it the system's would count.
-        [env.RABBITMQ_ADVANCED_CONFIG_FILE]: '[].\n',
+          renderConf(ports) + (cluster ? renderClusterConf([...cluster.peers, options.name]) : ''),
+        [definitionsFile]: definitions,
+        [env.RABBITMQ_ADVANCED_CONFIG_FILE]: renderImport(definitionsFile),
         [env.RABBITMQ_ENABLED_PLUGINS_FILE]: '[rabbitmq_management].\n',
       },
       prepare: [],
@@ -128,30 +121,15 @@ pid=$(cat "$1") || exit
 command_line() { tr '\\0' ' ' <"/proc/$pid/cmdline" || ps -ww -o args= -p "$pid"; }
 while command_line 2>/dev/null | grep -qF "$2"; do kill -KILL "$pid"; sleep 0.1; done`;
 
-const GUEST = 'guest';
-
-/**
- * RabbitMQ creates the user of its settings with an empty database only. One of release 0.1.0 was made
- * with settings that name none, so its user is RabbitMQ's own default.
- */
-function loginFor(env: ReturnType<typeof nodeEnvironment>): string {
-  const { RABBITMQ_MNESIA_BASE: database, RABBITMQ_CONFIG_FILE: settings } = env;
-  if (!existsSync(database) || !existsSync(settings)) return LOGIN;
-  return readFileSync(settings, 'utf8').includes('\ndefault_user = ') ? LOGIN : GUEST;
-}
-
-interface ConfFacts extends Pick<Ports, 'amqp' | 'management'> {
-  /** User and password. */
-  readonly login: string;
-}
-
 /** A private node listens on loopback alone, so that its user is nobody else's. */
-export function renderConf({ amqp, management, login }: ConfFacts): string {
+export function renderConf({ amqp, management }: Pick<Ports, 'amqp' | 'management'>): string {
   return `# Written at every start: changes made here are lost.
 listeners.tcp.local = 127.0.0.1:${amqp}
 management.tcp.ip = 127.0.0.1
 management.tcp.port = ${management}
-${login === GUEST ? '' : `default_user = ${login}\ndefault_pass = ${login}\n`}# The log is a file in the data folder, and bounded.
+# Without this line, releases up to 0.5.0 would log in as guest.
+default_user = ${DOCUMENTED_LOGIN.user}
+# The log is a file in the data folder, and bounded.
 log.console = false
 log.file.level = info
 log.file.rotation.size = ${10 * 2 ** 20}

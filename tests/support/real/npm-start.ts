@@ -10,12 +10,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { runCommand } from '#launcher/broker/command';
-import { findRefused } from '#launcher/broker/ports';
+import { freePortRow } from '#testing/free-port-row';
 import { eventually } from '../eventually';
 import { descendants } from './processes';
 
 const ROOT = resolve(__dirname, '../../..');
-const HOST = '127.0.0.1';
 
 /** A build, a broker and three nodes, while other work keeps the machine busy. */
 const READY_MS = 120_000;
@@ -27,17 +26,8 @@ export interface Place {
   readonly port: number;
 }
 
-export async function makePlace(): Promise<Place> {
-  let port = 12_000 + 10 * (process.pid % 500);
-  while (
-    (
-      await findRefused(
-        HOST,
-        [0, 1, 2].map((more) => ({ name: '', port: port + more })),
-      )
-    ).length > 0
-  )
-    port += 10;
+export async function makePlace(nodes = 3): Promise<Place> {
+  const port = await freePortRow(nodes);
   const dataDir = mkdtempSync(join(tmpdir(), 'rlog-npm-start-'));
   return { dataDir, port, logName: `start-${randomUUID().slice(0, 8)}` };
 }

@@ -37,20 +37,19 @@ describe('a private node', () => {
   });
 
   it('listens on loopback only, and on no default port', () => {
-    const text = renderConf({ amqp: 21_001, management: 21_002, login: 'rlog' });
+    const text = renderConf({ amqp: 21_001, management: 21_002 });
     expect(text).toContain('listeners.tcp.local = 127.0.0.1:21001\n');
     expect(text).toContain('management.tcp.ip = 127.0.0.1\n');
     expect(text).toContain('management.tcp.port = 21002\n');
     expect(text).not.toMatch(/= .*\b1?5672\b/);
   });
 
-  it('has the login of a container, unless its database was made before there was one', () => {
-    expect(renderConf({ amqp: 1, management: 2, login: 'rlog' })).toContain('\ndefault_user = rlog\n');
-    expect(renderConf({ amqp: 1, management: 2, login: 'guest' })).not.toContain('default_user');
+  it('names the default user, by which releases up to 0.5.0 choose their login', () => {
+    expect(renderConf({ amqp: 1, management: 2 })).toContain('\ndefault_user = rlog\n');
   });
 
   it('has the settings that every RabbitMQ of this project has, each key once', () => {
-    const text = renderConf({ amqp: 1, management: 2, login: 'rlog' });
+    const text = renderConf({ amqp: 1, management: 2 });
     expect(text).toContain('raft.wal_max_size_bytes = 67108864\n');
     const keys = text.split('\n').flatMap((line) => /^[a-z_.]+(?= = )/.exec(line) ?? []);
     expect(new Set(keys).size).toBe(keys.length);
