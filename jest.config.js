@@ -42,8 +42,11 @@ const LONG = [
   'integration/rabbitmq/provide',
 ];
 
-const under = (prefixes) => `<rootDir>/tests/(${prefixes.join('|')})`;
-const outside = (prefixes) => `<rootDir>/tests/(?!${prefixes.join('|')})`;
+// jest pastes <rootDir> into patterns unescaped, which fails in a folder such as "replicated-log (1)". On Windows it
+// also rewrites slashes and backslashes, so each special character is matched by a dot instead of being escaped.
+const ROOT = `^${__dirname.replace(/\W/g, '.')}`;
+const under = (prefixes) => `${ROOT}/tests/(${prefixes.join('|')})`;
+const outside = (prefixes) => `${ROOT}/tests/(?!${prefixes.join('|')})`;
 const tier = process.env.RLOG_TEST_TIER || 'all';
 const ignored = {
   all: { pure: [], integration: [] },
@@ -52,12 +55,12 @@ const ignored = {
 }[tier];
 if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick or system, not "${tier}"`);
 
-const testsIn = (...folders) => folders.map((folder) => `<rootDir>/tests/${folder}/**/*.test.ts`);
+const testsIn = (...prefixes) => `${under(prefixes)}.*[.]test[.]ts$`;
 const common = {
   testEnvironment: 'node',
   transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
   setupFiles: ['<rootDir>/tests/support/seed-properties.ts'],
-  modulePathIgnorePatterns: ['<rootDir>/dist/'],
+  modulePathIgnorePatterns: [`${ROOT}/dist/`],
 };
 
 module.exports = {
@@ -67,7 +70,7 @@ module.exports = {
     {
       ...common,
       displayName: 'pure',
-      testMatch: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
+      testRegex: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
       testPathIgnorePatterns: ignored.pure,
       // Looking up a global is slow in jest's sandbox; these become local variables of each module.
       sandboxInjectedGlobals: ['Math', 'Number', 'Object', 'Array', 'JSON'],
@@ -75,22 +78,22 @@ module.exports = {
     {
       ...common,
       displayName: 'integration',
-      testMatch: testsIn('integration', 'acceptance'),
-      testPathIgnorePatterns: ['<rootDir>/tests/acceptance/compose', ...ignored.integration],
+      testRegex: testsIn('integration', 'acceptance'),
+      testPathIgnorePatterns: [under(['acceptance/compose']), ...ignored.integration],
       globalSetup: '<rootDir>/tests/support/real/global-setup.ts',
       globalTeardown: '<rootDir>/tests/support/real/global-teardown.ts',
     },
     {
       ...common,
       displayName: 'compose',
-      testMatch: ['<rootDir>/tests/acceptance/compose*.test.ts'],
+      testRegex: testsIn('acceptance/compose'),
       testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/support/compose/setup.ts',
     },
     {
       ...common,
       displayName: 'hosts',
-      testMatch: testsIn('hosts'),
+      testRegex: testsIn('hosts'),
       testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/hosts/setup.ts',
     },

@@ -1,4 +1,5 @@
 /** With FORWARD_TO_MASTER=true, a client that follows no redirect can use any node, also across failovers. */
+
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -6,6 +7,7 @@ import { RlogClient } from '#client/index';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
+import { needing } from '#tests/support/requirements';
 
 jest.setTimeout(180_000);
 
@@ -49,7 +51,7 @@ test(
   }),
 );
 
-test('a master of 0.3.0 serves forwarded clients of both releases, and a long wait', () => {
+needing('the full Git history')('a master of 0.3.0 serves forwarded clients of both releases, and a long wait', () => {
   const former = buildNodesOf('c9158b94');
   const FormerClient = buildClientBeside(former);
   return onCluster({ env: FORWARDING, distOf: (id) => (id === 'master' ? former : null) }, async (cluster) => {

@@ -1,4 +1,5 @@
 /** The lists of streams and consumers on real nodes: with tokens, a failover, a trim, a restore and a rollback. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { buildNodesOf } from '#tests/support/real/release-build';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 jest.setTimeout(180_000);
@@ -91,28 +93,31 @@ it(
   }),
 );
 
-it('consumers that ran during a rollback to 0.4.0 are found after the next upgrade', () => {
-  const former = buildNodesOf('92c4f64e');
-  let isRolledBack = false;
-  const distOf = () => (isRolledBack ? former : join(__dirname, '../../dist'));
-  return onCluster({ secondaries: [], distOf }, async (cluster) => {
-    for (const name of ['before', 'during']) {
-      isRolledBack = name === 'during';
-      const node = await cluster.start();
-      const log = new RlogClient({ urls: [node.url] });
-      // Enough for a checkpoint at the shutdown.
-      await log.appendMany([position(name, 0), ...orders('x'.repeat(20_000))], MAJORITY);
-      if (isRolledBack) {
-        await expect(log.consumers()).rejects.toThrow(/does not list consumers: upgrade it/);
-        await expect(all(log.read({ headers: { a: 'b' } }))).rejects.toThrow(/header: upgrade it/);
+needing('the full Git history')(
+  'consumers that ran during a rollback to 0.4.0 are found after the next upgrade',
+  () => {
+    const former = buildNodesOf('92c4f64e');
+    let isRolledBack = false;
+    const distOf = () => (isRolledBack ? former : join(__dirname, '../../dist'));
+    return onCluster({ secondaries: [], distOf }, async (cluster) => {
+      for (const name of ['before', 'during']) {
+        isRolledBack = name === 'during';
+        const node = await cluster.start();
+        const log = new RlogClient({ urls: [node.url] });
+        // Enough for a checkpoint at the shutdown.
+        await log.appendMany([position(name, 0), ...orders('x'.repeat(20_000))], MAJORITY);
+        if (isRolledBack) {
+          await expect(log.consumers()).rejects.toThrow(/does not list consumers: upgrade it/);
+          await expect(all(log.read({ headers: { a: 'b' } }))).rejects.toThrow(/header: upgrade it/);
+        }
+        await node.stop();
       }
-      await node.stop();
-    }
-    isRolledBack = false;
-    const log = new RlogClient({ urls: [(await cluster.start()).url] });
-    expect(await log.consumers()).toMatchObject([{ name: 'before' }, { name: 'during' }]);
-  })();
-});
+      isRolledBack = false;
+      const log = new RlogClient({ urls: [(await cluster.start()).url] });
+      expect(await log.consumers()).toMatchObject([{ name: 'before' }, { name: 'during' }]);
+    })();
+  },
+);
 
 it(
   'the lists need a token that may read',

@@ -2,6 +2,7 @@
  * The packages as users get them: installed by npm into empty projects, with their own dependencies.
  * They are built in a copy of the working tree, never in the dist/ that other tests run from.
  */
+
 import { execFile } from 'node:child_process';
 import {
   chmodSync,
@@ -22,9 +23,12 @@ import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
+import { needing } from '#tests/support/requirements';
 
 /** An installation from git installs the development packages and builds. */
 jest.setTimeout(300_000);
+
+const it = needing('a Git clone');
 
 const ROOT = resolve(__dirname, '../..');
 const tool = (path: string) => join(ROOT, 'node_modules/.bin', path);
@@ -69,7 +73,7 @@ async function commitWorkingTree() {
 async function install(folder: Folder, spec: string) {
   mkdirSync(pathOf(folder));
   writeFileSync(pathOf(folder, 'package.json'), '{"private": true}');
-  await run(folder, 'npm', 'install', '--prefer-offline', '--no-audit', spec);
+  await run(folder, 'npm', 'install', '--prefer-offline', '--no-audit', '--allow-git=all', spec);
 }
 
 beforeAll(async () => {

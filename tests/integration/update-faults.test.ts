@@ -1,32 +1,37 @@
 /** `update` against a master of the last release, and against a log that has lost its majority. */
+
 import { startLog } from 'replicated-log/testing';
 import { RlogClient } from '#client/index';
 import { getRlogEventStore } from '#emmett/event-store';
+import { needing } from '#tests/support/requirements';
 import { SUM } from '../support/client/target';
 import { brokerUrl, onCluster } from '../support/real/cluster';
 import { buildNodesOf } from '../support/real/release-build';
 
 const ADDING = { ...SUM, streams: ['a'], decide: () => [{ stream: 'a', message: '1' }] };
 
-it('at a master of 0.3.0, updates work as they did, and checks and snapshots ask for an upgrade', () => {
-  const former = buildNodesOf('c9158b94');
-  return onCluster({ distOf: () => former }, async (cluster) => {
-    const log = new RlogClient({ urls: [(await cluster.start()).url] });
-    const upgrade = { stored: false, message: expect.stringContaining('upgrade') };
-    expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ states: { a: 1 } });
-    expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ repeated: true, states: { a: 1 } });
-    expect(await log.update({ ...ADDING, id: 'idle', decide: () => [] })).toMatchObject({ repeated: false });
-    const both = { ...ADDING, streams: ['a', 'b'] };
-    await expect(log.update(both)).rejects.toMatchObject(upgrade);
-    const { snapshots: start, versions } = await log.update({ ...both, allowUnchecked: true });
-    expect(versions).toEqual({ a: 2, b: 0 });
-    await expect(log.update({ ...both, start, allowUnchecked: true })).rejects.toMatchObject(upgrade);
-    const timed = await log.update({ ...ADDING, evolve: (_, { ts }) => Date.parse(ts) });
-    expect(() => timed.states).toThrow('upgrade it');
-    const appended = await getRlogEventStore(log).appendToStream('a', [{ type: 'Added', data: {} }]);
-    expect(appended.nextExpectedStreamVersion).toBe(4n);
-  })();
-});
+needing('the full Git history')(
+  'at a master of 0.3.0, updates work as they did, and checks and snapshots ask for an upgrade',
+  () => {
+    const former = buildNodesOf('c9158b94');
+    return onCluster({ distOf: () => former }, async (cluster) => {
+      const log = new RlogClient({ urls: [(await cluster.start()).url] });
+      const upgrade = { stored: false, message: expect.stringContaining('upgrade') };
+      expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ states: { a: 1 } });
+      expect(await log.update({ ...ADDING, id: 'once' })).toMatchObject({ repeated: true, states: { a: 1 } });
+      expect(await log.update({ ...ADDING, id: 'idle', decide: () => [] })).toMatchObject({ repeated: false });
+      const both = { ...ADDING, streams: ['a', 'b'] };
+      await expect(log.update(both)).rejects.toMatchObject(upgrade);
+      const { snapshots: start, versions } = await log.update({ ...both, allowUnchecked: true });
+      expect(versions).toEqual({ a: 2, b: 0 });
+      await expect(log.update({ ...both, start, allowUnchecked: true })).rejects.toMatchObject(upgrade);
+      const timed = await log.update({ ...ADDING, evolve: (_, { ts }) => Date.parse(ts) });
+      expect(() => timed.states).toThrow('upgrade it');
+      const appended = await getRlogEventStore(log).appendToStream('a', [{ type: 'Added', data: {} }]);
+      expect(appended.nextExpectedStreamVersion).toBe(4n);
+    })();
+  },
+);
 
 it('without a majority, an update ends, and so do those that wait for their turn', async () => {
   const started = await startLog({ amqpUrl: brokerUrl() });

@@ -1,5 +1,6 @@
 /** Iteration 3, heartbeats and quorum append as a user walks through them, on real processes. */
 
+import { needing } from '#tests/support/requirements';
 import { PrefixWatch } from '../support/checks/prefix-watch';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '../support/real/cluster';
@@ -111,7 +112,7 @@ describe('heartbeats', () => {
     }),
   );
 
-  it(
+  needing('POSIX signals')(
     'a secondary that stops cleanly is Unhealthy at once, without having been Suspected',
     onCluster({ env: { SUSPECT_AFTER_MS: '60000', UNHEALTHY_AFTER_MS: '90000' } }, async (cluster) => {
       const master = await cluster.start();
@@ -122,7 +123,7 @@ describe('heartbeats', () => {
     }),
   );
 
-  it(
+  needing('POSIX signals')(
     'a secondary that hangs is Suspected like a dead one, and goes on where it was when it wakes',
     onCluster({}, async (cluster) => {
       const master = await cluster.start();

@@ -7,6 +7,7 @@ import { endWithNpm } from '#launcher/end-with-npm';
 import { defineProgram, option } from '#process/cli/program';
 import { runProgram, terminate } from '#process/cli/run-program';
 import { textField } from '#process/setting-fields';
+import { HAS_SIGNALS } from '../signal-process';
 import { whyNoDocker } from './docker-tests';
 import { planOf, RABBITMQ_4_TEST, SELECTIONS, wantsDocker } from './plan';
 import { findRabbitmq4 } from './rabbitmq-4';
@@ -44,6 +45,10 @@ async function main(operands: readonly string[], jestOptions: readonly string[])
   const patterns = selection === undefined ? operands : operands.slice(1);
   const jestArgs = [...patterns, ...jestOptions];
   const isFiltered = jestArgs.some((arg) => /^([^-]|-t|--test(Name|Path)Pattern)/.test(arg));
+  if (!HAS_SIGNALS && !isFiltered && ['system', 'long', 'integration'].includes(selection ?? '')) {
+    say(`Skipped: the ${selection} tests need POSIX signals. On Windows, run them in WSL 2.\n0 passed, 1 failed`);
+    return 1;
+  }
   const noDocker = wantsDocker({ selection, isFiltered }) ? await whyNoDocker() : null;
   const rabbitmq4 = findRabbitmq4(process.env);
   const rabbitmq4Path = 'path' in rabbitmq4 ? rabbitmq4.path : null;

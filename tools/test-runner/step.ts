@@ -8,7 +8,7 @@
  */
 import { spawn } from 'node:child_process';
 import { ROOT } from '../build';
-import { signalProcess } from '../signal-process';
+import { HAS_SIGNALS, signalProcess } from '../signal-process';
 
 /** How long a group that was told to end gets before SIGKILL. */
 const GRACE_MS = 5_000;
@@ -26,9 +26,10 @@ export async function runStep(args: readonly string[], { env, boundMs, signal }:
     cwd: ROOT,
     env,
     stdio: ['ignore', 'inherit', 'inherit'],
-    detached: true,
+    detached: HAS_SIGNALS,
   });
-  const signalGroup = (name: NodeJS.Signals) => child.pid !== undefined && signalProcess(-child.pid, name);
+  const signalGroup = (name: NodeJS.Signals) =>
+    child.pid !== undefined && signalProcess(HAS_SIGNALS ? -child.pid : child.pid, name);
   let why: string | null = null;
   let kill: NodeJS.Timeout | undefined;
   const end = (reason: string) => {

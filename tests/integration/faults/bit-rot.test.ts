@@ -1,4 +1,5 @@
 /** Single flipped bits on real nodes: each is repaired in place, and no node loses its store id. */
+
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
@@ -6,6 +7,7 @@ import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/
 import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
 import { buildNodesOf } from '#tests/support/real/release-build';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 jest.setTimeout(180_000);
@@ -152,45 +154,48 @@ it(
   }),
 );
 
-it('a node repairs a record from nodes of release 0.4.0, and that release opens the folder afterwards', () => {
-  const former = buildNodesOf('92c4f64e');
-  let isNew = true;
-  return onCluster({ distOf: (id) => (isNew && id === 'secondary-1' ? null : former) }, async (cluster) => {
-    await cluster.start();
-    await cluster.untilAllVote();
-    await fill(cluster);
-    const before = storeIdsOf(cluster);
-    await cluster.node('secondary-1').stop();
-    flipEntry(cluster.dataDirOf('secondary-1'), 300);
-    await untilWhole(await cluster.startSecondary('secondary-1'), 300);
-    expect(await rlog(cluster, 'backup', `${cluster.dataDirOf('master')}.backup`)).toMatchObject({ code: 0 });
-    for (const seq of ['100', '200']) expect(await rlog(cluster, 'trim', seq, '--yes')).toMatchObject({ code: 0 });
-    expect(await rlog(cluster, 'trim', '250', '--purge', '--yes')).toMatchObject({ code: 0 });
-    await cluster.node('secondary-1').stop();
-    expect(saved(cluster, 'secondary-1', 'base.json').outline.controls.length).toBeGreaterThan(2);
-    isNew = false;
-    const older = await cluster.startSecondary('secondary-1');
-    await untilWhole(older, 300);
-    expect(await appended(cluster, { message: 'after', id: 'after' })).toMatchObject({ seq: ENTRIES + 1 });
-    expect(await rlog(cluster, 'trim', '1002', '--purge', '--yes')).toMatchObject({ code: 0 });
-    expect(await appended(cluster, { message: 'last', id: 'last' })).toMatchObject({ seq: ENTRIES + 2 });
-    // This base has superseded trims, and the older release has to count them.
-    isNew = true;
-    await older.stop();
-    await cluster.startSecondary('secondary-1');
-    expect(await rlog(cluster, 'trim', '1003', '--purge', '--yes')).toMatchObject({ code: 0 });
-    await cluster.node('secondary-1').stop();
-    expect(saved(cluster, 'secondary-1', 'base.json').outline.controls).toContainEqual({
-      index: expect.any(Number),
-      control: {},
-    });
-    isNew = false;
-    await cluster.startSecondary('secondary-1');
-    expect(await appended(cluster, { message: '<1003>', id: 'again' })).toMatchObject({ seq: ENTRIES + 3 });
-    await untilWhole(cluster.node('secondary-1'), ENTRIES + 3);
-    expect(storeIdsOf(cluster)).toEqual(before);
-  })();
-});
+needing('the full Git history')(
+  'a node repairs a record from nodes of release 0.4.0, and that release opens the folder afterwards',
+  () => {
+    const former = buildNodesOf('92c4f64e');
+    let isNew = true;
+    return onCluster({ distOf: (id) => (isNew && id === 'secondary-1' ? null : former) }, async (cluster) => {
+      await cluster.start();
+      await cluster.untilAllVote();
+      await fill(cluster);
+      const before = storeIdsOf(cluster);
+      await cluster.node('secondary-1').stop();
+      flipEntry(cluster.dataDirOf('secondary-1'), 300);
+      await untilWhole(await cluster.startSecondary('secondary-1'), 300);
+      expect(await rlog(cluster, 'backup', `${cluster.dataDirOf('master')}.backup`)).toMatchObject({ code: 0 });
+      for (const seq of ['100', '200']) expect(await rlog(cluster, 'trim', seq, '--yes')).toMatchObject({ code: 0 });
+      expect(await rlog(cluster, 'trim', '250', '--purge', '--yes')).toMatchObject({ code: 0 });
+      await cluster.node('secondary-1').stop();
+      expect(saved(cluster, 'secondary-1', 'base.json').outline.controls.length).toBeGreaterThan(2);
+      isNew = false;
+      const older = await cluster.startSecondary('secondary-1');
+      await untilWhole(older, 300);
+      expect(await appended(cluster, { message: 'after', id: 'after' })).toMatchObject({ seq: ENTRIES + 1 });
+      expect(await rlog(cluster, 'trim', '1002', '--purge', '--yes')).toMatchObject({ code: 0 });
+      expect(await appended(cluster, { message: 'last', id: 'last' })).toMatchObject({ seq: ENTRIES + 2 });
+      // This base has superseded trims, and the older release has to count them.
+      isNew = true;
+      await older.stop();
+      await cluster.startSecondary('secondary-1');
+      expect(await rlog(cluster, 'trim', '1003', '--purge', '--yes')).toMatchObject({ code: 0 });
+      await cluster.node('secondary-1').stop();
+      expect(saved(cluster, 'secondary-1', 'base.json').outline.controls).toContainEqual({
+        index: expect.any(Number),
+        control: {},
+      });
+      isNew = false;
+      await cluster.startSecondary('secondary-1');
+      expect(await appended(cluster, { message: '<1003>', id: 'again' })).toMatchObject({ seq: ENTRIES + 3 });
+      await untilWhole(cluster.node('secondary-1'), ENTRIES + 3);
+      expect(storeIdsOf(cluster)).toEqual(before);
+    })();
+  },
+);
 
 it(
   "the master's index of trimmed entries comes from the intact node, while another one is wiped",

@@ -1,9 +1,11 @@
 /** Upgrades from earlier versions, which are built from the history of this repository. */
+
 import { rmSync } from 'node:fs';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 const RELEASE_0_1 = '8ae4093';
@@ -15,6 +17,8 @@ const RELEASE_0_5 = 'f943f7ec';
 const BEFORE_TRIMS = '401ab62d4';
 
 jest.setTimeout(180_000);
+
+const it = needing('the full Git history');
 
 const upgraded = new Set<string>();
 

@@ -2,11 +2,13 @@
  * Any node may lead (PROMOTABLE=true): three equal nodes go on without any one of them, the master
  * included, and a planned change of master costs no client its append.
  */
+
 import { once } from 'node:events';
 import { get } from 'node:http';
 import type { Entry } from '#protocol/entry';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { needing } from '#tests/support/requirements';
 
 /** As `npm start -- --equal` sets them. */
 const EQUAL = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
@@ -76,7 +78,7 @@ test(
   90_000,
 );
 
-test(
+needing('POSIX signals')(
   'a master that hangs is succeeded while it keeps the lock, and follows when it goes on',
   onCluster({ env: { ...EQUAL.env, AMQP_HEARTBEAT_S: '60' } }, async (cluster) => {
     const master = await cluster.start();
@@ -112,7 +114,7 @@ test(
   60_000,
 );
 
-test(
+needing('POSIX signals')(
   'a master that is stopped names a successor, which needs no pre-vote',
   onCluster(EQUAL, async (cluster) => {
     const master = await cluster.start();
@@ -129,7 +131,7 @@ test(
   60_000,
 );
 
-test(
+needing('POSIX signals')(
   'a node that is stopped while it changes its role answers who waits',
   onCluster(EQUAL, async (cluster) => {
     const master = await cluster.start();
@@ -175,7 +177,7 @@ test(
   90_000,
 );
 
-test(
+needing('POSIX signals')(
   'a graceful shutdown replicates what the master has acknowledged with w=1',
   onCluster(EQUAL, async (cluster) => {
     const master = await cluster.start();

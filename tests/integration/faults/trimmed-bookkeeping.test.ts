@@ -1,10 +1,12 @@
 /** Every node knows that a trim ended with positions: after restarts, snapshots and a restore, and beside older nodes. */
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealNode } from '#tests/support/real/cluster';
 import { buildNodesOf } from '#tests/support/real/release-build';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 jest.setTimeout(120_000);
@@ -44,11 +46,11 @@ test(
 );
 
 /** Release 0.3.0. Those before it cannot follow a log with positions at all. */
-const earlier = buildNodesOf('c9158b94');
+const earlier = () => buildNodesOf('c9158b94');
 
-test(
+needing('the full Git history')(
   "an operator's trim, which an earlier release follows and receives in a snapshot",
-  onCluster({ distOf: (id) => (id === 'secondary-1' ? earlier : null) }, async (cluster) => {
+  onCluster({ distOf: (id) => (id === 'secondary-1' ? earlier() : null) }, async (cluster) => {
     const master = await cluster.start();
     const log = new RlogClient({ urls: [master.url] });
     await log.appendMany(['input', position(0), position(1)], { w: 'all' });

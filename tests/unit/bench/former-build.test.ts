@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { buildFormer } from '#bench/former-build';
+import { needing } from '#tests/support/requirements';
 
 /** Processes are started. */
 jest.setTimeout(60_000);
@@ -11,7 +12,7 @@ jest.setTimeout(60_000);
 const BUILD = "const fs = require('node:fs'); fs.mkdirSync('dist'); fs.copyFileSync('source', 'dist/product');";
 const LOCK = JSON.stringify({ packages: { '': { version: '1.0.0' }, 'node_modules/koa': { version: '3.2.1' } } });
 
-describe('the former build', () => {
+needing('a Git clone', describe)('the former build', () => {
   let root: string;
   let scratch: string;
   beforeEach(() => {

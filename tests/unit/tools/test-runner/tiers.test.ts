@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { cpSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../../..');
 
@@ -33,6 +34,22 @@ test('every test file is in exactly one tier', () => {
 
 test('the long tier has the files that CI leaves out', () => {
   expect(filesOf('all', 'integration', 'compose', 'hosts')).toEqual(expect.arrayContaining(LONG));
+});
+
+test('a folder with special characters in its name has the same quick tier', () => {
+  const copy = realpathSync(mkdtempSync(join(tmpdir(), 'лог (1) [c++] {a,b} $')));
+  try {
+    for (const path of ['package.json', 'jest.config.js', 'tests'])
+      cpSync(join(ROOT, path), join(copy, path), { recursive: true, filter: (file) => !file.endsWith('recorded') });
+    symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'), 'junction');
+    const quickIn = (root: string) =>
+      filesOf('quick', 'pure', 'integration', '--config', join(root, 'jest.config.js')).map((file) =>
+        relative(root, file),
+      );
+    expect(quickIn(copy).sort()).toEqual(quickIn(ROOT).sort());
+  } finally {
+    rmSync(copy, { recursive: true });
+  }
 });
 
 test('a run without tests fails', () => {

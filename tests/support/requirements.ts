@@ -1,0 +1,24 @@
+/** Skips tests that need what an archive or Windows lacks. The reason becomes part of each title. */
+import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
+
+const ROOT = resolve(__dirname, '../..');
+const FIRST_RELEASE = '8ae4093';
+
+const git = (...args: string[]) => spawnSync('git', args, { cwd: ROOT, stdio: 'ignore' }).status === 0;
+
+const IS_AVAILABLE = {
+  'POSIX signals': () => process.platform !== 'win32',
+  'a Git clone': () => git('ls-files', '--error-unmatch', 'package.json'),
+  'the full Git history': () => git('cat-file', '-e', `${FIRST_RELEASE}^{commit}`),
+};
+
+/** Returns `declare`, which is `test` or `describe`, or else its skipping form. */
+export function needing(requirement: keyof typeof IS_AVAILABLE, declare = test) {
+  if (IS_AVAILABLE[requirement]()) return declare;
+  const withReason =
+    (skip) =>
+    (title: string, ...rest) =>
+      skip(`${title} (skipped: needs ${requirement})`, ...rest);
+  return Object.assign(withReason(declare.skip), { each: (rows) => withReason(declare.skip.each(rows)) });
+}
