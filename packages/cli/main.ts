@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 /** The process of `rlog`. */
+import { bypassProxyOnLoopback } from '#process/loopback-proxy';
 import { ProcessHost } from './process-host';
 import { become, PROGRAMS } from './programs';
 import { rlog } from './rlog';
@@ -15,4 +16,5 @@ function main(): void {
   });
 }
 
+bypassProxyOnLoopback(process.env);
 main();

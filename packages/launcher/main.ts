@@ -1,6 +1,8 @@
 /** The process behind `npm start` and `rlog up`: reads what is wanted, launches it, and stops it when told to. */
+
 import { usageOf } from '#process/cli/program';
 import { type RunningService, runProcess } from '#process/lifecycle';
+import { bypassProxyOnLoopback } from '#process/loopback-proxy';
 import { raise } from '#process/raise';
 import { endWithNpm } from './end-with-npm';
 import { Launcher } from './launcher';
@@ -12,6 +14,7 @@ const say = (text: string) => void process.stdout.write(`${text}\n`);
 // Whoever read this has gone, as in `npm start | head`: that is a closed terminal.
 const noteGone = () => host.interrupted.aborted || raise('SIGHUP');
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteGone);
+bypassProxyOnLoopback(process.env);
 endWithNpm();
 void runProcess(start, host);
 

@@ -6,9 +6,11 @@
 
 import { type ProcessHandle, runProcess } from '#process/lifecycle';
 import { createLogger } from '#process/logger';
+import { bypassProxyOnLoopback } from '#process/loopback-proxy';
 import { readEchoClientSettings } from './config';
 import { sendEcho } from './send-echo';
 
+bypassProxyOnLoopback(process.env);
 void runProcess(runEchoClient);
 
 async function runEchoClient(handle: ProcessHandle): Promise<null> {
