@@ -1,6 +1,8 @@
 /** How the commands that the launcher shows are typed, in a checkout and where the package is installed. */
+
 import { existsSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
+import { quoted } from './broker/command';
 import { ROOT } from './broker/private-node';
 
 /** The package has the build only. */
@@ -24,7 +26,7 @@ export const DATA_DIR = 'data';
 
 /** @returns how `rlog stop NODE` and its like are typed for the cluster in this data folder */
 export function rlogFor(dataDir: string): (words: string) => string {
-  const where = dataDir === resolve(DATA_DIR) ? '' : ` --data ${shownPath(dataDir)}`;
+  const where = dataDir === resolve(DATA_DIR) ? '' : ` --data ${quoted(shownPath(dataDir))}`;
   return (words) => `${RLOG} ${words}${where}`;
 }
 

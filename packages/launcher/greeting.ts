@@ -1,6 +1,6 @@
 /** The text on the terminal once the cluster runs: nodes, notes, what to try. Pure. */
 import type { ProvidedBroker } from './broker/provide';
-import { RLOG, START } from './commands';
+import { RLOG } from './commands';
 import { curlExamples, type Examples, rlogExamples } from './examples';
 import type { NodePlan } from './node-plan';
 import type { NodeHealth } from './readiness';
@@ -122,8 +122,11 @@ function absentNote({ nodes: [master, ...secondaries] }: GreetingFacts, examples
   const names = secondaries.map(({ plan }) => plan.name);
   const absent = (master.health?.secondaries ?? []).map(({ id }) => id).filter((id) => !names.includes(id));
   if (absent.length === 0) return '';
-  return `Members from an earlier start: ${absent.join(', ')}. A message that waits for all waits for them too;
-start as many secondaries as then (${START} --secondaries N), or remove each of them:
+  const advice =
+    master.notReady === null
+      ? 'A message that waits for all waits for them too;\nstart again without --secondaries, or remove each of them:'
+      : 'Removing a member needs a majority too.\nStart again without --secondaries. To continue with fewer, then remove each of them, and restart:';
+  return `Members from an earlier start: ${absent.join(', ')}. ${advice}
 ${absent.map((id) => `  ${examples.remove(master.plan, id)}\n`).join('')}
 `;
 }

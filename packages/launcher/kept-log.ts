@@ -42,6 +42,12 @@ export async function findLogId(dataDir: string, folders: readonly string[]): Pr
   return (await findRestored(folders))?.log ?? (await readKeptLogId(dataDir));
 }
 
+/** Whether the folders hold the log of an earlier start, rather than none or a restored one. @throws as `findLogId` */
+export async function hasRunBefore(dataDir: string, folders: readonly string[]): Promise<boolean> {
+  if ((await readKeptLogId(dataDir)) === null || (await findRestored(folders)) !== null) return false;
+  return (await Promise.all(folders.map(holdsStore))).includes(true);
+}
+
 /** The id of the log in a folder that was restored since the last start, which is kept now; null: in none. */
 async function takeRestoredLogId(dataDir: string, folders: readonly string[]): Promise<string | null> {
   const restored = await findRestored(folders);

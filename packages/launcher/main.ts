@@ -7,7 +7,9 @@ import { raise } from '#process/raise';
 import { endWithNpm } from './end-with-npm';
 import { Launcher } from './launcher';
 import { LauncherHost } from './launcher-host';
+import { withNpmOptions } from './npm-options';
 import { PROGRAM, readLauncherSettings } from './options';
+import { withSavedSecondaries } from './saved-secondaries';
 
 const host = new LauncherHost();
 const say = (text: string) => void process.stdout.write(`${text}\n`);
@@ -20,7 +22,8 @@ void runProcess(start, host);
 
 async function start(): Promise<RunningService | null> {
   const environment = { ...process.env, LOG_REPLICATION: process.env.LOG_REPLICATION || 'true' };
-  const settings = readLauncherSettings(process.argv.slice(2), environment);
+  const args = await withSavedSecondaries(withNpmOptions(process.argv.slice(2), environment));
+  const settings = readLauncherSettings(args, environment);
   if (settings === null) {
     say(usageOf(PROGRAM));
     return null;

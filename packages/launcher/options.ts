@@ -11,22 +11,26 @@ import { CredentialFile } from '#process/credential-file';
 import { DURATION_MS_MAX, LOG_LEVELS } from '#process/node-settings';
 import { textField, wholeNumberField, wordField, wrong } from '#process/setting-fields';
 import { ConfigError, type Environment, type ReadText, readSettings, settingField } from '#process/settings';
-import { LaunchError } from './broker/launch-error';
 import { DATA_DIR } from './commands';
 
 /** Each is a process of some 60 MB; more on one machine is a mistake. */
-const SECONDARIES_MAX = 64;
-const secondariesField = wholeNumberField({ min: 0, max: SECONDARIES_MAX, fallback: 2 });
+export const SECONDARIES_MAX = 64;
+export const SECONDARIES_DEFAULT = 2;
+const secondariesField = wholeNumberField({ min: 0, max: SECONDARIES_MAX, fallback: SECONDARIES_DEFAULT });
 const PORT_MAX = 65_535;
 const portField = wholeNumberField({ min: 1, max: PORT_MAX, fallback: 8000 });
 /** EX_USAGE of sysexits.h. */
-const EXIT_USAGE = 64;
+export const EXIT_USAGE = 64;
 
 export const PROGRAM = defineProgram({
   does: 'Starts a replicated log on this machine: a RabbitMQ, a master and secondaries.',
   synopsis: ['npm start -- [options]', 'rlog up [options]'],
   options: {
-    '--secondaries': option('N', 'how many secondaries (2)', secondariesField),
+    '--secondaries': option(
+      'N',
+      'how many secondaries (as many as the log in the data folder has, else 2)',
+      secondariesField,
+    ),
     '--equal': flag(
       'automatic failover: when the master fails, another node takes over within a second or two;\n' +
         'sets PROMOTABLE=true, DEFAULT_W=majority and AMQP_HEARTBEAT_S=2 where they are not set',
@@ -90,10 +94,9 @@ export type LauncherSettings = NonNullable<ReturnType<typeof readLauncherSetting
 
 /**
  * `args` is what follows `npm start --`. null: help is wanted. @throws UsageError that names every
- * fault; LaunchError for options that npm took.
+ * fault.
  */
 export function readLauncherSettings(args: readonly string[], environment: Environment) {
-  refuseTaken(environment);
   const values = readArguments(PROGRAM, args, environment)?.values;
   if (values === undefined) return null;
   return {
@@ -161,16 +164,4 @@ function certificateOf(environment: Environment) {
   const cert = environment.HTTP_TLS_PEER_CERT_FILE || environment.HTTP_TLS_CERT_FILE;
   const key = environment.HTTP_TLS_PEER_KEY_FILE || environment.HTTP_TLS_KEY_FILE;
   return cert && key ? { cert, key } : null;
-}
-
-/** npm takes an option without a "--" before it for its own, and leaves it in the environment. */
-function refuseTaken(environment: Environment): void {
-  const given = Object.entries(PROGRAM.options).flatMap(([name, { shows }]) => {
-    const value = environment[`npm_config_${name.replace(/^--(no-)?/, '').replaceAll('-', '_')}`];
-    if (value === undefined || (name === '--no-install' && value !== '')) return [];
-    return [shows === null ? name : `${name} ${value === 'true' ? shows : value}`];
-  });
-  if (given.length === 0) return;
-  const sentence = 'npm has taken options that are meant for the program. Options come after a "--":';
-  throw new LaunchError(`${sentence}\n  npm start -- ${given.join(' ')}`, { exitCode: EXIT_USAGE });
 }

@@ -1,10 +1,12 @@
 /** `npm start`: what a user sees of it, and that nothing of it is left, however it ends. */
+
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { eventually } from '../support/eventually';
 import { ask } from '../support/http/ask';
+import { brokerUrl } from '../support/real/cluster';
 import { makePlace, NpmStart, type Place, removePlace } from '../support/real/npm-start';
 import { awaitGone } from '../support/real/processes';
 
@@ -57,7 +59,7 @@ async function untilAllShow(texts: readonly string[]): Promise<void> {
 }
 
 beforeEach(async () => {
-  place = await makePlace();
+  place = await makePlace(7);
 });
 
 afterEach(async () => {
@@ -166,6 +168,31 @@ it(
     await append('all are back');
     expect(existsSync(join(place.dataDir, 'master'))).toBe(false);
     await expectOrderlyStop(launcher);
+  },
+  STORY_MS,
+);
+
+it(
+  'a start without --secondaries runs the members of the saved log, also after a lost folder and after removals',
+  async () => {
+    const run = async (options: string[], secondaries: number, act = async () => undefined) => {
+      const launcher = new NpmStart(place, options, { env: { AMQP_URL: brokerUrl() } });
+      running.push(launcher);
+      await launcher.isUp();
+      expect(launcher.output.match(/^ {2}secondary-\d +http/gm) ?? []).toHaveLength(secondaries);
+      expect(await append('everywhere')).toMatchObject({ w: secondaries + 1 });
+      await act();
+      await expectStop(launcher);
+    };
+    await run(['--secondaries', '0'], 0);
+    await run([], 0);
+    await run(['--secondaries', '6'], 6);
+    rmSync(join(place.dataDir, 'secondary-6'), { recursive: true });
+    await run(['--delay', 'secondary-5=1'], 6, async () => {
+      for (const number of [3, 4, 5, 6])
+        expect((await ask(url(0), { method: 'DELETE', path: `/members/secondary-${number}` })).status).toBe(204);
+    });
+    await run([], 2);
   },
   STORY_MS,
 );

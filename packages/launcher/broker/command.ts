@@ -45,3 +45,8 @@ export async function runCommand(command: readonly string[], options: CommandOpt
     clearTimeout(timer);
   }
 }
+
+/** As one word of a POSIX shell, and of PowerShell unless it has an apostrophe. */
+export function quoted(word: string): string {
+  return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}

@@ -14,7 +14,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import type { Environment } from '#process/settings';
-import { runCommand } from './command';
+import { quoted, runCommand } from './command';
 import { greet } from './given-broker';
 import { LaunchError, messageOf } from './launch-error';
 import type { Command, Leash } from './leash/leash';
@@ -235,7 +235,6 @@ async function choosePorts(preferred: StartOptions['ports']): Promise<Ports> {
 }
 
 function resetAdvice(wipe: readonly Command[]): string {
-  const quoted = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
   return `
 If the version of RabbitMQ has changed, it may be unable to open its old data. Deleting that data keeps
 the log, but loses AMQP appends that are still queued and everything else stored only in this broker:

@@ -59,6 +59,8 @@ const INSTALL_COMMANDS = {
   'wsl.exe': 'wsl --install, then run this inside WSL',
 };
 
+const EXAMPLE_URL = 'amqp://user:password@host:5672';
+
 /** For each way why it did not apply, and what helps. */
 export function explainWaysOut(refusals: Readonly<Record<Way, string>>, env: Environment): string {
   const install = Object.entries(INSTALL_COMMANDS).find(([manager]) => findExecutable(manager, env, []))?.[1];
@@ -71,7 +73,7 @@ export function explainWaysOut(refusals: Readonly<Record<Way, string>>, env: Env
 Do one of these, then run the same command again:
   1. install RabbitMQ:        ${install ?? 'https://www.rabbitmq.com/docs/download'}
   2. start Docker:            https://docs.docker.com/get-docker/
-  3. use a running RabbitMQ:  export AMQP_URL=amqp://user:password@host:5672
+  3. use a running RabbitMQ:  ${process.platform === 'win32' ? `$env:AMQP_URL = '${EXAMPLE_URL}'` : `export AMQP_URL=${EXAMPLE_URL}`}
 
 The lab simulates a cluster in your browser and needs no broker: ${LAB}`;
 }

@@ -106,6 +106,12 @@ describe('the greeting says', () => {
     expect(text).toContain('ready, 1 entry,');
   });
 
+  it('that absent members must run again before they are removed, if the master lacks a majority', () => {
+    const health = { ...HEALTH, secondaries: [{ id: 'secondary-1' }, { id: 'secondary-2' }] };
+    const text = renderGreeting({ ...facts, nodes: [{ ...master, health, notReady: 'no quorum' }] });
+    expect(text).toMatch(/needs a majority.*Start again without --secondaries.*then remove.*DELETE/s);
+  });
+
   it('the token in every request that needs it', () => {
     const health = { ...HEALTH, head: 1, secondaries: [{ id: 'secondary-1' }, { id: 'secondary-2' }] };
     const text = renderGreeting({ ...facts, nodes: [{ ...master, health }, secondary], token: '$API_TOKEN' });
