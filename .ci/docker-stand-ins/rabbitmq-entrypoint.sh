@@ -1,8 +1,9 @@
 #!/bin/sh
-# As the public image's: started as root, the server runs as its own user and owns its data.
+# As the public image's: started as root, RabbitMQ's commands run as its own user, and the server owns its data.
 set -eu
-if [ "$1" = rabbitmq-server ] && [ "$(id -u)" = 0 ]; then
-  find /var/lib/rabbitmq \! -user rabbitmq -exec chown rabbitmq:rabbitmq '{}' +
-  exec setpriv --reuid=rabbitmq --regid=rabbitmq --init-groups "$0" "$@"
-fi
-exec "$@"
+case "$(id -u) $1" in
+  '0 rabbitmq-server') chown -R rabbitmq "$RABBITMQ_DATA_DIR" ;;
+  '0 rabbitmq'*) ;;
+  *) exec "$@" ;;
+esac
+exec gosu rabbitmq "$@"
