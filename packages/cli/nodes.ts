@@ -6,6 +6,7 @@
 import type { Health } from '#client/answers';
 import { RlogError } from '#client/errors';
 import { urlOf, withoutCredentials } from '#client/transport/address';
+import { nodeUrlsField } from '#process/setting-fields';
 import type { Context } from './command';
 import { messageOf } from './outcome';
 import { reportOf } from './report';
@@ -143,9 +144,12 @@ function isAt({ name, url, health }: SeenNode, id: string, httpUrl: string | nul
 
 /**
  * Looks at a node where the others say that it is. Another one may answer there: nodes on several
- * machines that lack PUBLIC_URL all say that they are on loopback.
+ * machines that lack PUBLIC_URL all say that they are on loopback. In a node's container, PEER_URLS
+ * has the addresses that work there.
  */
-async function lookFor(id: string, url: string, context: Context): Promise<SeenNode> {
+async function lookFor(id: string, advertised: string, context: Context): Promise<SeenNode> {
+  const peers = nodeUrlsField().safeParse(context.host.environment.PEER_URLS).data ?? {};
+  const url = new Map(Object.entries(peers)).get(id) ?? advertised;
   const found = await lookAt(url, context, id);
   if (found.health === null || found.name === id) return found;
   const trouble = `its address, ${url}, leads to ${found.name}: set PUBLIC_URL of ${id}, or name all nodes in --url`;

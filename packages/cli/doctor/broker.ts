@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpConnection } from '#amqp/connection';
-import { AmqpError } from '#amqp/error';
+import { AmqpError, isUnresolved } from '#amqp/error';
 import { AmqpSession } from '#amqp/session';
 import { topologyOf } from '#protocol/topology';
 import type { Finding } from './finding';
@@ -27,14 +27,24 @@ export interface BrokerQuestion {
 
 /** Never rejects for what the broker does. */
 export async function examineBrokers(question: BrokerQuestion): Promise<readonly Finding[]> {
-  return (await Promise.all(question.urls.map((url) => examineBroker(url, question)))).flat();
+  const examined = await Promise.all(question.urls.map((url) => examineBroker(url, question)));
+  const findings = examined.flatMap((each) => each ?? []);
+  const unresolved = question.urls.filter((_, at) => examined[at] === null).map((url) => new URL(url).hostname);
+  if (unresolved.length === 0) return findings;
+  const says = `No address is found for ${unresolved.join(', ')}`;
+  if (findings.length === 0) return [finding('fault', `${says}.`)];
+  return [
+    ...findings,
+    finding('warning', `${says}. Nodes skip such a broker, as in Compose without the profile cluster.`),
+  ];
 }
 
-async function examineBroker(url: string, question: BrokerQuestion): Promise<readonly Finding[]> {
+/** Null: its host name does not resolve. */
+async function examineBroker(url: string, question: BrokerQuestion): Promise<readonly Finding[] | null> {
   const never = new AbortController().signal;
   const options = { url, ca: question.ca, heartbeatS: HEARTBEAT_S, name: 'rlog doctor', signal: never };
   const opened = await settled(() => AmqpConnection.open({ ...options, timeoutMs: CONNECT_MS_MAX }));
-  if (opened instanceof AmqpError) return [finding('fault', `${opened.message}.`)];
+  if (opened instanceof AmqpError) return isUnresolved(opened) ? null : [finding('fault', `${opened.message}.`)];
   const session = new AmqpSession(opened, opened);
   try {
     const { product, version } = opened.model.connection.serverProperties;
