@@ -32,6 +32,7 @@ x-broker: &broker
     RLOG_PEERS: rabbitmq rabbitmq-2 rabbitmq-3
     RLOG_MEMORY_MIB: ${BROKER_MEMORY_MIB:-1024}
     RLOG_LOG_LEVEL: ${BROKER_LOG_LEVEL:-}
+    RLOG_MANAGEMENT_UI: &management-ui ${MANAGEMENT_PUBLIC_URL:-http://localhost:${MANAGEMENT_PORT:-15672}}
   restart: unless-stopped
   # RabbitMQ needs a moment to write down what it has in memory.
   stop_grace_period: 30s
@@ -88,47 +89,79 @@ x-brokers:
   - &home-2 ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog}
   - &home-3 ${AMQP_URL:-amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-3:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq:5672/rlog,amqp://rlog:${RLOG_PASSWORD:-rlog}@rabbitmq-2:5672/rlog}
 
+# These reach every node from `.env` or the shell; an empty one counts as unset. `env_file` would also hand the nodes the broker's
+# secrets. `npm run reference` writes this list.
+x-settings: &settings
+  AMQP_CONNECTIONS: ${AMQP_CONNECTIONS:-}
+  AMQP_HEARTBEAT_S: ${AMQP_HEARTBEAT_S:-}
+  API_TOKEN: ${API_TOKEN:-}
+  APPEND_QUEUE: ${APPEND_QUEUE:-}
+  APPEND_TOKEN: ${APPEND_TOKEN:-}
+  COMMITTED_STREAM: ${COMMITTED_STREAM:-}
+  COMMITTED_STREAM_MAX_AGE: ${COMMITTED_STREAM_MAX_AGE:-}
+  COMMITTED_STREAM_MAX_BYTES: ${COMMITTED_STREAM_MAX_BYTES:-}
+  CORS_ORIGINS: ${CORS_ORIGINS:-}
+  DEFAULT_W: ${DEFAULT_W:-}
+  DELAY_MS: ${DELAY_MS:-}
+  DISK_FREE_MIN: ${DISK_FREE_MIN:-}
+  FAIL_RATE: ${FAIL_RATE:-}
+  FAULT_INJECTION: ${FAULT_INJECTION:-}
+  FORWARD_TO_MASTER: ${FORWARD_TO_MASTER:-}
+  GAP_TIMEOUT_MS: ${GAP_TIMEOUT_MS:-}
+  HEARTBEAT_INTERVAL_MS: ${HEARTBEAT_INTERVAL_MS:-}
+  HISTORY_ENTRIES: ${HISTORY_ENTRIES:-}
+  ID_RETENTION: ${ID_RETENTION:-}
+  LOG_FORMAT: ${LOG_FORMAT:-}
+  LOG_ID: ${LOG_ID:-}
+  LOG_LEVEL: ${LOG_LEVEL:-}
+  LOG_REPLICATION: ${LOG_REPLICATION:-}
+  LOG_STORE: ${LOG_STORE:-}
+  MAX_BODY_BYTES: ${MAX_BODY_BYTES:-}
+  MAX_IN_FLIGHT_BYTES: ${MAX_IN_FLIGHT_BYTES:-}
+  MAX_MESSAGE_BYTES: ${MAX_MESSAGE_BYTES:-}
+  MAX_READERS: ${MAX_READERS:-}
+  MAX_READ_BYTES: ${MAX_READ_BYTES:-}
+  MAX_WAIT_MS: ${MAX_WAIT_MS:-}
+  OPEN_MEMBERSHIP: ${OPEN_MEMBERSHIP:-}
+  PROMOTABLE: ${PROMOTABLE:-}
+  QUEUE_MAX_BYTES: ${QUEUE_MAX_BYTES:-}
+  QUEUE_TYPE: ${QUEUE_TYPE:-}
+  QUORUM_APPEND: ${QUORUM_APPEND:-}
+  READ_TOKEN: ${READ_TOKEN:-}
+  RETENTION_AGE: ${RETENTION_AGE:-}
+  RETENTION_BYTES: ${RETENTION_BYTES:-}
+  RETENTION_ENTRIES: ${RETENTION_ENTRIES:-}
+  SCRUB_BYTES: ${SCRUB_BYTES:-}
+  SECONDARIES: ${SECONDARIES:-}
+  STALLED_AFTER_MS: ${STALLED_AFTER_MS:-}
+  SUSPECT_AFTER_MS: ${SUSPECT_AFTER_MS:-}
+  UNHEALTHY_AFTER_MS: ${UNHEALTHY_AFTER_MS:-}
+  WATCHED_CONSUMERS: ${WATCHED_CONSUMERS:-}
+
 x-node-environment: &node-environment
-  # PUBLIC_URL is for clients outside. The console of a node reads the others by these.
+  <<: *settings
+  # PUBLIC_URL is for clients outside. The console of a node, and rlog in its container, reach the others by these.
   PEER_URLS: "master=http://master:8000,secondary-1=http://secondary-1:8001,secondary-2=http://secondary-2:8002,\
     secondary-3=http://secondary-3:8003,secondary-4=http://secondary-4:8004,master-standby=http://master-standby:8010,\
     node-1=http://node-1:8021,node-2=http://node-2:8022,node-3=http://node-3:8023"
+  # For `docker compose exec NODE rlog …`.
+  RLOG_URL: http://master:8000,http://secondary-1:8001,http://secondary-2:8002
+  RLOG_TOKEN: ${API_TOKEN:-}
   # For queue depths in /health, by a user that can see and do nothing else.
-  MANAGEMENT_URL: http://monitor:${RLOG_MONITOR_PASSWORD:-monitor}@rabbitmq:15672
-  MANAGEMENT_PUBLIC_URL: ${MANAGEMENT_PUBLIC_URL:-http://localhost:${MANAGEMENT_PORT:-15672}}
-  API_TOKEN: ${API_TOKEN:-}
-  APPEND_TOKEN: ${APPEND_TOKEN:-}
-  READ_TOKEN: ${READ_TOKEN:-}
-  # After the first start set LOG_ID to the id that /health shows as `log`: then no volume that is lost lets another log begin.
-  LOG_ID: ${LOG_ID:-auto}
-  LOG_LEVEL: ${LOG_LEVEL:-info}
+  MANAGEMENT_URL: ${MANAGEMENT_URL:-http://monitor:${RLOG_MONITOR_PASSWORD:-monitor}@rabbitmq:15672}
+  MANAGEMENT_PUBLIC_URL: *management-ui
+  # Defaults that differ from those of docs/reference/configuration.md.
   LOG_REPLICATION: ${LOG_REPLICATION:-true}
-  WATCHED_CONSUMERS: ${WATCHED_CONSUMERS:-}
-  # `true`: any node may lead. So each one has the settings of both roles; of a role that it does not have they are ignored.
-  PROMOTABLE: ${PROMOTABLE:-false}
-  # A broker that misses two of them frees the lock of a master that hangs. 2 where any node may lead.
-  AMQP_HEARTBEAT_S: ${AMQP_HEARTBEAT_S:-5}
   SECONDARIES: ${SECONDARIES:-secondary-1,secondary-2}
   # Whoever has the broker's password may join: `--profile more` is enough to add a secondary. With LOG_ID=auto /health is
   # `degraded` once a node has joined that SECONDARIES does not name.
   OPEN_MEMBERSHIP: ${OPEN_MEMBERSHIP:-true}
-  LOG_STORE: ${LOG_STORE:-disk}
-  LOG_FORMAT: ${LOG_FORMAT:-3}
-  QUORUM_APPEND: ${QUORUM_APPEND:-true}
-  DEFAULT_W: ${DEFAULT_W:-all}
-  # Of the members' queues: quorum where there are several brokers (profile cluster).
-  QUEUE_TYPE: ${QUEUE_TYPE:-classic}
-  # docs/amqp.md
-  APPEND_QUEUE: ${APPEND_QUEUE:-false}
-  COMMITTED_STREAM: ${COMMITTED_STREAM:-false}
-  # PUT /faults, for demonstrations and tests.
-  FAULT_INJECTION: ${FAULT_INJECTION:-false}
-  FAIL_RATE: ${FAIL_RATE:-0}
 
 x-equal-environment: &equal-environment
   <<: *node-environment
   # A log of its own, whose nodes are these three and no others.
   LOG_NAME: rlog-equal
+  RLOG_URL: http://node-1:8021,http://node-2:8022,http://node-3:8023
   LOG_ID: auto
   OPEN_MEMBERSHIP: 'false'
   PROMOTABLE: 'true'
@@ -174,7 +207,7 @@ services:
       AMQP_URL: *home-2
       HTTP_PORT: 8001
       PUBLIC_URL: ${SECONDARY_1_URL:-http://localhost:${SECONDARY_1_PORT:-8001}}
-      DELAY_MS: ${SECONDARY_1_DELAY_MS:-0}
+      DELAY_MS: ${SECONDARY_1_DELAY_MS:-${DELAY_MS:-}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${SECONDARY_1_PORT:-8001}:8001']
     volumes: ['secondary-1:/data']
 
@@ -187,7 +220,7 @@ services:
       AMQP_URL: *home-3
       HTTP_PORT: 8002
       PUBLIC_URL: ${SECONDARY_2_URL:-http://localhost:${SECONDARY_2_PORT:-8002}}
-      DELAY_MS: ${SECONDARY_2_DELAY_MS:-0}
+      DELAY_MS: ${SECONDARY_2_DELAY_MS:-${DELAY_MS:-}}
     ports: ['${BIND_ADDRESS:-127.0.0.1}:${SECONDARY_2_PORT:-8002}:8002']
     volumes: ['secondary-2:/data']
 
@@ -299,7 +332,7 @@ services:
     volumes: ['rabbitmq-3:/var/lib/rabbitmq']
 
   prometheus:
-    image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0}
+    image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.13.4}
     profiles: [monitoring]
     environment:
       TOKEN: ${READ_TOKEN:-${API_TOKEN:-}}
@@ -319,7 +352,7 @@ services:
     logging: *logging
 
   grafana:
-    image: ${GRAFANA_IMAGE:-grafana/grafana:12.1.0}
+    image: ${GRAFANA_IMAGE:-grafana/grafana:13.2.3}
     profiles: [monitoring]
     environment:
       GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-admin}

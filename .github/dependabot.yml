@@ -12,3 +12,9 @@ updates:
   - package-ecosystem: docker
     directories: [/, /rabbitmq]
     schedule: { interval: monthly }
+  - package-ecosystem: docker-compose
+    directory: /
+    schedule: { interval: monthly }
+    ignore:
+      # Built here, and in no registry.
+      - dependency-name: replicated-log*

@@ -6,6 +6,7 @@
 #   RLOG_PEERS                                                  hosts of all brokers, this one among them; the first founds the cluster
 #   RLOG_MEMORY_MIB                                             the container's memory limit
 #   RLOG_LOG_LEVEL                                              of the broker's log, unfiltered; unset: unexpected warnings and errors
+#   RLOG_MANAGEMENT_UI                                          where a browser finds the first broker's management UI
 #
 # RabbitMQ stores salted hashes, never passwords; Erlang makes them, because it is there in every RabbitMQ image.
 set -eu
@@ -56,6 +57,8 @@ if [ "$founder" != "$(hostname)" ]; then
     until listens "$founder" 5672; do sleep 1; done
   fi
   if [ "${1:-}" = rabbitmq-server ]; then (container-stream-replicas.sh &); fi
+elif [ "${1:-}" = rabbitmq-server ] && [ -n "${RLOG_MANAGEMENT_UI:-}" ]; then
+  echo "RabbitMQ management UI: $RLOG_MANAGEMENT_UI (user admin; password admin, unless RLOG_ADMIN_PASSWORD is set)"
 fi
 
 # A new broker joins the peers that it reaches. RabbitMQ waits up to half a minute for a named peer that does not answer, such as

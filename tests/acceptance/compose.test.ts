@@ -4,6 +4,9 @@
  * file; every test leaves it whole, and the log only grows.
  */
 
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { PrefixWatch } from '../support/checks/prefix-watch';
 import { docker } from '../support/compose/docker-command';
 import { ComposeProject, onProject } from '../support/compose/project';
@@ -97,6 +100,37 @@ describe('docker compose up', () => {
   it('logs no warning, and little of the broker', async () => {
     expect(await project.warnings()).toEqual([]);
     expect((await project.logs('rabbitmq')).length).toBeLessThan(40);
+  });
+
+  it('the log of the broker names the management UI, and has no colour codes', async () => {
+    const log = (await project.logs('rabbitmq')).join('\n');
+    expect(log).toContain(`management UI: http://localhost:${new URL(project.node('rabbitmq').url).port}`);
+    expect(log).not.toContain('\u001b');
+  });
+
+  it.each([
+    ['master', []],
+    ['secondary-2', []],
+    ['secondary-1', ['--url', 'http://127.0.0.1:8001']],
+  ])('rlog doctor in the container of %s with %j reaches every node, and finds no fault', async (node, options) => {
+    const findings = await project.run(node, 'rlog', 'doctor', ...options);
+    expect(findings).toMatch(/3 answer.*accepts the login/s);
+    expect(findings).not.toContain('fault');
+  });
+
+  it('settings of .env and the shell reach the nodes, but identities and secrets of the broker do not', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'rlog-env-'));
+    try {
+      const lines = ['RETENTION_AGE=30D', 'DELAY_MS=7', 'NODE_ID=leak', 'DATA_DIR=leak', 'RLOG_ADMIN_PASSWORD=leak'];
+      writeFileSync(join(folder, '.env'), lines.join('\r\n'));
+      const args = ['--env-file', join(folder, '.env'), '--profile', '*', 'config', '--format', 'json'];
+      const { services } = JSON.parse(await project.compose(args, { GAP_TIMEOUT_MS: '5s' }));
+      const nodes = Object.values(services).flatMap(({ environment }) => (environment.NODE_ID ? environment : []));
+      expect(nodes).toMatchObject(Array(9).fill({ RETENTION_AGE: '30D', DELAY_MS: '7', GAP_TIMEOUT_MS: '5s' }));
+      expect(JSON.stringify(nodes)).not.toContain('leak');
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
   });
 
   it('still logs the errors of the broker', async () => {

@@ -17,7 +17,8 @@ export type DockerEnvironment = Readonly<Record<string, string>>;
 export function docker(args: readonly string[], env: DockerEnvironment = {}): Promise<string> {
   const options = {
     cwd: ROOT,
-    env: { ...process.env, ...env },
+    // The tutorial leaves settings in .env.
+    env: { ...process.env, COMPOSE_DISABLE_ENV_FILE: 'true', ...env },
     timeout: COMMAND_MS_MAX,
     maxBuffer: OUTPUT_BYTES_MAX,
   };
