@@ -12,7 +12,7 @@ import { Screen } from './screen';
 import { type Requirement, STEPS } from './steps';
 
 /** Settings with which a reader can break the cluster. No other variable reaches the nodes. */
-const PASSED = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE', 'DROP_RATE', 'DUPLICATE_RATE', 'REORDER_RATE'];
+const PASSED = ['DEFAULT_W', 'QUORUM_APPEND', 'DELAY_MS', 'FAIL_RATE'];
 const ALL: readonly Requirement[] = [ECHO, ...STEPS];
 const IDS = ALL.map(({ id }) => id);
 
