@@ -10,6 +10,8 @@ import { BASELINE, BATCHED, medianOf, ratiosOf } from './ratios';
 import { EVENTS_PER_STREAM } from './workload';
 
 const RSS_MIB_MAX = 200;
+/** Most rounds lie this close to their median, so a smaller lead is not claimed. */
+const SPREAD = 0.3;
 
 const APPEND_LOADS = ['one', 'single', 'bulk'] as const;
 
@@ -38,7 +40,8 @@ export function ratiosTable({ systems }: PeersRun, ids: readonly string[]): stri
   const rows = ratiosOf(systems).flatMap(({ id, title, value, unit, limit, ratio = 1, lessIsBetter = false }) => {
     if (limit?.what !== BASELINE || !ids.includes(id)) return [];
     const rounded = ratio.toFixed(ratio < 10 ? 2 : 1);
-    const verdict = Number(rounded) === 1 ? 'level' : ratio < 1 === lessIsBetter ? 'faster' : 'slower';
+    const speed = lessIsBetter ? 1 / Number(rounded) : Number(rounded);
+    const verdict = speed < 1 ? 'slower' : speed > 1 + SPREAD ? 'faster' : 'level';
     return [[title, `${shown(value)} ${unit}`, shown(limit.value), `${rounded}, ${verdict}`]];
   });
   return tableLines(['Measurement', 'replicated-log', `${BASELINE} ${major}`, 'Ratio'], rows);

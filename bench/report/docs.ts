@@ -1,6 +1,6 @@
 /**
  * Writes a run into docs/performance.md and its plots into docs/images. Rows, host outages and the
- * comparison with peers each have a block, and the README repeats a part of the comparison. Targets,
+ * comparison with peers each have a block, and the README repeats the table against PostgreSQL. Targets,
  * per-round details and rows that say the same as another appear only in the terminal report.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -36,8 +36,6 @@ const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs
 
 /** HTTP and the client library do about the same in these. */
 const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
-/** The same after every run, so that no choice can hide a loss. */
-const IN_README = ['read', 'update', 'bulk', 'append', 'append-one'];
 
 /**
  * @param saved a run to show the budget beside; null: none
@@ -111,7 +109,7 @@ export function writePeersDocs(run: PeersRun, root: string): void {
   const parts = [`${commitOf(run)}, ${peersFacts(run)}`, ...table, readsAndMemory(run), ...others, peersNotes(run)];
   replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, parts);
   const caveat = run.isQuick ? ['A quick run, with a short log:'] : [];
-  replace(join(root, 'README.md'), PEERS_PLACE, [...caveat, ratiosTable(run, IN_README), BATCHING_NOTE]);
+  replace(join(root, 'README.md'), PEERS_PLACE, [...caveat, ...table]);
 }
 
 /** @param root of the checkout */

@@ -60,7 +60,7 @@ test('both pages get their rows against PostgreSQL, the losses too, and keep the
     '| `append()`, one caller, p50 | 2 ms | 2 | 1.00, level |',
     expect.stringMatching(/^† Our client library can combine/),
   ]);
-  expect(tableIn(readme)).toEqual([0, 1, 3, 5, 6, 8, 9].map((line) => table[line]));
+  expect(tableIn(readme)).toEqual(table);
   expect(performance).toMatch(/^Commit abc1234, 2026-01-02, 2 cores/);
   expect(performance).toContain('Peak RSS: master 150 MiB, secondary-1 120 MiB.');
   expect(performance).not.toContain('| System |');
@@ -82,6 +82,11 @@ test('long prose is wrapped, and loses no word', () => {
   const [, performance = ''] = blocksOf({ ...RUN, systems: [ours, { ...postgres, configuration }] });
   expect(performance.split('\n').filter((line) => line.length > 110)).toEqual([]);
   expect(performance.replace(/\s+/g, ' ')).toContain(configuration);
+});
+
+test('a lead within the spread of the rounds is called level', () => {
+  const close = { ...postgres, accesses: [access('pg', { ...THEIRS, read: 400, readOne: 2.5 })] };
+  expect(blocksOf({ ...RUN, systems: [ours, close] })[0]).toMatch(/1\.25, level.*0\.80, level/s);
 });
 
 test('a quick run is named as one', () => {
