@@ -3,8 +3,9 @@
  * found out from the contents of the files, within some milliseconds.
  */
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createHash, randomUUID } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, statSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** The lab runs the cores and the simulation in the browser. Files that are named here are also in .dockerignore. */
@@ -32,8 +33,22 @@ export async function buildConsole(root: string): Promise<boolean> {
   const sources = hashOf(root);
   const isBuilt = existsSync(join(root, 'dist', 'console', 'index.html'));
   if (isBuilt && existsSync(note) && readFileSync(note, 'utf8') === sources) return true;
+  const isDone = await viaPlainPath(root, runVite);
+  if (isDone) writeFileSync(note, sources);
+  return isDone;
+}
+
+/** Vite reads paths as URLs, so a folder such as "C#" is given to it as a link with a plain name. */
+async function viaPlainPath<Result>(root: string, use: (root: string) => Promise<Result>): Promise<Result> {
+  if (!/[#?%]/.test(root)) return use(root);
+  const link = join(tmpdir(), `replicated-log-${randomUUID()}`);
+  symlinkSync(root, link, 'junction');
+  return use(link).finally(() => unlinkSync(link));
+}
+
+async function runVite(root: string): Promise<boolean> {
   const vite = join(root, 'node_modules', 'vite', 'bin', 'vite.js');
-  const args = ['build', '--config', 'packages/console/vite.config.mts', '--configLoader', 'runner'];
+  const args = ['build', join(root, 'packages/console/page'), '--config', 'packages/console/vite.config.mts'];
   const child = spawn(process.execPath, [vite, ...args, '--logLevel', 'warn'], {
     cwd: root,
     stdio: ['ignore', 2, 2],
@@ -43,7 +58,6 @@ export async function buildConsole(root: string): Promise<boolean> {
   process.once('exit', endWithUs);
   const code = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
   process.removeListener('exit', endWithUs);
-  if (code === 0) writeFileSync(note, sources);
   return code === 0;
 }
 

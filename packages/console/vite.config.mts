@@ -9,6 +9,8 @@ const config: UserConfig = {
   root: 'packages/console/page',
   // A reverse proxy may serve a node below a path.
   base: './',
+  // The checkout may be reached through a link (tools/build-console.ts).
+  resolve: { preserveSymlinks: true },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   worker: { format: 'es' },
   build: {

@@ -6,10 +6,12 @@
  *
  * Source: rabbitmq.com/docs/configure (environment variables), rabbitmq-env(7), the server script.
  */
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, extname, join } from 'node:path';
 import type { Environment } from '#process/settings';
-import { cachedCommandFolders } from './download/cache';
+import { cachedCommandFolders, createCache } from './download/cache';
+import type { Command } from './leash/leash';
 import { DOCUMENTED_LOGIN, renderImport } from './logins';
 import { OwnBroker, type Ports, type StartOptions } from './own-broker';
 
@@ -80,9 +82,11 @@ export async function tryPrivateNode(
   return OwnBroker.launch(options, ({ dataDir, ports: free, definitions }) => {
     const nodeName = `${options.name}@localhost`;
     const ports = { ...free, epmd: cluster?.epmd ?? free.epmd };
+    const link = plainLink(dataDir, options.env);
     const env = {
       ...foreignEnvironment(options.env),
       ...nodeEnvironment(dataDir, nodeName, ports),
+      RABBITMQ_MNESIA_BASE: join(link.path, 'mnesia'),
       ...(cluster && { RABBITMQ_ERLANG_COOKIE: cluster.cookie }),
     };
     const log = join(dataDir, 'log', 'console.log');
@@ -95,7 +99,7 @@ export async function tryPrivateNode(
       title: `a private node in ${dataDir}`,
       env,
       logs: [env.RABBITMQ_LOGS, log],
-      wipe: [['rm', '-rf', env.RABBITMQ_MNESIA_BASE]],
+      wipe: [['rm', '-rf', join(dataDir, 'mnesia')]],
       files: {
         [env.RABBITMQ_CONFIG_FILE]:
           renderConf(ports) + (cluster ? renderClusterConf([...cluster.peers, options.name]) : ''),
@@ -103,16 +107,27 @@ export async function tryPrivateNode(
         [env.RABBITMQ_ADVANCED_CONFIG_FILE]: renderImport(definitionsFile),
         [env.RABBITMQ_ENABLED_PLUGINS_FILE]: '[rabbitmq_management].\n',
       },
-      prepare: [],
+      prepare: link.create,
       command: [script, ...`-${mark}`.split(' ')],
       log,
       clear: [
         ['sh', '-c', END_LEFTOVER, 'sh', env.RABBITMQ_PID_FILE, mark],
         // The server starts it, and leaves it running. It refuses while another node uses it.
         [epmd, '-kill'],
+        ...link.remove,
       ],
     };
   });
+}
+
+/**
+ * RabbitMQ passes its database folder to `df` through a shell, unquoted, and never finishes booting below a
+ * folder such as "Ann's". It gets such a folder as a link with a plain name.
+ */
+function plainLink(folder: string, env: Environment): { path: string; create: Command[]; remove: Command[] } {
+  if (/^[\p{L}\w./@+-]+$/u.test(folder)) return { path: folder, create: [], remove: [] };
+  const path = join(createCache(env), `data-${createHash('sha256').update(folder).digest('hex').slice(0, 16)}`);
+  return { path, create: [['ln', '-s', folder, path]], remove: [['rm', '-f', path]] };
 }
 
 /** For a server whose leash was killed. A pid may be used again: its command line tells. */
