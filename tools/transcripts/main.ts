@@ -12,6 +12,7 @@ import { ROOT } from '../build';
 import { putBetween } from '../page';
 import { api } from './api';
 import { cli } from './cli';
+import { codeTour } from './code-tour';
 import { consolePictures } from './console';
 import { docker } from './docker';
 import { operations } from './operations';
@@ -32,6 +33,7 @@ interface Script {
 const PAGES: ReadonlyMap<string, Script> = new Map([
   ['readme', { files: ['README.md'], make: readme }],
   ['tutorial', { files: ['docs/tutorial.md'], make: tutorial }],
+  ['tour', { files: ['docs/code-tour.md'], make: codeTour }],
   ['api', { files: ['docs/http-api.md', 'docs/reading.md'], make: api }],
   ['cli', { files: ['docs/cli.md'], make: cli }],
   ['docker', { files: ['docs/tutorial.md'], make: docker }],
@@ -46,7 +48,7 @@ const PROGRAM = defineProgram({
   synopsis: [`npm run transcript -- [${NAMES.join(' | ')}] …`],
   options: {},
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
-  notes: `readme (the default), tutorial and docker run in a fresh clone of the last commit; the others run in this
+  notes: `readme (the default), tutorial, tour and docker run in a fresh clone of the last commit; the others run in this
 checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
 tutorial and docker run the commands that the page prints, so edit those in the page; the steps of the exercise
 are those of npm run demo.
