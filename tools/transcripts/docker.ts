@@ -15,9 +15,8 @@ export const UP = `${COMPOSE} up --detach --wait --build`;
  * they and their volumes are gone.
  */
 export async function inClone<Made>(home: string, use: (place: Place) => Promise<Made>): Promise<Made> {
-  const env = { ...process.env, FAULT_INJECTION: 'true' };
   const shown = (text: string) => text.replaceAll(home, '~').trimEnd();
-  const place: Place = { cwd: join(home, 'replicated-log'), env, shown };
+  const place: Place = { cwd: join(home, 'replicated-log'), shown };
   await run({ cwd: home, shown }, `git clone -q ${ROOT} replicated-log`);
   try {
     return await use(place);
@@ -27,6 +26,8 @@ export async function inClone<Made>(home: string, use: (place: Place) => Promise
 }
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
-export function docker(home: string): Promise<Record<string, string>> {
-  return inClone(home, (place) => replay(place, tutorialPage(), ['compose-start', 'compose-catch-up']));
+export async function docker(home: string): Promise<Record<string, string>> {
+  const marks = ['functions', ...['start', 'catch-up', 'health', 'logs', 'memory'].map((step) => `compose-${step}`)];
+  const { functions: _, ...made } = await inClone(home, (place) => replay(place, tutorialPage(), marks));
+  return made;
 }

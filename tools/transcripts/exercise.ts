@@ -48,6 +48,9 @@ export async function exercise(place: Place): Promise<Record<string, string>> {
 }
 
 class Shell extends Terminal implements Actor {
+  /** A waiting append may return before the `rlog start` that releases it, and is shown after it. */
+  private controlling: Promise<void> = Promise.resolve();
+
   async send({ node, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
     const command = `${path === '/faults' ? `faults ${new URL(node.url).port}` : 'post'} '${JSON.stringify(body)}'`;
     signal.throwIfAborted();
@@ -60,16 +63,16 @@ class Shell extends Terminal implements Actor {
       await run(this.place, stored);
     }
     const output = await running;
+    await this.controlling;
     this.show(isBackground ? 'wait $!' : command, output);
     const [, json = '', status, seconds] = /^(.*) (\d+) ([\d.]+)s$/.exec(output) ?? [];
     return { status: Number(status), elapsedMs: Number(seconds) * 1_000, body: JSON.parse(json) };
   }
 
-  /** Shown first, because a waiting append may return before the command does. */
   async control(action: Action, { name }: Node): Promise<void> {
-    const command = `npx rlog ${action} ${name} > /dev/null`;
-    this.show(command, '');
-    await run(this.place, command);
+    const command = `npx rlog ${action} ${name}`;
+    this.controlling = this.type(command);
+    await this.controlling;
   }
 
   lists(): Promise<void> {

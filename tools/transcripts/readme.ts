@@ -1,7 +1,10 @@
 /** The transcripts of README.md: an append and a read after `npm start`, and a step of the demo, in a fresh clone. */
 import { cloned } from './clone';
-import { post, removeVolume, startCluster, untilAllVote } from './cluster';
+import { removeVolume, startCluster, untilAllVote } from './cluster';
 import { run, transcribe } from './terminal';
+
+/** Through a pipe, because Windows PowerShell removes double quotes from arguments. */
+const APPEND = `echo '{"message": "hello", "w": 3}' | curl -s -H 'Content-Type: application/json' -d '@-' localhost:8000/messages`;
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export async function readme(home: string): Promise<Record<string, string>> {
@@ -13,7 +16,7 @@ export async function readme(home: string): Promise<Record<string, string>> {
   try {
     await untilAllVote();
     const text = await transcribe(place, async (terminal) => {
-      await terminal.type(post('{"message": "hello", "w": 3}'));
+      await terminal.type(APPEND);
       await terminal.type('curl -s localhost:8002/messages');
     });
     return { demo, 'first-append': text };

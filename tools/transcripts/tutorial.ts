@@ -7,7 +7,8 @@ import { EQUAL, removeVolume, startCluster } from './cluster';
 import { exercise } from './exercise';
 import { replay, saveListings } from './replay';
 
-const WITH_FIXED_ROLES = ['append', 'echo', 'ids', 'all-faults', 'stream', 'update', 'projection'];
+/** The echo comes last, because its server still logs after it was killed. */
+const WITH_FIXED_ROLES = ['functions', 'append', 'ids', 'all-faults', 'stream', 'update', 'projection', 'echo'];
 
 export function tutorialPage(): string {
   return readFileSync(join(ROOT, 'docs', 'tutorial.md'), 'utf8');

@@ -20,7 +20,7 @@ test.each([
   mkdirSync(bin);
   copyFileSync(join(__dirname, '../../../.ci/run'), join(bin, 'run'));
   const installers = ['docker-engine', 'browser', 'postgres', 'promtool', 'proxies', 'rabbitmq-4', 'network-tools'];
-  for (const name of ['docker', 'python', 'runtimes', ...installers]) script(name, 'true');
+  for (const name of ['docker', 'powershell', 'python', 'runtimes', ...installers]) script(name, 'true');
   // Docker is hidden from the quick tier only, and the installed tools are required.
   const system =
     '[ -z "$DOCKER_HOST" ] && [ "$REQUIRE_HOSTS$REQUIRE_POSTGRES" = 11 ] && [ -n "$RLOG_TEST_RABBITMQ_4" ] && echo "3 passed, 0 failed"';
