@@ -16,7 +16,7 @@ const BUNDLED = /^(services.main|packages.console|packages.simulator)\b/;
 export function compileModules(root: string): void {
   const configuredAt = Math.max(changedAt(__filename), changedAt(join(root, 'tsconfig.json')));
   const isStale = (source: string): boolean =>
-    changedAt(join(root, 'dist', source.replace(/\.ts$/, '.js'))) <=
+    writtenAt(join(root, 'dist', source.replace(/\.ts$/, '.js'))) <=
     Math.max(configuredAt, changedAt(join(root, source)));
   const entryPoints = ['services', 'shared', 'packages']
     .flatMap((top) =>
@@ -75,7 +75,7 @@ export function bundleApiDocs(root: string): void {
   bundle(root, files, { ...ES_MODULE, format: 'iife' });
   for (const name of SWAGGER_UI) {
     const copy = join(root, 'dist/api-docs', name);
-    if (changedAt(copy) <= changedAt(join(root, 'package-lock.json')))
+    if (writtenAt(copy) <= changedAt(join(root, 'package-lock.json')))
       writeFileSync(copy, readFileSync(join(root, 'node_modules/swagger-ui-dist', name)));
   }
 }
@@ -111,7 +111,7 @@ interface Bundle {
 }
 
 function bundle(root: string, { sources, entry, outfile }: Bundle, options: BuildOptions): void {
-  const builtAt = changedAt(join(root, outfile));
+  const builtAt = writtenAt(join(root, outfile));
   const paths = [__filename, ...sources.map((source) => join(root, source))];
   if (paths.every((path) => newestIn(path) < builtAt)) return;
   buildSync({ ...options, entryPoints: [join(root, entry)], outfile: join(root, outfile), bundle: true });
@@ -124,7 +124,12 @@ function newestIn(path: string): number {
   return Math.max(changedAt(path), ...inside.map((name) => changedAt(join(path, name))));
 }
 
-/** 0 when there is no such file. */
+/** Of a source. Not its mtime, which a file keeps when it is restored from a copy or an archive. */
 function changedAt(path: string): number {
+  return statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? 0;
+}
+
+/** Of an output; 0 when there is no such file. */
+function writtenAt(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
