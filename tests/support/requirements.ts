@@ -9,6 +9,7 @@ const git = (...args: string[]) => spawnSync('git', args, { cwd: ROOT, stdio: 'i
 
 const IS_AVAILABLE = {
   'POSIX signals': () => process.platform !== 'win32',
+  'fsync of folders': () => process.platform !== 'win32',
   'a Git clone': () => git('ls-files', '--error-unmatch', 'package.json'),
   'the full Git history': () => git('cat-file', '-e', `${FIRST_RELEASE}^{commit}`),
 };

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, sep } from 'node:path';
 import { findBinary, isAtLeast, NotInstalled, PeerSandbox, versionIn } from '#bench/peers/peer-sandbox';
 
 describe('the version of a program', () => {
@@ -35,7 +35,7 @@ describe('a program that is not installed', () => {
 
   it('is looked for in further folders', () => {
     const [folder, name] = [dirname(process.execPath), basename(process.execPath)];
-    expect(findBinary(name, 'none', [folder])).toMatch(new RegExp(`/${name}$`));
+    expect(findBinary(name, 'none', [folder])).toMatch(new RegExp(`\\${sep}${name}$`));
   });
 });
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PROBLEM_KINDS, PROBLEM_ROWS } from '#http/problem-kinds';
 
 const ROOT = join(__dirname, '../../../..');
-const TABLE = 'shared/http/problem-kinds.ts';
+const TABLE = join('shared/http/problem-kinds.ts');
 
 const sources = ['services', 'shared']
   .flatMap((room) =>

@@ -10,7 +10,7 @@
  *
  * It can also run out of room, fail a sync, and flip a bit.
  */
-import { dirname } from 'node:path';
+import { dirname, sep } from 'node:path';
 import type { FileSystem, OpenDirectory, OpenFile } from '#storage/disk/file-system';
 
 export type CrashKind = 'kill' | 'power loss';
@@ -77,7 +77,7 @@ export class CrashingFileSystem implements FileSystem {
   }
 
   async list(path: string): Promise<readonly string[]> {
-    const inside = [...this.names.keys()].filter((name) => name.startsWith(`${path}/`));
+    const inside = [...this.names.keys()].filter((name) => name.startsWith(`${keyOf(path)}/`));
     return [...new Set(inside.map((name) => name.slice(path.length + 1).split('/', 1)[0] ?? ''))];
   }
 
@@ -85,25 +85,26 @@ export class CrashingFileSystem implements FileSystem {
     this.takeDescriptor();
     if (mode === 'create') {
       this.step();
-      const existing = this.names.get(path);
+      const existing = this.names.get(keyOf(path));
       if (existing === undefined) {
         const inode = new Inode();
-        this.changeNames(path, (names) => names.set(path, inode));
+        this.changeNames(path, (names) => names.set(keyOf(path), inode));
       } else {
         existing.apply({ size: 0 });
       }
     }
-    const inode = this.names.get(path);
+    const inode = this.names.get(keyOf(path));
     if (inode === undefined) throw systemError('ENOENT', path);
     return this.fileOf(inode);
   }
 
   async readAll(path: string): Promise<Buffer | null> {
-    const inode = this.names.get(path);
+    const inode = this.names.get(keyOf(path));
     return inode === undefined ? null : Buffer.from(inode.content);
   }
 
-  async rename(from: string, to: string): Promise<void> {
+  async rename(fromPath: string, toPath: string): Promise<void> {
+    const [from, to] = [keyOf(fromPath), keyOf(toPath)];
     this.step('rename');
     const inode = this.names.get(from);
     if (inode === undefined) return this.renameDirectory(from, to);
@@ -126,9 +127,9 @@ export class CrashingFileSystem implements FileSystem {
 
   async remove(path: string): Promise<void> {
     this.step();
-    if (!this.names.has(path)) throw systemError('ENOENT', path);
+    if (!this.names.has(keyOf(path))) throw systemError('ENOENT', path);
     this.room += this.sizeOf(path);
-    this.changeNames(path, (names) => names.delete(path));
+    this.changeNames(path, (names) => names.delete(keyOf(path)));
   }
 
   async removeDirectory(path: string): Promise<void> {
@@ -138,8 +139,9 @@ export class CrashingFileSystem implements FileSystem {
 
   async syncDirectory(path: string): Promise<void> {
     this.step('syncDirectory');
-    for (const { change } of this.nameChanges.filter(({ directory }) => directory === path)) change(this.syncedNames);
-    this.nameChanges = this.nameChanges.filter(({ directory }) => directory !== path);
+    for (const { change } of this.nameChanges.filter(({ directory }) => directory === keyOf(path)))
+      change(this.syncedNames);
+    this.nameChanges = this.nameChanges.filter(({ directory }) => directory !== keyOf(path));
   }
 
   async openDirectory(path: string): Promise<OpenDirectory> {
@@ -152,15 +154,15 @@ export class CrashingFileSystem implements FileSystem {
   }
 
   sizeOf(path: string): number {
-    return this.names.get(path)?.content.length ?? 0;
+    return this.names.get(keyOf(path))?.content.length ?? 0;
   }
 
   contentOf(path: string): Buffer {
-    return Buffer.from(this.names.get(path)?.content ?? []);
+    return Buffer.from(this.names.get(keyOf(path))?.content ?? []);
   }
 
   flipBit(path: string, byte: number, bit: number): void {
-    const content = this.names.get(path)?.content;
+    const content = this.names.get(keyOf(path))?.content;
     if (content !== undefined) content[byte] = (content[byte] ?? 0) ^ (1 << bit);
   }
 
@@ -213,7 +215,7 @@ export class CrashingFileSystem implements FileSystem {
 
   private changeNames(path: string, change: NameChange): void {
     change(this.names);
-    this.nameChanges.push({ directory: dirname(path), change });
+    this.nameChanges.push({ directory: dirname(keyOf(path)), change });
   }
 
   private fileOf(inode: Inode): OpenFile {
@@ -276,6 +278,11 @@ export class CrashingFileSystem implements FileSystem {
     }
     if (kind !== null && this.failing === kind) throw systemError('EIO', kind);
   }
+}
+
+/** Windows takes either separator. Names are kept with slashes, as the tests write them. */
+function keyOf(path: string): string {
+  return path.replaceAll(sep, '/');
 }
 
 function applied(content: Buffer, change: Change): Buffer {

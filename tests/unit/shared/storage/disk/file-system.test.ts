@@ -1,7 +1,9 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { nodeFileSystem } from '#storage/disk/file-system';
+import { needing } from '#tests/support/requirements';
 
+const syncTest = needing('fsync of folders');
 const refusal = (code: string) => Object.assign(new Error(`${code}: fsync`), { code });
 
 /** Folders open as they do, and their fsync fails so. */
@@ -24,12 +26,12 @@ test.each(['EINVAL', 'EPERM', 'EISDIR', 'ENOTSUP', 'ENOSYS'])(
   },
 );
 
-test.each(['EIO', 'ENOSPC', 'EDQUOT'])('the sync of a folder that fails (%s) is an error', async (code) => {
+syncTest.each(['EIO', 'ENOSPC', 'EDQUOT'])('the sync of a folder that fails (%s) is an error', async (code) => {
   refuseSyncs(code);
   await expect(nodeFileSystem.syncDirectory(tmpdir())).rejects.toMatchObject({ code });
 });
 
-test('a system that opens no folders is taken as it is; a missing descriptor or folder is an error', async () => {
+syncTest('a system that opens no folders is taken as it is; a missing descriptor or folder is an error', async () => {
   const open = jest.spyOn(fs.promises, 'open').mockRejectedValueOnce(refusal('EISDIR'));
   await expect(nodeFileSystem.syncDirectory(tmpdir())).resolves.toBeUndefined();
   open.mockRejectedValueOnce(refusal('EMFILE'));
