@@ -9,6 +9,7 @@
  */
 import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 
 /** An open file. Sizes and positions are in bytes from the start of the file. */
@@ -160,6 +161,10 @@ const UNSYNCABLE = new Set([
   'ENOTTY',
 ]);
 
+/** Codes with which Windows refuses a rename while a reader, such as a virus scanner, has a file open. */
+const IN_USE: ReadonlySet<string> = new Set(['EPERM', 'EACCES', 'EBUSY']);
+const RENAME_PAUSES_MS: readonly number[] = [10, 20, 40, 80, 150, 300, 600, 800];
+
 const NO_DIRECTORY: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
 
 class NodeDirectory implements OpenDirectory {
@@ -202,7 +207,17 @@ export const nodeFileSystem: FileSystem = {
 
   readAll: (path) => fs.promises.readFile(path).catch(nullIfMissing),
 
-  rename: (from, to) => fs.promises.rename(from, to),
+  async rename(from, to) {
+    for (const pauseMs of process.platform === 'win32' ? RENAME_PAUSES_MS : []) {
+      try {
+        return await fs.promises.rename(from, to);
+      } catch (error) {
+        if (!IN_USE.has(errorCode(error))) throw error;
+        await pause(pauseMs);
+      }
+    }
+    await fs.promises.rename(from, to);
+  },
 
   remove: (path) => fs.promises.unlink(path),
 

@@ -1,0 +1,38 @@
+/** Windows refuses to replace a file that is open. */
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { nodeFileSystem } from '#storage/disk/file-system';
+
+const { platform } = process;
+
+afterEach(() => {
+  Object.defineProperty(process, 'platform', { value: platform });
+  jest.restoreAllMocks();
+});
+
+test('a file is replaced although a reader has it open for a moment', async () => {
+  const directory = fs.mkdtempSync(join(tmpdir(), 'rlog-rename-'));
+  try {
+    const [from, to] = [join(directory, 'new'), join(directory, 'old')];
+    fs.writeFileSync(from, 'new');
+    fs.writeFileSync(to, 'old');
+    const reader = fs.openSync(to, 'r');
+    await Promise.all([nodeFileSystem.rename(from, to), pause(100).then(() => fs.closeSync(reader))]);
+    expect(fs.readFileSync(to, 'utf8')).toBe('new');
+  } finally {
+    fs.rmSync(directory, { recursive: true });
+  }
+});
+
+test.each([
+  ['win32', 'EPERM', 9],
+  ['win32', 'ENOENT', 1],
+  ['linux', 'EPERM', 1],
+])('on %s a lasting %s is reported after attempt %i', async (system: string, code: string, attempts: number) => {
+  Object.defineProperty(process, 'platform', { value: system });
+  const rename = jest.spyOn(fs.promises, 'rename').mockRejectedValue(Object.assign(new Error(code), { code }));
+  await expect(nodeFileSystem.rename('new', 'old')).rejects.toMatchObject({ code });
+  expect(rename).toHaveBeenCalledTimes(attempts);
+});
