@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { type Options, optionsOf, PROGRAM } from '#bench/options';
 import { PEER_NAMES } from '#bench/peers/peer';
 import { readArguments, usageOf } from '#process/cli/program';
@@ -39,7 +40,7 @@ describe('the options of the benchmark', () => {
     expect(options).toMatchObject({
       rows: ['single', 'bulk'],
       isQuick: true,
-      out: '/checkout/.cache/bench',
+      out: join('/checkout/.cache/bench'),
       from: null,
     });
   });
