@@ -120,7 +120,7 @@ describe('a single entry', () => {
   it('is sent where the client has another one', async () => {
     await serve([]);
     const answer = await get('/messages/2', { 'If-None-Match': await tagOf('/messages/1') });
-    expect(answer).toMatchObject({ status: 200, headers: { 'content-type': 'application/json' } });
+    expect(answer).toMatchObject({ status: 200, headers: { 'content-type': 'application/json; charset=utf-8' } });
     expect(answer.json()).toMatchObject({ seq: 2 });
   });
 });

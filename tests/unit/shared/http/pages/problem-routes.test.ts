@@ -16,7 +16,10 @@ describe('the type of a problem', () => {
   it('can be opened: JSON for a program', async () => {
     const { type } = (await service.ask({ path: '/nothing' })).json();
     const answer = await service.ask({ path: String(type) });
-    expect(answer).toMatchObject({ status: 200, headers: { 'content-type': 'application/json', vary: 'Accept' } });
+    expect(answer).toMatchObject({
+      status: 200,
+      headers: { 'content-type': 'application/json; charset=utf-8', vary: 'Accept' },
+    });
     expect(answer.json()).toMatchObject({
       type,
       name: 'not-found',

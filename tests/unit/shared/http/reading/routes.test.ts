@@ -27,7 +27,7 @@ describe('reading the log', () => {
   it('an empty log is an empty array', async () => {
     const answer = await get('/messages');
     expect(answer.status).toBe(200);
-    expect(answer.headers['content-type']).toBe('application/json');
+    expect(answer.headers['content-type']).toBe('application/json; charset=utf-8');
     expect(answer.text).toBe('[]');
   });
 
@@ -103,13 +103,14 @@ describe('reading the log', () => {
   it.each([
     ['application/x-ndjson', 'application/x-ndjson'],
     ['application/x-ndjson, application/json;q=0.5', 'application/x-ndjson'],
-    ['*/*', 'application/json'],
-    ['text/html, */*;q=0.1', 'application/json'],
+    ['*/*', 'application/json; charset=utf-8'],
+    ['text/html, */*;q=0.1', 'application/json; charset=utf-8'],
   ])('with Accept: %s comes as %s', async (accept, type) => {
     reader.moveHead(3);
     const answer = await get('/messages', { Accept: accept });
     expect(answer.headers['content-type']).toBe(type);
-    const lines = type === 'application/json' ? answer.json() : answer.text.trimEnd().split('\n').map(parsed);
+    const lines =
+      type === 'application/json; charset=utf-8' ? answer.json() : answer.text.trimEnd().split('\n').map(parsed);
     expect(lines).toEqual(reader.entries(1, 3));
   });
 
@@ -221,7 +222,7 @@ describe('reading the log', () => {
       reader.moveHead(3, 2);
       const answer = await get('/messages/3');
       expect(answer.status).toBe(200);
-      expect(answer.headers).toMatchObject({ 'content-type': 'application/json', 'rlog-head': '3' });
+      expect(answer.headers).toMatchObject({ 'content-type': 'application/json; charset=utf-8', 'rlog-head': '3' });
       expect(answer.json()).toEqual(reader.entry(3));
     });
 
@@ -310,7 +311,7 @@ describe('reading the log', () => {
     reader.moveHead(300);
     const answer = await service.ask({ method: 'HEAD', path: '/messages' });
     expect(answer.status).toBe(200);
-    expect(answer.headers).toMatchObject({ 'rlog-head': '300', 'content-type': 'application/json' });
+    expect(answer.headers).toMatchObject({ 'rlog-head': '300', 'content-type': 'application/json; charset=utf-8' });
     expect(answer.text).toBe('');
     expect(reader.readsBegun).toBeLessThanOrEqual(1);
   });

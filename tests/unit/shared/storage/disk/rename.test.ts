@@ -2,7 +2,6 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { nodeFileSystem } from '#storage/disk/file-system';
 
 const { platform } = process;
@@ -19,7 +18,12 @@ test('a file is replaced although a reader has it open for a moment', async () =
     fs.writeFileSync(from, 'new');
     fs.writeFileSync(to, 'old');
     const reader = fs.openSync(to, 'r');
-    await Promise.all([nodeFileSystem.rename(from, to), pause(100).then(() => fs.closeSync(reader))]);
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+    jest.spyOn(fs.promises, 'rename').mockImplementationOnce(async () => {
+      fs.closeSync(reader);
+      throw Object.assign(new Error('in use'), { code: 'EPERM' });
+    });
+    await nodeFileSystem.rename(from, to);
     expect(fs.readFileSync(to, 'utf8')).toBe('new');
   } finally {
     fs.rmSync(directory, { recursive: true });

@@ -1,5 +1,6 @@
 import type { MasterEffect } from '#master/core/events';
 import { Announcer } from '#master/core/leadership/announcer';
+import { ReadRounds } from '#master/core/leadership/read-rounds';
 import type { Reign } from '#master/core/leadership/reign';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -182,7 +183,11 @@ test('the checksum at the head is added where it is known, and left out where it
   for (const index of [2, 3])
     outline.append(entryRecord(index, { seq: index - 1, epoch: 1, id: `i${index}`, ts: TS, message: '' }));
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
-  const reign = { isFounded: true, sender: { epoch: 1, reign: REIGN, log: REIGN } } as unknown as Reign;
+  const reign = {
+    isFounded: true,
+    reads: new ReadRounds(),
+    sender: { epoch: 1, reign: REIGN, log: REIGN },
+  } as unknown as Reign;
   const announcer = new Announcer(
     { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, edge: { httpUrl: '' } },
     INTERVAL_MS,

@@ -31,7 +31,7 @@ describe('the answer to an append', () => {
     const answer = await service.send('POST', '/messages', { message: 'hi', id: 'a' });
     expect(answer.status).toBe(201);
     expect(answer.headers.location).toBe('/messages/1');
-    expect(answer.headers['content-type']).toBe('application/json');
+    expect(answer.headers['content-type']).toBe('application/json; charset=utf-8');
     expect(answer.json()).toEqual({
       seq: 1,
       epoch: 1,
