@@ -33,5 +33,5 @@ export function rlogFor(dataDir: string): (words: string) => string {
 /** As a person in this folder would say it. */
 export function shownPath(path: string): string {
   const short = relative(process.cwd(), path);
-  return short.startsWith('..') ? path : `./${short}`;
+  return short.startsWith('..') ? path : `./${short.replaceAll(sep, '/')}`;
 }
