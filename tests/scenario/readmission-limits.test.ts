@@ -85,3 +85,39 @@ test('a master that has restarted with a secondary reports no quorum, and asks f
     cluster.run(500);
   }
 });
+
+test.each([1, 2, 3])('a standby on disk is not elected with the vote of a replaced store (seed %i)', (seed) => {
+  const cluster = new SimCluster({ inMemory: true, secondaries: FOUR, seed });
+  const cut = (...nodes) => nodes.map((node) => cluster.cut(node));
+  const reconnect = (...nodes) => nodes.map((node) => cluster.reconnect(node));
+  start(cluster, 'master', ...FOUR);
+  cluster.world.options.inMemory = false;
+  start(cluster, 'standby');
+  cluster.world.options.inMemory = true;
+
+  cut('master', 'b', 'c', 'd');
+  let hasVote = false;
+  cluster.world.onStep = (node, { message }) => {
+    hasVote ||= node === 'standby' && message?.type === 'vote' && message.granted;
+  };
+  cluster.runUntil('a has voted for the standby', () => hasVote);
+  cut('standby');
+  stop(cluster, 'a');
+  reconnect('master', 'b', 'c', 'd');
+  cluster.run(6_000);
+
+  cut('c', 'd');
+  const request = cluster.append('acknowledged', 'majority');
+  cluster.run(100);
+  cut('b');
+  cluster.start('a');
+  cluster.runUntil('the new store of a counts', () => cluster.answerOf(request) === 'acknowledged');
+
+  for (const node of ['c', 'd']) cluster.delay(node, 1_000);
+  cut('master', 'a');
+  reconnect('standby', 'c', 'd');
+  cluster.run(10_000);
+  reconnect('b');
+  cluster.runUntil('the standby leads', () => cluster.masterOf('standby').view.refusal(cluster.now) === null);
+  expect(cluster.messages('standby')).toEqual(['acknowledged']);
+});

@@ -249,9 +249,9 @@ export class MasterMachine {
     this.elections.recordLock(step.now);
     // A readmission needs an election or a read round under this lock (members/readmission.ts).
     const { claiming, reigning, settings } = this.state;
-    if (settings.inMemory && settings.promotable !== true) {
-      if (claiming !== null) this.state.becomeStandby();
-      reigning?.reads.beginLock();
+    if (settings.promotable !== true) {
+      if (claiming !== null && (settings.inMemory || claiming.hasVoteFromMemory)) this.state.becomeStandby();
+      if (settings.inMemory) reigning?.reads.beginLock();
     }
     this.resume(event.reign, step);
   }

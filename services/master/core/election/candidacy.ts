@@ -126,6 +126,11 @@ export class Candidacy {
     return isPending && lost.length > 0 && voters.length - lost.length < majority(voters.length);
   }
 
+  /** Such a store may end, and be replaced by another master as soon as this node loses the lock. */
+  get hasVoteFromMemory(): boolean {
+    return [...this.election.answered.values()].some(({ inMemory }) => inMemory);
+  }
+
   /** Has the node answered this claim? */
   hasHeard(node: string): boolean {
     return this.election.hasHeard(node);

@@ -13,6 +13,7 @@
  *
  * A later lock is as good once a majority of the voters has answered a read round that began under it:
  * they had elected nobody by then. An ordinary ack proves nothing, because it may predate their votes.
+ * The votes that a standby has collected from a minority end with its lock: under the next it claims again.
  */
 import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter } from '#protocol/voters';
