@@ -62,8 +62,12 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     const hand = (fail: boolean) => this.dispatch({ type: 'wire', message, replyTo, fail });
     if (message.type !== 'entries') return hand(false);
     this.batches.observe(entriesIn(message.records));
-    const injected = this.parts.lines?.arrive(message, 'fetched');
-    this.parts.injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });
+    const { injector, machine, lines } = this.parts;
+    // The header alone lets a starting node consume its queue. Queued entries would otherwise wait for two delays.
+    if (injector.settings.delayMs > 0 && !machine.view.isSynced && hasEntries(message))
+      this.dispatch({ type: 'wire', message: { ...message, records: [] }, replyTo, fail: false });
+    const injected = lines?.arrive(message, 'fetched');
+    injector.take({ hasEntries: hasEntries(message), hand, lose: () => undefined, injected });
   }
 
   receiveDelivery(message: WireMessage, handle: DeliveryHandle): void {

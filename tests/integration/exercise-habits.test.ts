@@ -1,4 +1,5 @@
 /** The ways in which people and scripts test the exercise, on real nodes. */
+import { rmSync } from 'node:fs';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, onShared, RealCluster } from '#tests/support/real/cluster';
 
@@ -60,13 +61,22 @@ describe('a cluster with the settings of Compose', () => {
 });
 
 it(
-  'secondaries that start with DELAY_MS become voters without that delay, and delay only entries',
+  'secondaries that start with DELAY_MS become voters without that delay, and delay each entry from its arrival',
   onCluster({ env: { DELAY_MS: '10m', LOG_REPLICATION: 'true' } }, async (cluster) => {
     const master = await cluster.start();
     await eventually('the log is healthy', async () => expect(await master.health()).toMatchObject({ status: 'ok' }));
     await master.post({ message: 'delayed', w: 1 });
-    const secondary = cluster.node('secondary-1');
-    await secondary.process.line('the delay', ({ event }) => event === 'replication.delay-injected');
+    await cluster.node('secondary-1').kill();
+    rmSync(cluster.dataDirOf('secondary-1'), { recursive: true });
+    const secondary = await cluster.startSecondary('secondary-1');
+    const delayed = (seq) =>
+      secondary.process.line(
+        `the delay of ${seq}`,
+        (line) => line.event === 'replication.delay-injected' && line.seq === seq,
+      );
+    await delayed(1);
+    await master.post({ message: 'during the catch-up', w: 1 });
+    await delayed(2);
     expect(await secondary.entries()).toEqual([]);
   }),
 );
