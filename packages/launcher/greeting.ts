@@ -3,7 +3,7 @@ import type { ProvidedBroker } from './broker/provide';
 import { RLOG } from './commands';
 import { curlExamples, type Examples, rlogExamples } from './examples';
 import type { NodePlan } from './node-plan';
-import type { NodeHealth } from './readiness';
+import { isRemoved, type NodeHealth } from './readiness';
 
 /** `pid` null: not running; `notReady`: why, null: it is ready; `health` null: it did not say. */
 export interface GreetedNode {
@@ -63,7 +63,7 @@ Stop one, and start it again:
   return `
 ${table}
 
-${waitingNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
+${waitingNote(facts)}${removedNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
 Try it:
   ${examples.append(master.plan)}
   ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isEqual ? succession : ''}${master.plan.certificate === null ? '' : examples.trust}
@@ -99,7 +99,9 @@ function renderTable([heading = [], ...rows]: readonly (readonly string[])[]): s
 
 /** Who is not ready; why the master does not reign, and what only an operator can do about it. */
 function waitingNote({ nodes, goneLog, dataDir, logName, token }: GreetingFacts): string {
-  const waiting = nodes.filter(({ notReady }) => notReady !== null).map(({ plan }) => plan.name);
+  const waiting = nodes
+    .filter(({ notReady }) => notReady !== null && !isRemoved(notReady))
+    .map(({ plan }) => plan.name);
   if (waiting.length === 0) return '';
   const note = `Not ready yet: ${waiting.join(', ')}. They keep retrying; see their log files.\n\n`;
   const [{ plan, notReady, health }] = nodes;
@@ -110,7 +112,8 @@ To recover it, stop this, restore the folder of a node, and start again.
 To bootstrap a new log, stop this, delete ${dataDir}, and start again.
 
 `;
-  if (notReady === null || health?.waitingFor === undefined) return note;
+  const lacksOwnNodes = absentMembers(nodes).some((id) => /^secondary-\d+$/.test(id));
+  if (notReady === null || health?.waitingFor === undefined || lacksOwnNodes) return note;
   return `${note}The master is recovering: it waits for ${health.waitingFor}
 Recovery then continues automatically. If the loss is permanent, check what a force would discard:
   ${RLOG} members force ${logName} --url ${plan.url}${token === null ? '' : ` --token "${token}"`}
@@ -118,9 +121,23 @@ Recovery then continues automatically. If the loss is permanent, check what a fo
 `;
 }
 
-function absentNote({ nodes: [master, ...secondaries] }: GreetingFacts, examples: Examples): string {
-  const names = secondaries.map(({ plan }) => plan.name);
-  const absent = (master.health?.secondaries ?? []).map(({ id }) => id).filter((id) => !names.includes(id));
+function removedNote({ nodes, rlog }: GreetingFacts): string {
+  return nodes
+    .filter(({ notReady }) => isRemoved(notReady))
+    .map(
+      ({ plan: { name } }) => `${name} was removed from this log. To add it again: ${rlog(`members add ${name}`)}\n\n`,
+    )
+    .join('');
+}
+
+function absentMembers(nodes: GreetingFacts['nodes']): readonly string[] {
+  const names = nodes.map(({ plan }) => plan.name);
+  return (nodes[0].health?.secondaries ?? []).map(({ id }) => id).filter((id) => !names.includes(id));
+}
+
+function absentNote({ nodes }: GreetingFacts, examples: Examples): string {
+  const [master] = nodes;
+  const absent = absentMembers(nodes);
   if (absent.length === 0) return '';
   const advice =
     master.notReady === null

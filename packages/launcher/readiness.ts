@@ -37,13 +37,12 @@ interface Asked extends Pick<NodePlan, 'url' | 'certificate'> {
 }
 
 /**
- * Returns null as soon as the node is ready, or, when the time is over, why it is not.
+ * Returns null as soon as the node is ready, or, when the time is over or it was removed, why it is not.
  * @throws the signal's reason when aborted.
  */
 export async function awaitReady(node: Asked, boundMs: number, signal: AbortSignal): Promise<string | null> {
   try {
-    await retry(() => requireReady(node), { boundMs, everyMs: ASK_EVERY_MS, signal });
-    return null;
+    return await retry(() => requireReady(node), { boundMs, everyMs: ASK_EVERY_MS, signal });
   } catch (error) {
     signal.throwIfAborted();
     return messageOf(error);
@@ -55,13 +54,20 @@ export async function awaitAnswer(node: Asked, boundMs: number, signal: AbortSig
   await retry(() => ask(node, '/livez'), { boundMs, everyMs: ASK_EVERY_MS, signal }).catch(() => undefined);
 }
 
-async function requireReady(node: Asked): Promise<void> {
+export function isRemoved(notReady: string | null): boolean {
+  return notReady?.startsWith('removed:') === true;
+}
+
+/** Resolves with null, or with a reason that waiting does not change. */
+async function requireReady(node: Asked): Promise<string | null> {
   const { status, body } = await ask(node, '/readyz').catch((error) => {
     throw new Error(`does not answer (${error.code ?? error.message})`);
   });
   // It is shown within a sentence.
   const reason = String((body as { readonly detail?: unknown }).detail ?? status).replace(/\.$/, '');
-  if (status !== 200) throw new Error(reason);
+  if (status === 200) return null;
+  if (isRemoved(reason)) return reason;
+  throw new Error(reason);
 }
 
 /** null when it cannot be had. */

@@ -193,6 +193,11 @@ it(
         expect((await ask(url(0), { method: 'DELETE', path: `/members/secondary-${number}` })).status).toBe(204);
     });
     await run([], 2);
+
+    const grown = new NpmStart(place, ['--secondaries', '3'], { env: { AMQP_URL: brokerUrl() } });
+    running.push(grown);
+    await grown.says('secondary-3 was removed from this log. To add it again: npx rlog members add secondary-3');
+    await expectStop(grown);
   },
   STORY_MS,
 );

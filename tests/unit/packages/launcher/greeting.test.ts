@@ -107,9 +107,10 @@ describe('the greeting says', () => {
   });
 
   it('that absent members must run again before they are removed, if the master lacks a majority', () => {
-    const health = { ...HEALTH, secondaries: [{ id: 'secondary-1' }, { id: 'secondary-2' }] };
+    const health = { ...HEALTH, waitingFor: 'votes', secondaries: [{ id: 'secondary-1' }, { id: 'secondary-2' }] };
     const text = renderGreeting({ ...facts, nodes: [{ ...master, health, notReady: 'no quorum' }] });
     expect(text).toMatch(/needs a majority.*Start again without --secondaries.*then remove.*DELETE/s);
+    expect(text).not.toContain('force');
   });
 
   it('the token in every request that needs it', () => {
