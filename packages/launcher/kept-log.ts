@@ -42,7 +42,7 @@ export async function findLogId(dataDir: string, folders: readonly string[]): Pr
   return (await findRestored(folders))?.log ?? (await readKeptLogId(dataDir));
 }
 
-/** Whether the folders hold the log of an earlier start, rather than none or a restored one. @throws as `findLogId` */
+/** Whether the folders hold the log of an earlier start, rather than none or a restored one. */
 export async function hasRunBefore(dataDir: string, folders: readonly string[]): Promise<boolean> {
   if ((await readKeptLogId(dataDir)) === null || (await findRestored(folders)) !== null) return false;
   return (await Promise.all(folders.map(holdsStore))).includes(true);

@@ -1,7 +1,8 @@
 /**
  * `unreachable`: AMQP_URL is set and nothing usable answers there. `no-way`: no way to a broker
  * works on this machine. `start-failed`: our broker did not become ready. `port-taken`: another
- * process listens on its port. `refused`: options, ports or folders that cannot be used; a node that cannot run.
+ * process listens on its port. `refused`: options, ports or folders that cannot be used; a node
+ * that cannot run.
  */
 type LaunchErrorCode = 'unreachable' | 'no-way' | 'start-failed' | 'port-taken' | 'refused';
 

@@ -127,7 +127,7 @@ export class OwnBroker {
     return `${this.product}, ${this.spec.title}`;
   }
 
-  /** Returns when AMQP is served. @throws LaunchError `port-taken`, or `start-failed` with the end of its log. */
+  /** Returns when AMQP is served. @throws LaunchError `port-taken`, or `start-failed` with its log. */
   async start(signal = new AbortController().signal): Promise<void> {
     signal.throwIfAborted();
     const hasOldData = this.ended === undefined && existsSync(this.spec.log);
