@@ -8,6 +8,7 @@ import { readCounts, type Timing } from './jest-counts';
 import { awaitNoneLeft, endLeft, RUN_VARIABLE } from './leftovers';
 import { BUILD, type Stage, type Step } from './plan';
 import { runStep } from './step';
+import { type Elapsed, startStopwatch } from './stopwatch';
 
 /**
  * The supervisor of a broker needs a second or two after its owner is gone, and is bounded by ten.
@@ -20,7 +21,8 @@ export class TestRun {
   readonly skips: string[] = [];
   readonly interruption = new AbortController();
   private passed = 0;
-  private readonly steps: Timing[] = [];
+  private readonly stepTimes: string[] = [];
+  private readonly elapsed = startStopwatch();
   private readonly files: Timing[] = [];
   private readonly id = randomUUID();
   private readonly scratch = mkdtempSync(join(tmpdir(), 'replicated-log-test-'));
@@ -38,10 +40,10 @@ export class TestRun {
     for (const step of lane) {
       if (this.interruption.signal.aborted) return;
       say(`\n=== ${step.title}`);
-      const startedAt = performance.now();
+      const elapsed = startStopwatch();
       const failures = await (step.kind === 'jest' ? this.runJest(step) : this.runProgram(step));
       this.failures.push(...failures.map((failure) => `${step.title}: ${failure}`));
-      this.steps.push({ name: step.title, ms: performance.now() - startedAt });
+      this.stepTimes.push(elapsedLine(step.title, elapsed()));
     }
   }
 
@@ -85,7 +87,8 @@ export class TestRun {
   report(): void {
     const slowest = this.files.toSorted((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN);
     list('Slowest files', slowest.map(timingLine));
-    list('Time', [...this.steps, { name: 'total (some steps overlap)', ms: performance.now() }].map(timingLine));
+    const total = elapsedLine('total (some steps overlap)', this.elapsed());
+    list("Wall time, and the machine's CPU time meanwhile", [...this.stepTimes, total]);
     list('Skipped', this.skips);
     list('Failed', this.failures);
     const skipped = this.skips.length === 0 ? '' : `, ${this.skips.length} skipped`;
@@ -94,7 +97,15 @@ export class TestRun {
 }
 
 function timingLine({ name, ms }: Timing): string {
-  return `${String(Math.round(ms / 1000)).padStart(4)} s ${name}`;
+  return `${seconds(ms)} ${name}`;
+}
+
+function elapsedLine(name: string, { wallMs, cpuMs }: Elapsed): string {
+  return `${seconds(wallMs)} ${seconds(cpuMs)} ${name}`;
+}
+
+function seconds(ms: number): string {
+  return `${String(Math.round(ms / 1000)).padStart(4)} s`;
 }
 
 function list(heading: string, lines: readonly string[]): void {
