@@ -1,4 +1,4 @@
-// typescript-eslint does here what biome cannot: promises nobody waits for, and the walls between the folders.
+// The import and purity rules. Those that need types are in .oxlintrc.json.
 // Import direction: tests, tools → packages → services → shared → shared/protocol. services/node is common to both
 // roles; services/promotable puts them into one process; services/main has the entry points. A core/ and
 // shared/protocol are pure.
@@ -66,26 +66,7 @@ const pageOnly = { regex: '^#(?!console/model/|protocol/consumer-input$)', messa
 
 export default tseslint.config(
   { ignores: ['dist/**'] },
-  {
-    files: ['**/*.{ts,tsx}'],
-    languageOptions: {
-      parser: tseslint.parser,
-      parserOptions: {
-        project: ['tests/tsconfig.json', 'tests/integration/console/tsconfig.json'],
-        tsconfigRootDir: import.meta.dirname,
-      },
-    },
-    plugins: { '@typescript-eslint': tseslint.plugin },
-    rules: {
-      '@typescript-eslint/no-floating-promises': 'error',
-      '@typescript-eslint/no-misused-promises': 'error',
-      '@typescript-eslint/await-thenable': 'error',
-      '@typescript-eslint/no-explicit-any': 'error',
-      '@typescript-eslint/switch-exhaustiveness-check': 'error',
-      '@typescript-eslint/only-throw-error': 'error',
-      '@typescript-eslint/prefer-promise-reject-errors': 'error',
-    },
-  },
+  { files: ['**/*.{ts,tsx}'], languageOptions: { parser: tseslint.parser } },
   {
     files: ['services/**/*.ts', 'shared/**/*.ts'],
     ignores: ['shared/process/logger.ts'],

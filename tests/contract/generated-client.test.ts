@@ -50,7 +50,7 @@ test('a generated client compiles against the append and the read', () => {
     }
     const compilerOptions = { strict: true, noEmit: true, skipLibCheck: true, module: 'preserve', types: [] };
     writeFileSync(join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
-    expect(run('typescript/bin/tsc')).toBe('ok');
+    expect(run('typescript-7/bin/tsc')).toBe('ok');
   } finally {
     rmSync(cwd, { recursive: true });
   }

@@ -78,7 +78,7 @@ test.each<[string, Operations]>([
   writeFileSync(join(cwd, 'openapi-ts.config.mjs'), CONFIG);
   writeFileSync(join(cwd, 'program.ts'), PROGRAM);
   await run('@hey-api/openapi-ts/bin/run.js');
-  await run('typescript/bin/tsc');
+  await run('typescript-7/bin/tsc');
   expect(JSON.parse(await run('tsx/dist/cli.mjs', 'program.ts', master.url))).toEqual({
     seq: 1,
     messages: ['m'],

@@ -32,6 +32,8 @@ const it = needing('a Git clone');
 
 const ROOT = resolve(__dirname, '../..');
 const tool = (path: string) => join(ROOT, 'node_modules/.bin', path);
+/** TypeScript 7 is faster, but has dropped the resolution node10. */
+const tsc = (resolution: string) => join(ROOT, `node_modules/typescript${resolution === 'node10' ? '' : '-7'}/bin/tsc`);
 const manifest: {
   bin: Record<string, string>;
   exports: object;
@@ -188,7 +190,7 @@ describe.each([
     // Checks our declarations, and not those of the language.
     const strict = ['--strict', '--exactOptionalPropertyTypes', '--skipDefaultLibCheck', '--ignoreDeprecations', '6.0'];
     const target = ['--target', 'es2022', '--lib', 'es2022,dom', '--module', module, '--moduleResolution', resolution];
-    expect(await run(folder, tool('tsc'), '--noEmit', ...strict, ...target, file)).toBe('');
+    expect(await run(folder, tsc(resolution), '--noEmit', ...strict, ...target, file)).toBe('');
   });
 
   it('is bundled for a browser, with nothing of Node', async () => {
@@ -244,7 +246,7 @@ describe('with Emmett', () => {
     const files = ['client.mts', 'client.cts'];
     for (const file of files) cpSync(join(__dirname, 'types/client.mts'), pathOf('tarball', file));
     const target = ['--target', 'es2022', '--lib', 'es2022,dom,esnext.disposable', '--module', 'node16'];
-    expect(await run('tarball', tool('tsc'), '--noEmit', '--strict', '--skipLibCheck', ...target, ...files)).toBe('');
+    expect(await run('tarball', tsc('node16'), '--noEmit', '--strict', '--skipLibCheck', ...target, ...files)).toBe('');
   });
 });
 

@@ -51,14 +51,13 @@ const SECOND_BROKER_TESTS = ['walkthroughs-replication'];
 /** RabbitMQ 4 converts and checks properties that 3.10 passes through. */
 export const RABBITMQ_4_TEST = 'tests/integration/amqp/odd-input.test.ts';
 
-const TSC = 'node_modules/typescript/bin/tsc';
+/** TypeScript 6 is installed too, for the tools that call its API. */
+const TSC = 'node_modules/typescript-7/bin/tsc';
 export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
-const ESLINT_BIN = 'node_modules/eslint/bin/eslint.js';
-/** It needs the types of every file, which takes longer than `npm test` can spare. */
-const ESLINT = check('eslint', ESLINT_BIN, '.');
+const OXLINT = check('oxlint', 'node_modules/oxlint/bin/oxlint');
 const CHECKS = [
   check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
-  check('import rules', ESLINT_BIN, '-c', 'tools/import-rules.config.mjs', 'services', 'shared', 'packages', 'tools'),
+  check('eslint', 'node_modules/eslint/bin/eslint.js', '.'),
   check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
   check('types of the console', TSC, '-p', 'packages/console'),
 ];
@@ -101,7 +100,7 @@ export function planOf(request: PlanRequest): readonly Stage[] {
         onSecondBroker(SECOND_BROKER_TESTS),
         ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
       ];
-      const shared = [[...compose, ...extras(...otherBrokers, ESLINT)], pure];
+      const shared = [[...compose, ...extras(...otherBrokers, OXLINT)], pure];
       // One process plays every client and link of a chaos run, and starves beside other clusters.
       return [...inOrder(BUILD, integration), shared, ...inOrder(...extras(chaos(1, CHAOS_SEED)), hosts('system'))];
     }

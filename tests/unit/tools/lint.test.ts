@@ -5,20 +5,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../..');
-const IMPORT_RULES = 'tools/import-rules.config.mjs';
-const CONFIGURATION = [IMPORT_RULES, 'package.json', '.gitignore', 'biome.json', 'eslint.config.mjs'].concat(
-  ['.', 'tests', 'packages/console', 'tests/integration/console'].map((folder) => `${folder}/tsconfig.json`),
+const PROJECTS = ['.', 'tests', 'packages/console', 'tests/integration/console', 'tests/unit/packages/console'];
+const CONFIGURATION = ['package.json', '.gitignore', 'biome.json', 'eslint.config.mjs', '.oxlintrc.json'].concat(
+  PROJECTS.map((folder) => `${folder}/tsconfig.json`),
 );
 const CORES = ['services/master/core', 'services/secondary/core/voting', 'services/promotable/core', 'shared/protocol'];
 const PURE = [...CORES, 'packages/simulator'];
-const ANYWHERE = [
-  'services/master',
-  'packages/console/page',
-  'tools',
-  'bench',
-  'tests/unit',
-  'tests/unit/packages/console',
-];
+const TESTS = ['tests/unit', 'tests/unit/packages/console', 'tests/integration/console'];
+const ANYWHERE = ['services/master', 'packages/console/page', 'tools', 'bench', ...TESTS];
 const SHIPPED = ['services', 'shared/new', 'shared/protocol', 'packages/cli'];
 
 const plant = (rule: string, folders: string[], ...codes: string[]) =>
@@ -28,6 +22,9 @@ const imports = (folder: string, ...paths: string[]) =>
 
 const VIOLATIONS = [
   plant('no-floating-promises', ANYWHERE, 'Promise.resolve();'),
+  // These need the types of an import, and of jest.
+  plant('no-floating-promises', ANYWHERE, "import { later } from '#process/later'; later();"),
+  plant('no-floating-promises', TESTS, 'expect(1).resolves.toBe(1);'),
   plant('no-misused-promises', ['tests'], '[1].forEach(async () => 1);'),
   plant('await-thenable', ['tests'], 'export const f = async () => await 1;'),
   plant('no-explicit-any', ['tests'], 'export let a: any;'),
@@ -88,6 +85,7 @@ const VIOLATIONS = [
   .map((violation, at) => ({ ...violation, file: `${violation.folder}/planted-${at}.ts` }));
 
 const FILES = {
+  'shared/process/later.ts': 'export const later = async () => 1;',
   'services/master/core/clean.ts': "import '#protocol/a';\n\nexport const at = new Date(Math.max(0, 1));\n",
   'shared/http/value-a.ts': "import { b } from './value-b'; export const a = () => b;",
   'shared/http/value-b.ts': "import { a } from '#http/value-a'; export const b = () => a;",
@@ -127,6 +125,8 @@ beforeAll(() => {
   for (const [file, code] of Object.entries(FILES)) write(file, code);
   for (const { filePath, messages } of lint('eslint/bin/eslint.js', '--quiet', '--format=json', '.'))
     for (const { ruleId, message } of messages) findings.push({ file: filePath, rule: ruleId ?? message });
+  for (const { filename, code } of lint('oxlint/bin/oxlint', '--format=json').diagnostics)
+    findings.push({ file: filename, rule: code.replace(/.*\((.*)\)/, '$1') });
   const biome = lint('@biomejs/biome/bin/biome', 'lint', '--reporter=json', '--diagnostic-level=error', '.');
   for (const { location, category } of biome.diagnostics) findings.push({ file: location.path, rule: category });
 });
@@ -138,13 +138,6 @@ test.each(VIOLATIONS)('$rule rejects $code in $folder', ({ file, rule }) => {
 
 test.each(['value', 'type'])('a cycle of %s imports is rejected', (kind) => {
   expect(rulesBrokenBy(`shared/http/${kind}-a.ts`)).toContain('noImportCycles');
-});
-
-test('npm test finds the same imports and impurities, without types', () => {
-  const found = lint('eslint/bin/eslint.js', '-c', IMPORT_RULES, '--quiet', '--format=json', '.').flatMap(
-    ({ filePath, messages }) => messages.map(({ ruleId }) => ({ file: filePath, rule: ruleId })),
-  );
-  expect(found).toEqual(findings.filter(({ rule }) => rule.startsWith('no-restricted-')));
 });
 
 test('a pure file passes', () => {

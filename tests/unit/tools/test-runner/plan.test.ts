@@ -34,9 +34,9 @@ test('the system tier runs odd input on a private RabbitMQ 4, and fails if that 
   expect(step?.args).not.toContain('--passWithNoTests');
 });
 
-test('the two tiers of CI run both linters', () => {
+test('the two tiers of CI run every linter', () => {
   const titles = [plan({}), plan({ selection: 'system' })].flat(3).map(({ title }) => title);
-  expect(titles).toEqual(expect.arrayContaining(['biome', 'eslint']));
+  expect(titles).toEqual(expect.arrayContaining(['biome', 'eslint', 'oxlint']));
 });
 
 test('the long tier runs every project without leaving out a file', () => {
