@@ -57,7 +57,7 @@ if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick or
 
 const testsIn = (...prefixes) => `${under(prefixes)}.*[.]test[.]ts$`;
 const common = {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/tests/support/jest/environment.js',
   transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
   setupFiles: ['<rootDir>/tests/support/seed-properties.ts'],
   modulePathIgnorePatterns: [`${ROOT}/dist/`],
@@ -72,8 +72,6 @@ module.exports = {
       displayName: 'pure',
       testRegex: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
       testPathIgnorePatterns: ignored.pure,
-      // Looking up a global is slow in jest's sandbox; these become local variables of each module.
-      sandboxInjectedGlobals: ['Math', 'Number', 'Object', 'Array', 'JSON'],
     },
     {
       ...common,
