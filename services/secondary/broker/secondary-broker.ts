@@ -130,6 +130,8 @@ export class SecondaryBroker {
    * @param queue null: the one under the lock's name
    */
   sendTo(queue: string | null, message: WireMessage): boolean {
+    // The master would take any message after the leave for a sign of life, such as the ack of a write that ends late.
+    if (this.isClosed) return false;
     const to = queue ?? this.options.topology.repliesQueue;
     return this.control.sendTo(to, withAnswerQueue(message, this.answers.name));
   }

@@ -52,6 +52,21 @@ async function nextDelivery(seen: Recorder): Promise<{ index: number; handle: De
   return { index: message.prevIndex + 1, handle };
 }
 
+it('a closing secondary sends nothing after its leave, which would make it Healthy again', async () => {
+  const { master, secondary } = await pair();
+  const { epoch, reign, log } = ackOf(1);
+  secondary.broker.sendTo(null, { type: 'leave', epoch, reign, log, node: 's1' });
+  const closed = secondary.broker.close();
+  secondary.broker.sendTo(null, ackOf(1));
+  await closed;
+
+  const next = cast.secondary('s1');
+  await next.seen.next('up');
+  next.broker.sendTo(null, ackOf(2));
+  const [[first], [second]] = [await master.seen.next('message'), await master.seen.next('message')];
+  expect([first.type, second]).toEqual(['leave', ackOf(2)]);
+});
+
 describe('the node id', () => {
   it('a second process under one node id waits, says so once, and takes over when the first one closes', async () => {
     const { secondary: first } = await pair();
