@@ -5,16 +5,19 @@
 import type { QueueType } from '#protocol/topology';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
-import { launchStrictBroker, type StrictBroker } from '#tests/support/real/strict-broker';
+import { ManagementApi } from '#tests/support/real/management-api';
+import { findBroker, type TestBroker } from '../amqp/amqp-support';
 
 const TEST_MS = 90_000;
 const VICTIM = 'secondary-1';
 const RENEWED = 'the queue of a member has other settings: it is recreated, and the member fetches its backlog';
 
-let broker: StrictBroker;
+let broker: TestBroker;
+let api: ManagementApi;
 
 beforeAll(async () => {
-  broker = await launchStrictBroker();
+  broker = await findBroker();
+  api = new ManagementApi(broker.management);
 }, 180_000);
 afterAll(() => broker?.stop());
 
@@ -102,7 +105,7 @@ it.each([
         });
         const name = `limits-${cluster.log}`;
         const queues = pattern.replace('LOG', cluster.log);
-        await broker.ctl('set_policy', '--apply-to', 'queues', name, queues, JSON.stringify(definition));
+        await api.setPolicy(name, { pattern: queues, definition });
         const [key] = Object.keys(definition);
         await eventually('it is named', async () =>
           expect(await health()).toMatchObject({
@@ -110,7 +113,7 @@ it.each([
             warning: expect.stringMatching(new RegExp(`the policy ${name} limits the queue .*\\.${queue} \\(.*${key}`)),
           }),
         );
-        await broker.ctl('clear_policy', name);
+        await api.deletePolicy(name);
         await eventually('it is named no more', async () => expect((await health()).warning).toBeUndefined());
         await append(cluster, 'one', 'all');
       },
@@ -124,8 +127,8 @@ it(
     () => ({ MANAGEMENT_URL: broker.management, QUEUE_TYPE: 'quorum', APPEND_QUEUE: 'true' }),
     async (cluster) => {
       const name = `hosted-${cluster.log}`;
-      const definition = JSON.stringify({ 'max-length': 500_000, overflow: 'reject-publish' });
-      await broker.ctl('set_policy', '--apply-to', 'queues', name, `^${cluster.log}\\.`, definition);
+      const definition = { 'max-length': 500_000, overflow: 'reject-publish' };
+      await api.setPolicy(name, { pattern: `^${cluster.log}\\.`, definition });
       await cluster.start();
       await cluster.master.process.line('the policy', ({ policy }) => policy === name);
       await eventually('every queue was checked', async () =>
@@ -161,7 +164,7 @@ it(
       await cluster.node(VICTIM).stop();
       const name = `expires-${cluster.log}`;
       // A look renews the lease of a classic queue, so it expires in less time than lies between two looks.
-      await broker.ctl('set_policy', '--apply-to', 'queues', name, `^${cluster.log}\\.entries\\.`, '{"expires": 10}');
+      await api.setPolicy(name, { pattern: `^${cluster.log}\\.entries\\.`, definition: { expires: 10 } });
       await eventually('the queue is gone', async () =>
         expect(await cluster.hasQueue(cluster.topology.entriesQueue(VICTIM))).toBe(false),
       );

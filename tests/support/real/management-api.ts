@@ -24,11 +24,29 @@ export class ManagementApi {
 
   /** The broker grants this user all permissions in it. */
   async addVhost(name: string, settings: object): Promise<void> {
-    await this.ask('PUT', `vhosts/${name}`, settings);
+    await this.ask('PUT', `vhosts/${encodeURIComponent(name)}`, settings);
   }
 
   async deleteVhost(name: string): Promise<void> {
-    await this.ask('DELETE', `vhosts/${name}`);
+    await this.ask('DELETE', `vhosts/${encodeURIComponent(name)}`);
+  }
+
+  async setUser(name: string, password: string): Promise<void> {
+    await this.ask('PUT', `users/${encodeURIComponent(name)}`, { password, tags: '' });
+  }
+
+  async deleteUser(name: string): Promise<void> {
+    await this.ask('DELETE', `users/${encodeURIComponent(name)}`);
+  }
+
+  async setPermissions(vhost: string, user: string, [configure, write, read]: readonly string[]): Promise<void> {
+    const path = `permissions/${encodeURIComponent(vhost)}/${encodeURIComponent(user)}`;
+    await this.ask('PUT', path, { configure, write, read });
+  }
+
+  /** A negative value lifts the limit. */
+  async limitConnections(kind: 'user' | 'vhost', name: string, value: number): Promise<void> {
+    await this.ask('PUT', `${kind}-limits/${encodeURIComponent(name)}/max-connections`, { value });
   }
 
   async setPolicy(name: string, { pattern, definition }: Policy): Promise<void> {
@@ -40,12 +58,14 @@ export class ManagementApi {
   }
 
   /**
-   * The names of all connections, once it lists at least `count`: it learns of a new one some
+   * The names of a vhost's connections, once it lists at least `count`: it learns of a new one some
    * seconds late.
    */
-  connections(count: number): Promise<string[]> {
+  connections(count: number, vhost = '/'): Promise<string[]> {
     return eventually(`the management api lists ${count} connections`, async () => {
-      const found = (await (await this.ask('GET', 'connections')).json()) as { name: string }[];
+      const found = (await (await this.ask('GET', `vhosts/${encodeURIComponent(vhost)}/connections`)).json()) as {
+        name: string;
+      }[];
       expect(found.length).toBeGreaterThanOrEqual(count);
       return found.map(({ name }) => name);
     });
@@ -61,7 +81,8 @@ export class ManagementApi {
 
   private async ask(method: string, path: string, body?: unknown): Promise<Response> {
     const response = await this.request(method, path, body);
-    if (!response.ok && response.status !== 404) throw new Error(`${method} ${path}: ${response.status}`);
+    if (!response.ok && !(method === 'DELETE' && response.status === 404))
+      throw new Error(`${method} ${path}: ${response.status}`);
     return response;
   }
 

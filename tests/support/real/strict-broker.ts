@@ -32,15 +32,6 @@ export async function launchStrictBroker(): Promise<StrictBroker> {
   return node;
 }
 
-/** The address of the same broker for another user, or in another vhost. */
-export function as(broker: StrictBroker, user: string, password: string, vhost = '/'): string {
-  const url = new URL(broker.url);
-  url.username = encodeURIComponent(user);
-  url.password = encodeURIComponent(password);
-  url.pathname = vhost === '/' ? '' : encodeURIComponent(vhost);
-  return url.href;
-}
-
 async function launchContainer(): Promise<StrictBroker> {
   process.env.TESTCONTAINERS_RYUK_DISABLED ??= 'true';
   const [amqp = 0, management = 0] = await freePorts([undefined, undefined]);
