@@ -1,8 +1,8 @@
 /**
  * A project says what a test needs: `pure` no broker, `integration` real processes and a broker,
  * `compose` a Docker engine, `hosts` root and RabbitMQ 4. A tier says when it runs: `quick` in
- * `npm test`, `system` in `npm run test:system`. The runner sets RLOG_TEST_TIER; without it, jest
- * sees every file.
+ * `npm test`, `system` in `npm run test:system`, `release` in `npm run test:release`. The runner sets
+ * RLOG_TEST_TIER; without it, jest sees every file.
  */
 
 // These may name a production system. Workers and child processes inherit the cleaned environment.
@@ -34,13 +34,10 @@ const PURE_SYSTEM = [
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
-/** Only `npm run test:long` runs these. Each starts many brokers or containers, and CI has to end within 90 minutes. */
-const LONG = [
-  'hosts/every-fault',
-  'acceptance/compose-profiles',
-  'integration/broker-settings/',
-  'integration/rabbitmq/provide',
-];
+/** Each starts and breaks clusters of three brokers many times. */
+const RELEASE = ['hosts/every-fault', 'acceptance/compose-profiles'];
+const PURE = ['unit', 'scenario', 'simulation', 'model', 'contract'];
+const QUICK = [`(?!${PURE_SYSTEM.join('|')})(${PURE.join('|')})`, ...INTEGRATION_QUICK];
 
 // jest pastes <rootDir> into patterns unescaped, which fails in a folder such as "replicated-log (1)". On Windows it
 // also rewrites slashes and backslashes, so each special character is matched by a dot instead of being escaped.
@@ -49,35 +46,37 @@ const under = (prefixes) => `${ROOT}/tests/(${prefixes.join('|')})`;
 const outside = (prefixes) => `${ROOT}/tests/(?!${prefixes.join('|')})`;
 const tier = process.env.RLOG_TEST_TIER || 'all';
 const ignored = {
-  all: { pure: [], integration: [] },
-  quick: { pure: [under(PURE_SYSTEM)], integration: [outside(INTEGRATION_QUICK)] },
-  system: { pure: [outside(PURE_SYSTEM)], integration: [under([...INTEGRATION_QUICK, ...LONG])] },
+  all: [],
+  quick: [outside(QUICK)],
+  system: [under([...QUICK, ...RELEASE])],
+  release: [outside(RELEASE)],
 }[tier];
-if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick or system, not "${tier}"`);
+if (ignored === undefined) throw new Error(`RLOG_TEST_TIER must be all, quick, system or release, not "${tier}"`);
 
 const testsIn = (...prefixes) => `${under(prefixes)}.*[.]test[.]ts$`;
 const common = {
   testEnvironment: '<rootDir>/tests/support/jest/environment.js',
   transform: { '^.+\\.ts$': ['@swc/jest', { jsc: { target: 'es2022' } }] },
   setupFiles: ['<rootDir>/tests/support/seed-properties.ts'],
+  testPathIgnorePatterns: ignored,
   modulePathIgnorePatterns: [`${ROOT}/dist/`],
 };
 
 module.exports = {
   // Ends a test that hangs. It says nothing of how fast a test has to be: the machine may be busy.
   testTimeout: 60_000,
+  testSequencer: '<rootDir>/tests/support/jest/sequencer.js',
   projects: [
     {
       ...common,
       displayName: 'pure',
-      testRegex: testsIn('unit', 'scenario', 'simulation', 'model', 'contract'),
-      testPathIgnorePatterns: ignored.pure,
+      testRegex: testsIn(...PURE),
     },
     {
       ...common,
       displayName: 'integration',
       testRegex: testsIn('integration', 'acceptance'),
-      testPathIgnorePatterns: [under(['acceptance/compose']), ...ignored.integration],
+      testPathIgnorePatterns: [under(['acceptance/compose']), ...ignored],
       globalSetup: '<rootDir>/tests/support/real/global-setup.ts',
       globalTeardown: '<rootDir>/tests/support/real/global-teardown.ts',
     },
@@ -85,14 +84,12 @@ module.exports = {
       ...common,
       displayName: 'compose',
       testRegex: testsIn('acceptance/compose'),
-      testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/support/compose/setup.ts',
     },
     {
       ...common,
       displayName: 'hosts',
       testRegex: testsIn('hosts'),
-      testPathIgnorePatterns: tier === 'all' ? [] : [under(LONG)],
       globalSetup: '<rootDir>/tests/hosts/setup.ts',
     },
   ],

@@ -19,6 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         node: [20, 22, 24, 26]
+        stage: [quick, pure, integration, compose, hosts]
     steps:
       - uses: actions/checkout@v6
         with:
@@ -28,4 +29,8 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: .ci/run
+      - if: matrix.stage != 'hosts'
+        run: .ci/run ${{ matrix.stage }}
+      # Network namespaces need root.
+      - if: matrix.stage == 'hosts'
+        run: sudo env PATH="$PATH" .ci/run hosts

@@ -14,7 +14,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          # The rolling upgrade builds earlier releases.
+          # Some tests build earlier releases.
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
@@ -23,18 +23,17 @@ jobs:
       - run: npm ci
       - run: npm run test:long
 
-  # The job above skips these, because they need root.
-  hosts:
+  release:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+        with:
+          # The rolling upgrade builds earlier releases.
+          fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
           node-version: 24
           cache: npm
-      - run: npm ci
-      - run: .ci/rabbitmq-4 "$RUNNER_TEMP/rabbitmq-4" && sudo .ci/network-tools
-      - run: >-
-          sudo env PATH="$PATH" REQUIRE_HOSTS=1 RLOG_TEST_RABBITMQ_4="$RUNNER_TEMP/rabbitmq-4"
-          npx jest -i --selectProjects hosts
+      # The host tests need root.
+      - run: sudo env PATH="$PATH" .ci/run release

@@ -9,7 +9,7 @@ import { runProgram, terminate } from '#process/cli/run-program';
 import { textField } from '#process/setting-fields';
 import { HAS_SIGNALS } from '../signal-process';
 import { whyNoDocker } from './docker-tests';
-import { planOf, RABBITMQ_4_TEST, SELECTIONS, wantsDocker } from './plan';
+import { PROJECTS, type Project, planOf, SELECTIONS, type Selection, wantsCompose } from './plan';
 import { findRabbitmq4 } from './rabbitmq-4';
 import { say, TestRun } from './test-run';
 
@@ -22,13 +22,15 @@ const PROGRAM = defineProgram({
     '--testNamePattern': option('NAME', 'only tests whose name matches', textField(null), { short: 't' }),
   },
   operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '', hasRest: true },
-  notes: `(no name)    build, lint, types, unit, then the walk-throughs and failovers on a real broker
-unit         unit, scenario and contract tests and a short simulation; needs no broker
-system       the rest: faults, browser, package, upgrade, compose, hosts, model, planted bugs, chaos, eslint
-long         fresh seeds, long chaos, every host fault, every integration test on a private broker
+  notes: `(no name)    build, lint, types, unit, and the walk-throughs and failovers on a real broker
+unit         the quick unit, contract and simulation tests; needs no broker
+system       the rest of CI: scenarios, model, planted bugs, oxlint, faults, browser, package, chaos, compose, hosts
+release      every integration test on a private broker with quorum queues, compose profiles, host faults
+long         random runs: fresh seeds, long simulation, long chaos
 integration  every integration test, and a minute of chaos
 compose      the acceptance tests on containers
 
+After "system" or "release", any of ${PROJECTS.join(', ')} selects those parts.
 Without a name or with "unit", a path or -t also finds system tests. Running no test is a failure.
 
 Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable
@@ -42,14 +44,17 @@ The last line is "N passed, N failed". Exit codes: 0 no failure; 1 some; 2 wrong
 
 async function main(operands: readonly string[], jestOptions: readonly string[]): Promise<number> {
   const selection = SELECTIONS.find((project) => project === operands[0]);
-  const patterns = selection === undefined ? operands : operands.slice(1);
+  const { projects, patterns } = splitOperands(selection, selection === undefined ? operands : operands.slice(1));
   const jestArgs = [...patterns, ...jestOptions];
   const isFiltered = jestArgs.some((arg) => /^([^-]|-t|--test(Name|Path)Pattern)/.test(arg));
-  if (!HAS_SIGNALS && !isFiltered && ['system', 'long', 'integration'].includes(selection ?? '')) {
+  if (!HAS_SIGNALS && !isFiltered && ['system', 'release', 'long', 'integration'].includes(selection ?? '')) {
     say(`Skipped: the ${selection} tests need POSIX signals. On Windows, run them in WSL 2.\n0 passed, 1 failed`);
     return 1;
   }
-  const noDocker = wantsDocker({ selection, isFiltered }) ? await whyNoDocker() : null;
+  const hasCompose = wantsCompose({ selection, projects, isFiltered });
+  const hasSecondBroker = selection === 'system' && projects.includes('integration') && jestArgs.length === 0;
+  const noDocker = hasCompose || hasSecondBroker ? await whyNoDocker() : null;
+  const hasDocker = noDocker === null;
   const rabbitmq4 = findRabbitmq4(process.env);
   const rabbitmq4Path = 'path' in rabbitmq4 ? rabbitmq4.path : null;
   const freshSeed = Number(process.env.SIM_SEED ?? randomInt(1_000_000_000));
@@ -57,10 +62,10 @@ async function main(operands: readonly string[], jestOptions: readonly string[])
   const run = new TestRun();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => run.interruption.abort());
   try {
-    await run.run(planOf({ selection, jestArgs, isFiltered, hasDocker: noDocker === null, rabbitmq4Path, freshSeed }));
-    if (selection === 'system' && jestArgs.length === 0 && 'missing' in rabbitmq4)
-      run.skips.push(`${RABBITMQ_4_TEST} on RabbitMQ 4: ${rabbitmq4.missing}`);
-    if (noDocker !== null)
+    await run.run(planOf({ selection, projects, jestArgs, isFiltered, hasDocker, rabbitmq4Path, freshSeed }));
+    if (hasSecondBroker && !hasDocker && 'missing' in rabbitmq4)
+      run.skips.push(`integration tests on RabbitMQ 4: ${rabbitmq4.missing}`);
+    if (hasCompose && !hasDocker)
       (process.env.REQUIRE_DOCKER === '1' ? run.failures : run.skips).push(`compose tests: ${noDocker}`);
   } finally {
     await run.clean();
@@ -71,6 +76,17 @@ async function main(operands: readonly string[], jestOptions: readonly string[])
   }
   run.report();
   return run.failures.length === 0 ? 0 : 1;
+}
+
+/** After `system` or `release`, the name of a project selects it. Any other operand is part of a path. */
+function splitOperands(
+  selection: Selection | undefined,
+  operands: readonly string[],
+): { projects: readonly Project[]; patterns: readonly string[] } {
+  const named =
+    selection === 'system' || selection === 'release' ? PROJECTS.filter((name) => operands.includes(name)) : [];
+  const patterns = operands.filter((operand) => !named.some((name) => name === operand));
+  return { projects: named.length === 0 ? PROJECTS : named, patterns };
 }
 
 void runProgram(

@@ -1,8 +1,12 @@
 /** Decides which steps each test command runs. jest.config.js assigns the files to the tiers. */
 import { availableParallelism } from 'node:os';
 
-export const SELECTIONS = ['unit', 'integration', 'compose', 'system', 'long'] as const;
+export const SELECTIONS = ['unit', 'integration', 'compose', 'system', 'release', 'long'] as const;
 export type Selection = (typeof SELECTIONS)[number];
+
+/** Of jest.config.js. `.ci/run` has a stage for each. */
+export const PROJECTS = ['pure', 'integration', 'compose', 'hosts'] as const;
+export type Project = (typeof PROJECTS)[number];
 
 export interface Step {
   readonly title: string;
@@ -21,6 +25,8 @@ export type Stage = readonly (readonly Step[])[];
 export interface PlanRequest {
   /** Undefined: plain `npm test`. */
   readonly selection: Selection | undefined;
+  /** The parts of the system or release tier to run. */
+  readonly projects: readonly Project[];
   /** Paths and options for jest. With any of them, only jest runs tests. */
   readonly jestArgs: readonly string[];
   /** The arguments select tests, which are then looked for in both tiers. */
@@ -32,24 +38,21 @@ export interface PlanRequest {
   readonly freshSeed: number;
 }
 
-type Project = 'pure' | 'integration' | 'compose' | 'hosts';
-type Tier = 'quick' | 'system' | 'all';
+type Tier = 'quick' | 'system' | 'release' | 'all';
 
 /** One more than the cores uses the time in which a test waits. */
-const PURE_WORKERS = availableParallelism() + 1;
-/** A cluster keeps about one core busy; with more clusters than cores, heartbeats are late. */
-const REAL_WORKERS = 2;
-/** The fault tests wait out outages, which leaves the time for one more cluster. */
-const FAULT_WORKERS = REAL_WORKERS + 1;
+const WORKERS = availableParallelism() + 1;
+/** Tests on real processes wait about half of their time. They share one broker, which bounds their number. */
+const REAL_WORKERS = Math.min(2 * availableParallelism(), 6);
 /** Chaos draws its faults from this seed, except in the long tier. */
 const CHAOS_SEED = 1;
 
 /** The container has RabbitMQ 4 and classic queues; a private node may be as old as 3.10. */
 const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
-/** The system tier's sample. The long tier runs every integration test on that broker. */
-const SECOND_BROKER_TESTS = ['walkthroughs-replication'];
-/** RabbitMQ 4 converts and checks properties that 3.10 passes through. */
-export const RABBITMQ_4_TEST = 'tests/integration/amqp/odd-input.test.ts';
+/** The system tier's sample. Odd input is in it because RabbitMQ 4 converts properties that 3.10 passes through. */
+export const SECOND_BROKER_TESTS = ['walkthroughs-replication', 'amqp/odd-input'].map(
+  (name) => `tests/integration/${name}.test.ts`,
+);
 
 /** TypeScript 6 is installed too, for the tools that call its API. */
 const TSC = 'node_modules/typescript-7/bin/tsc';
@@ -63,54 +66,54 @@ const CHECKS = [
 ];
 
 /** Whether the command includes the compose tests, if there is an engine. */
-export function wantsDocker({ selection, isFiltered }: Pick<PlanRequest, 'selection' | 'isFiltered'>): boolean {
-  return selection === undefined ? isFiltered : selection !== 'unit' && selection !== 'integration';
+export function wantsCompose(request: Pick<PlanRequest, 'selection' | 'projects' | 'isFiltered'>): boolean {
+  const { selection, projects, isFiltered } = request;
+  if (selection === undefined) return isFiltered;
+  return ['compose', 'system', 'release'].includes(selection) && projects.includes('compose');
 }
 
 export function planOf(request: PlanRequest): readonly Stage[] {
   const { selection, jestArgs, isFiltered, hasDocker, rabbitmq4Path, freshSeed } = request;
   const tier = isFiltered ? 'all' : 'quick';
-  const real: Project[] = hasDocker && wantsDocker(request) ? ['integration', 'compose'] : ['integration'];
-  const tests = (projects: readonly Project[], of: Tier): Step => jest(projects, of, jestArgs);
+  const projects = request.projects.filter((project) => project !== 'compose' || (hasDocker && wantsCompose(request)));
+  const partOf = (project: Project, ...steps: Step[]): Step[] => (projects.includes(project) ? steps : []);
   const extras = (...steps: Step[]): Step[] => (jestArgs.length === 0 ? steps : []);
-  // Always a stage of its own: three brokers and three nodes need both cores.
-  const hosts = (of: Tier): Step => jest(['hosts'], of, jestArgs, 1);
+  // One pool of workers, so that tests that compute fill the time in which others wait.
+  const pooled = projects.filter((project) => project !== 'hosts');
+  const pool = (of: Tier): Step[] =>
+    pooled.length === 0 ? [] : [jest(pooled, of, jestArgs, pooled.includes('integration') ? REAL_WORKERS : WORKERS)];
+  // Three brokers and three nodes need both cores.
+  const alone = (project: Project, of: Tier): Step[] => partOf(project, jest([project], of, jestArgs, 1));
   switch (selection) {
     case undefined:
-      // The checks use the CPU time that waiting tests leave.
+      return [[[BUILD]], [pool(tier), CHECKS], ...(isFiltered ? inOrder(...alone('hosts', 'all')) : [])];
+    case 'unit':
+      return inOrder(jest(['pure'], tier, jestArgs));
+    case 'integration':
+      return inOrder(BUILD, jest(['integration'], 'all', jestArgs, REAL_WORKERS), ...extras(chaos(1, CHAOS_SEED)));
+    case 'compose':
+      return inOrder(...alone('compose', 'all'));
+    case 'system': {
+      // Without Docker, the first broker is the private node already.
+      const sample = sampleOnSecondBroker(hasDocker ? null : rabbitmq4Path);
       return [
         [[BUILD]],
-        [[tests(['pure'], tier)]],
-        [[tests(real, tier)], CHECKS],
-        ...(isFiltered ? inOrder(hosts('all')) : []),
+        [pool('system'), extras(...partOf('integration', sample), ...partOf('pure', OXLINT))],
+        // One process plays every client and link of a chaos run, and starves beside other clusters.
+        ...inOrder(...extras(...partOf('integration', chaos(1, CHAOS_SEED))), ...alone('hosts', 'system')),
       ];
-    case 'unit':
-      return inOrder(tests(['pure'], tier));
-    case 'integration':
-      return inOrder(BUILD, tests(real, 'all'), ...extras(chaos(1, CHAOS_SEED)));
-    case 'compose':
-      return hasDocker ? inOrder(tests(['compose'], 'all')) : [];
-    case 'system': {
-      // Linux shares the CPU between sessions, and each step leads one. A step beside the integration
-      // tests would take half of two cores from all their clusters, so they have a stage of their own.
-      const integration = jest(['integration'], 'system', jestArgs, FAULT_WORKERS);
-      const compose = hasDocker ? [jest(['compose'], 'system', jestArgs, 1)] : [];
-      const pure = [jest(['pure'], 'system', jestArgs, 1)];
-      const otherBrokers = [
-        onSecondBroker(SECOND_BROKER_TESTS),
-        ...(rabbitmq4Path === null ? [] : [onRabbitmq4(rabbitmq4Path)]),
-      ];
-      const shared = [[...compose, ...extras(...otherBrokers, OXLINT)], pure];
-      // One process plays every client and link of a chaos run, and starves beside other clusters.
-      return [...inOrder(BUILD, integration), shared, ...inOrder(...extras(chaos(1, CHAOS_SEED)), hosts('system'))];
     }
+    case 'release':
+      return inOrder(
+        BUILD,
+        ...partOf('integration', onSecondBroker(jestArgs)),
+        ...alone('compose', 'release'),
+        ...alone('hosts', 'release'),
+      );
     case 'long':
       return inOrder(
         BUILD,
-        { ...tests(['pure'], 'all'), env: { RLOG_TEST_TIER: 'all', SIM_SEED: String(freshSeed) } },
-        onSecondBroker(jestArgs),
-        ...(hasDocker ? [jest(['compose'], 'all', jestArgs, 1)] : []),
-        hosts('all'),
+        { ...jest(['pure'], 'all', jestArgs), env: { RLOG_TEST_TIER: 'all', SIM_SEED: String(freshSeed) } },
         ...extras(
           program('sim', 'tests/simulation/main.ts', 10, ['--seed', String(freshSeed + 1_000_000)]),
           chaos(10, freshSeed),
@@ -129,32 +132,27 @@ function check(title: string, ...args: readonly string[]): Step {
   return { title, kind: 'check', args, minutesMax: 10 };
 }
 
-function jest(projects: readonly Project[], tier: Tier, given: readonly string[], workersMax?: number): Step {
-  const workers = workersMax ?? (projects.includes('pure') ? PURE_WORKERS : REAL_WORKERS);
+function jest(projects: readonly Project[], tier: Tier, given: readonly string[], workers = WORKERS): Step {
   // A filter usually matches in one project only. The run fails if it matches in none.
   const rest = given.length === 0 ? [] : [...given, '--passWithNoTests'];
   return {
-    title: `${projects.join(' and ')} tests`,
+    title: `${projects.join(', ')} tests`,
     kind: 'jest',
     args: ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, `--maxWorkers=${workers}`, ...rest],
     env: { RLOG_TEST_TIER: tier },
-    minutesMax: tier === 'quick' ? 15 : 45,
+    minutesMax: tier === 'quick' ? 15 : 70,
   };
 }
 
 function onSecondBroker(given: readonly string[]): Step {
-  const step = jest(['integration'], 'all', given);
+  const step = jest(['integration'], 'all', given, REAL_WORKERS);
   return { ...step, title: `${step.title} on a private broker, quorum queues`, env: { ...step.env, ...SECOND_BROKER } };
 }
 
-function onRabbitmq4(PATH: string): Step {
-  const step = jest(['integration'], 'all', []);
-  return {
-    ...step,
-    title: 'odd input on a private RabbitMQ 4',
-    args: [...step.args, '--runTestsByPath', RABBITMQ_4_TEST],
-    env: { ...step.env, RLOG_TEST_BROKER: 'private', PATH },
-  };
+function sampleOnSecondBroker(PATH: string | null): Step {
+  const step = onSecondBroker([]);
+  const env = { ...step.env, ...(PATH !== null && { PATH }) };
+  return { ...step, args: [...step.args, '--runTestsByPath', ...SECOND_BROKER_TESTS], env };
 }
 
 function chaos(minutes: number, seed: number, ...options: readonly string[]): Step {

@@ -1,8 +1,9 @@
-import { type PlanRequest, planOf, RABBITMQ_4_TEST } from '#tools/test-runner/plan';
+import { type PlanRequest, PROJECTS, planOf, SECOND_BROKER_TESTS } from '#tools/test-runner/plan';
 
 const plan = (request: Partial<PlanRequest>) =>
   planOf({
     selection: undefined,
+    projects: PROJECTS,
     jestArgs: [],
     isFiltered: false,
     hasDocker: true,
@@ -13,7 +14,8 @@ const plan = (request: Partial<PlanRequest>) =>
 
 test.each([
   ['system', ['system']],
-  ['long', ['all']],
+  ['release', ['release']],
+  ['long', []],
   ['integration', []],
   [undefined, []],
 ] as const)('the selection %s runs the host tests of the tiers %j, with nothing beside them', (selection, tiers) => {
@@ -22,15 +24,23 @@ test.each([
   expect(withHosts.flat().map(({ env }) => env?.RLOG_TEST_TIER)).toEqual(tiers);
 });
 
-test('the system tier runs nothing beside its integration tests', () => {
-  const stages = plan({ selection: 'system' }).map((stage) => stage.flat().map(({ title }) => title));
-  expect(stages).toContainEqual(['integration tests']);
+test('the parts of the system tier together run what the whole tier runs, each step once', () => {
+  const work = (projects) =>
+    plan({ selection: 'system', projects })
+      .flat(2)
+      .flatMap(({ title }) => (title === 'build' ? [] : title.replace(/ tests$/, '').split(', ')));
+  expect(PROJECTS.flatMap((project) => work([project])).sort()).toEqual(work(PROJECTS).sort());
+  expect(work(PROJECTS)).toEqual(expect.arrayContaining([...PROJECTS]));
 });
 
-test('the system tier runs odd input on a private RabbitMQ 4, and fails if that file is gone', () => {
-  const steps = plan({ selection: 'system' }).flat(2);
-  const step = steps.find(({ args }) => args.includes(RABBITMQ_4_TEST));
-  expect(step?.env).toMatchObject({ PATH: '/4', RLOG_TEST_BROKER: 'private' });
+test.each([
+  ['the installed RabbitMQ beside a container', true, undefined],
+  ['RabbitMQ 4 without Docker', false, '/4'],
+])('the second broker of the system tier is %s', (_, hasDocker, PATH) => {
+  const steps = plan({ selection: 'system', hasDocker }).flat(2);
+  const step = steps.find(({ env }) => env?.RLOG_TEST_BROKER === 'private');
+  expect(step?.env?.PATH).toBe(PATH);
+  expect(step?.args).toEqual(expect.arrayContaining(SECOND_BROKER_TESTS));
   expect(step?.args).not.toContain('--passWithNoTests');
 });
 
@@ -39,8 +49,11 @@ test('the two tiers of CI run every linter', () => {
   expect(titles).toEqual(expect.arrayContaining(['biome', 'eslint', 'oxlint']));
 });
 
-test('the long tier runs every project without leaving out a file', () => {
-  const steps = plan({ selection: 'long' }).flat(2);
-  const projects = steps.filter(({ env }) => env?.RLOG_TEST_TIER === 'all').map(({ args }) => args[2]);
-  expect(projects).toEqual(['pure', 'integration', 'compose', 'hosts']);
+test('the release tier runs quorum queues and the files that CI leaves out, with no fresh seed', () => {
+  const [, ...steps] = plan({ selection: 'release' }).flat(2);
+  expect(steps.map(({ args, env }) => [args[2], env])).toEqual([
+    ['integration', { RLOG_TEST_TIER: 'all', RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' }],
+    ['compose', { RLOG_TEST_TIER: 'release' }],
+    ['hosts', { RLOG_TEST_TIER: 'release' }],
+  ]);
 });

@@ -5,13 +5,6 @@ import { join, relative, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../../..');
 
-const LONG = [
-  'hosts/every-fault',
-  'acceptance/compose-profiles',
-  'integration/rabbitmq/provide',
-  ...['message-size', 'queues', 'rights'].map((name) => `integration/broker-settings/${name}`),
-].map((name) => join(ROOT, `tests/${name}.test.ts`));
-
 const node = (args: string[], env = {}) =>
   spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', env: { ...process.env, ...env }, timeout: 120_000 });
 
@@ -27,13 +20,9 @@ test('every test file is in exactly one tier', () => {
   const tiers = [
     ...filesOf('quick', 'pure', 'integration'),
     ...filesOf('system', 'pure', 'integration', 'compose', 'hosts'),
-    ...LONG,
+    ...filesOf('release', 'compose', 'hosts'),
   ];
   expect(tiers.sort()).toEqual(all.sort());
-});
-
-test('the long tier has the files that CI leaves out', () => {
-  expect(filesOf('all', 'integration', 'compose', 'hosts')).toEqual(expect.arrayContaining(LONG));
 });
 
 test('a folder with special characters in its name has the same quick tier', () => {
