@@ -19,10 +19,9 @@ function start(place: Place, env = {}, options = []): NpmStart {
 
 afterEach(async () => {
   for (const { launcher } of started) launcher.signal('SIGINT');
-  for (const { place, launcher } of started.splice(0)) {
-    await launcher.ended();
-    await removePlace(place, [launcher]);
-  }
+  // Two launchers may have had one place.
+  await Promise.all(started.map(({ launcher }) => launcher.ended()));
+  for (const { place, launcher } of started.splice(0)) await removePlace(place, [launcher]);
 });
 
 const nodeAt = ({ port }: Place, offset: number) => new HttpNode('', `http://127.0.0.1:${port + offset}`);
