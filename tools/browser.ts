@@ -23,7 +23,9 @@ export async function launchBrowser(env: Readonly<Record<string, string>> = {}):
   const path = findBrowser();
   if (path === null) throw new Error(NO_BROWSER);
   // Its sandbox needs rights that containers, and root, do not have. Only pages of ours are opened.
-  return chromium.launch({ executablePath: path, args: ['--no-sandbox'], env: { ...process.env, ...env } });
+  // Without a GPU, it would emulate one on the CPU.
+  const args = ['--no-sandbox', '--disable-gpu'];
+  return chromium.launch({ executablePath: path, args, env: { ...process.env, ...env } });
 }
 
 function isProgram(place: string): boolean {

@@ -23,6 +23,8 @@ let browser: Browser | null = null;
 beforeAll(async () => {
   ({ server, url: origin } = await serveConsole(BUILT, 0));
 });
+// An open lab keeps playing, and takes a core from the tests after it.
+afterEach(() => Promise.all(browser?.contexts().map((context) => context.close()) ?? []));
 afterAll(async () => {
   await browser?.close();
   server.closeAllConnections();
@@ -126,7 +128,6 @@ testInBrowser('on a phone, caption and diagram share the screen, and the keyboar
   await page.getByText(/You drop .* on its way/).waitFor();
   expect(await page.getByRole('link', { name: 'Live cluster' }).count()).toBe(0);
   expect(complaints).toEqual([]);
-  await page.close();
 });
 
 testInBrowser('the lab is accessible in both themes, and fits a small screen', async () => {

@@ -1,6 +1,7 @@
 /** Upgrades from earlier versions, which are built from the history of this repository. */
 
 import { rmSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { RlogClient } from '#client/client';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -15,16 +16,20 @@ const RELEASE_0_4 = '92c4f64e';
 const RELEASE_0_5 = 'f943f7ec';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
+/** Unpaced, the load takes a whole core while the test waits for a restart. */
+const APPEND_INTERVAL_MS = 25;
 
 jest.setTimeout(180_000);
 
 const it = needing('the full Git history');
 
 const upgraded = new Set<string>();
+const builds = new Map<string, string>();
 
 function onClusterOf(commit: string, play: (cluster: RealCluster, former: string) => Promise<void>, env = {}) {
   return () => {
-    const former = buildNodesOf(commit);
+    const former = builds.get(commit) ?? buildNodesOf(commit);
+    builds.set(commit, former);
     upgraded.clear();
     return onCluster({ env, distOf: (id) => (upgraded.has(id) ? null : former) }, (cluster) => play(cluster, former))();
   };
@@ -79,7 +84,7 @@ function rlogUpgrade(node: RealNode) {
   return runRlog(['upgrade'], { environment: { RLOG_URL: node.url } });
 }
 
-/** Appends without a pause while `work` runs, then expects every append once, in order, on all nodes. */
+/** Appends while `work` runs, then expects every append once, in order, on all nodes. */
 async function underLoad(cluster: RealCluster, work: () => Promise<void>): Promise<void> {
   const client = new RlogClient({ urls: cluster.nodes.map(({ url }) => url), retryMs: 60_000 });
   const sent: string[] = [];
@@ -88,7 +93,7 @@ async function underLoad(cluster: RealCluster, work: () => Promise<void>): Promi
     while (!isOver) {
       const message = `message ${sent.length + 1}`;
       sent.push(message);
-      await client.append(message, { w: 'majority' });
+      await Promise.all([client.append(message, { w: 'majority' }), pause(APPEND_INTERVAL_MS)]);
     }
   };
   const working = work().finally(() => {

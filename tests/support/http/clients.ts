@@ -32,7 +32,7 @@ interface Setback {
  * appends a second.
  */
 const RETRY_MS = 50;
-const PACE_MS = 20;
+const PACE_MS = 50;
 const BULK_ENTRIES = 5_000;
 const MIX: readonly WriteConcern[] = [1, 2, 'all'];
 
