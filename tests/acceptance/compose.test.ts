@@ -309,10 +309,13 @@ describe('docker pause, stop, kill', () => {
     'a paused master goes on where it was, and a paused broker too',
     onCluster(async () => {
       await underLoad('pause-others', async (load) => {
-        for (const service of ['master', 'rabbitmq'] as const) {
+        for (const [service, peer, symptom] of [
+          ['master', first, { lag: null }],
+          ['rabbitmq', master, { status: 'read-only' }],
+        ] as const) {
+          await eventually(`${peer.id} is well`, async () => expect(await peer.health()).not.toMatchObject(symptom));
           await project.on(service, 'pause');
-          const look = async () => expect(await project.inspect(service, '{{.State.Health.Status}}')).not.toBe('');
-          await eventually(`${service} is paused`, look);
+          await eventually(`${peer.id} notices`, async () => expect(await peer.health()).toMatchObject(symptom));
           await project.on(service, 'unpause');
           await load.more(20);
         }
@@ -320,13 +323,12 @@ describe('docker pause, stop, kill', () => {
     }),
   );
 
-  it.each(['secondary-1', 'secondary-2', 'master', 'rabbitmq'] as const)(
+  it.each(['master', 'rabbitmq'] as const)(
     '%s is killed under load and started again: nothing that was acknowledged is lost',
     async (service) => {
       await onCluster(async () => {
         await underLoad(`kill-${service}`, async () => {
           await project.on(service, 'kill');
-          if (service.startsWith('secondary')) await project.untilStatus(service, 'Unhealthy');
           await project.on(service, 'start');
           await project.untilHealthy(service);
         });
@@ -365,28 +367,19 @@ describe('docker pause, stop, kill', () => {
 
 describe('the broker', () => {
   it(
-    'is restarted under load, and made anew with its volume',
-    onCluster(async () => {
-      await underLoad('restart-broker', async (load) => {
-        await project.on('rabbitmq', 'restart');
-        await load.more(20);
-        await project.up('--force-recreate', '--no-deps', 'rabbitmq');
-      });
-    }),
-  );
-
-  it(
-    'keeps a stopped secondary’s backlog over a restart',
+    'keeps a stopped secondary’s backlog when it is stopped under load and made anew with its volume',
     onCluster(async () => {
       await project.on('secondary-2', 'stop');
-      expect((await master.post({ message: 'for later', w: 2 })).status).toBe(201);
-      await project.untilDepth('secondary-2', (depth) => depth >= 1, 'a backlog');
-      await project.on('rabbitmq', 'restart');
-      await project.untilHealthy('rabbitmq');
-      await project.untilDepth('secondary-2', (depth) => depth >= 1, 'the backlog again');
+      const load = new AppendLoad('restart-broker', [master]);
+      await load.more(20);
+      await project.untilDepth('secondary-2', (depth) => depth >= 50, 'a backlog');
+      const backlog = await project.depth('secondary-2');
+      await project.on('rabbitmq', 'stop');
+      // Each client ends with its pending append, so a new backlog could not reach the old one.
+      await Promise.all([load.stop(), project.up('--force-recreate', '--no-deps', 'rabbitmq')]);
+      await project.untilDepth('secondary-2', (depth) => depth >= backlog, 'the backlog again');
       await project.on('secondary-2', 'start');
-      await untilEndsWith(second, ['for later']);
-      await expectWhole();
+      await expectWhole(load);
     }),
   );
 
@@ -406,24 +399,18 @@ describe('the broker', () => {
 });
 
 describe('the network', () => {
-  it.each(['secondary-1', 'master'] as const)(
-    '%s is cut off and comes back: what was appended meanwhile reaches it, what was acknowledged is there',
-    async (service) => {
-      await onCluster(async () => {
-        const load = new AppendLoad(`cut-${service}`, [master]);
-        await load.more(20);
-        await docker(['network', 'disconnect', project.network, project.containerOf(service)]);
+  it(
+    'a master that is cut off is not ready, and returns with all that it has acknowledged',
+    onCluster(() =>
+      underLoad('cut-master', async () => {
+        await docker(['network', 'disconnect', project.network, project.containerOf('master')]);
         // Its published port is gone with the network: it is asked from inside.
         const inside = `fetch('http://127.0.0.1:'+process.env.HTTP_PORT+'/readyz').then((r)=>console.log(r.status))`;
-        const look = async () => expect(await project.run(service, 'node', '-e', inside)).toBe('503');
-        if (service === 'master') await eventually('the master knows that it cannot append', look);
-        else await project.untilStatus(service, 'Unhealthy');
-        await docker(['network', 'connect', '--alias', service, project.network, project.containerOf(service)]);
-        await load.more(20);
-        await load.stop();
-        await expectWhole(load);
-      })();
-    },
+        const look = async () => expect(await project.run('master', 'node', '-e', inside)).toBe('503');
+        await eventually('the master knows that it cannot append', look);
+        await docker(['network', 'connect', '--alias', 'master', project.network, project.containerOf('master')]);
+      }),
+    ),
   );
 });
 

@@ -8,7 +8,7 @@ import { eventually } from '../support/eventually';
 import { ask } from '../support/http/ask';
 import { brokerUrl } from '../support/real/cluster';
 import { makePlace, NpmStart, type Place, removePlace } from '../support/real/npm-start';
-import { awaitGone } from '../support/real/processes';
+import { awaitGone, observe } from '../support/real/processes';
 
 /** Three starts with a broker each, on a machine that others use too. */
 const STORY_MS = 400_000;
@@ -25,6 +25,20 @@ function start(...options: string[]): NpmStart {
   const launcher = new NpmStart(place, options);
   running.push(launcher);
   return launcher;
+}
+
+function startOnSharedBroker(...options: string[]): NpmStart {
+  const launcher = new NpmStart(place, options, { env: { AMQP_URL: brokerUrl() } });
+  running.push(launcher);
+  return launcher;
+}
+
+/** The launcher has other children before that, such as the compiler. */
+async function untilBrokerBoots(launcher: NpmStart): Promise<void> {
+  await launcher.says('  starting ');
+  await eventually('the broker is being started', () =>
+    expect(launcher.started.map((pid) => observe(pid)?.commandLine).join()).toContain('leash/leash.js'),
+  );
 }
 
 function url(node: number): string {
@@ -118,11 +132,11 @@ it(
     await expectOrderlyStop(first);
     for (const node of ['master', 'secondary-1', 'secondary-2']) rmSync(join(place.dataDir, node), { recursive: true });
 
-    const second = start();
+    const second = startOnSharedBroker();
     await second.isUp();
     expect(second.output).toContain(`the log ${log} was kept in ${place.dataDir}, and the folder of no node holds`);
     expect(await logIds()).toEqual([log, log]);
-    await expectOrderlyStop(second);
+    await expectStop(second);
 
     const keptId = readFileSync(join(place.dataDir, 'log-id'));
     rmSync(place.dataDir, { recursive: true });
@@ -135,7 +149,7 @@ it(
     await expectOrderlyStop(third);
 
     writeFileSync(join(place.dataDir, 'log-id'), keptId);
-    const fourth = start();
+    const fourth = startOnSharedBroker();
     expect(await fourth.ended()).toBe(78);
     expect(fourth.output).toMatch(/^\S+ \(pid \d+\) ended: exit code 78\. Its last lines, from /m);
     expect(fourth.output).toContain(`holds the log with LOG_ID ${other}, but LOG_ID is set to ${log}`);
@@ -176,8 +190,7 @@ it(
   'a start without --secondaries runs the members of the saved log, also after a lost folder and after removals',
   async () => {
     const run = async (options: string[], secondaries: number, act = async () => undefined) => {
-      const launcher = new NpmStart(place, options, { env: { AMQP_URL: brokerUrl() } });
-      running.push(launcher);
+      const launcher = startOnSharedBroker(...options);
       await launcher.isUp();
       expect(launcher.output.match(/^ {2}secondary-\d +http/gm) ?? []).toHaveLength(secondaries);
       expect(await append('everywhere')).toMatchObject({ w: secondaries + 1 });
@@ -194,8 +207,7 @@ it(
     });
     await run([], 2);
 
-    const grown = new NpmStart(place, ['--secondaries', '3'], { env: { AMQP_URL: brokerUrl() } });
-    running.push(grown);
+    const grown = startOnSharedBroker('--secondaries', '3');
     await grown.says('secondary-3 was removed from this log. To add it again: npx rlog members add secondary-3');
     await expectStop(grown);
   },
@@ -248,8 +260,7 @@ it(
   'Ctrl-C while it starts leaves nothing running',
   async () => {
     const launcher = start();
-    await launcher.says('Setting up');
-    await eventually('the broker is being started', () => expect(launcher.started).not.toEqual([]));
+    await untilBrokerBoots(launcher);
     await expectStop(launcher);
   },
   STORY_MS,
@@ -259,8 +270,7 @@ it(
   'stops in order when nobody reads what it says any more',
   async () => {
     const launcher = start();
-    await launcher.says('  starting ');
-    await eventually('the broker is being started', () => expect(launcher.started).not.toEqual([]));
+    await untilBrokerBoots(launcher);
     const { started } = launcher;
     launcher.closeOutput();
     expect(await launcher.ended()).toBe(0);

@@ -7,7 +7,7 @@
  * moment an answer comes.
  */
 import { ask } from '../support/http/ask';
-import { onCluster } from '../support/real/cluster';
+import { onCluster, onShared, RealCluster, type RealNode } from '../support/real/cluster';
 import { RealProcess } from '../support/real/process';
 
 jest.setTimeout(120_000);
@@ -92,16 +92,6 @@ describe('iteration 1: blocking replication', () => {
       expect(elapsedMs).toBeGreaterThanOrEqual(FAST_MS);
     }),
   );
-
-  it(
-    'messages of one client after the other are shown in the order of their answers on every node',
-    onCluster({}, async (cluster) => {
-      const master = await cluster.start();
-      const texts = ['a', 'b', 'c', 'd', 'e'];
-      for (const message of texts) expect((await master.post({ message })).status).toBe(201);
-      for (const node of cluster.nodes) expect(await node.messages()).toEqual(texts);
-    }),
-  );
 });
 
 describe('iteration 2: write concern', () => {
@@ -145,46 +135,6 @@ describe('iteration 2: write concern', () => {
   );
 
   it(
-    'an id appends once: repeats get the first seq, another message a conflict, however they come',
-    onCluster({}, async (cluster) => {
-      const master = await cluster.start();
-      const first = await master.post({ message: 'paid', id: 'order-1' });
-      expect(first.status).toBe(201);
-
-      const again = await master.post({ message: 'paid', id: 'order-1' });
-      expect(again.status).toBe(200);
-      expect(again.json()).toMatchObject({ seq: 1, id: 'order-1', message: 'paid', ts: first.json().ts });
-      const byHeader = await master.post({ message: 'paid' }, { headers: { 'Idempotency-Key': 'order-1' } });
-      expect(byHeader.status).toBe(200);
-      expect(byHeader.json()).toMatchObject({ seq: 1 });
-
-      const other = await master.post({ message: 'refunded', id: 'order-1' });
-      expect(other.status).toBe(409);
-      expect(other.json()).toMatchObject({ type: '/problems/id-conflict', seq: 1, stored: false });
-
-      expect((await cluster.agreed(1)).map(({ id, message }) => [id, message])).toEqual([['order-1', 'paid']]);
-    }),
-  );
-
-  it(
-    'requests with the same ids that race each other append each id once, and all hear the same seq',
-    onCluster({}, async (cluster) => {
-      const master = await cluster.start();
-      // Round by round, so that each id is asked for again while its first request is on its way to
-      // the disk.
-      const rounds = Array.from({ length: 10 }, () => Array.from({ length: 20 }, (_, id) => `order-${id}`));
-      const answers = await Promise.all(rounds.flat().map((id) => master.post({ message: `of ${id}`, id, w: 2 })));
-      expect(answers.filter(({ status }) => status === 201)).toHaveLength(20);
-      expect(answers.filter(({ status }) => status === 200)).toHaveLength(180);
-
-      const entries = await cluster.agreed(20);
-      expect(new Set(entries.map(({ id }) => id)).size).toBe(20);
-      const seqOf = new Map(entries.map(({ id, seq }) => [id, seq]));
-      for (const answer of answers) expect(answer.json().seq).toBe(seqOf.get(String(answer.json().id)));
-    }),
-  );
-
-  it(
     'an id that is waited for is not appended again: the repeat waits for its own w',
     onCluster({}, async (cluster) => {
       const master = await cluster.start(['secondary-1']);
@@ -196,6 +146,70 @@ describe('iteration 2: write concern', () => {
       await cluster.startSecondary('secondary-2');
       expect((await blocked).status).toBe(201);
       await cluster.agreed(1);
+    }),
+  );
+});
+
+describe('order and deduplication', () => {
+  const cluster = new RealCluster();
+  const shared = (play: () => Promise<void>) => onShared(() => cluster, play);
+  let master: RealNode;
+  /** Before the test. */
+  let head: number;
+  const appended = async (count: number) => (await cluster.agreed(head + count)).slice(head);
+
+  beforeAll(async () => {
+    master = await cluster.start();
+  });
+  beforeEach(async () => {
+    ({ head } = await master.health());
+  });
+  afterAll(() => cluster.end());
+
+  it(
+    'messages of one client after the other are shown in the order of their answers on every node',
+    shared(async () => {
+      const texts = ['a', 'b', 'c', 'd', 'e'];
+      for (const message of texts) expect((await master.post({ message })).status).toBe(201);
+      for (const node of cluster.nodes) expect((await node.messages()).slice(head)).toEqual(texts);
+    }),
+  );
+
+  it(
+    'an id appends once: repeats get the first seq, another message a conflict, however they come',
+    shared(async () => {
+      const first = await master.post({ message: 'paid', id: 'order-1' });
+      expect(first.status).toBe(201);
+
+      const again = await master.post({ message: 'paid', id: 'order-1' });
+      expect(again.status).toBe(200);
+      expect(again.json()).toMatchObject({ seq: head + 1, id: 'order-1', message: 'paid', ts: first.json().ts });
+      const byHeader = await master.post({ message: 'paid' }, { headers: { 'Idempotency-Key': 'order-1' } });
+      expect(byHeader.status).toBe(200);
+      expect(byHeader.json()).toMatchObject({ seq: head + 1 });
+
+      const other = await master.post({ message: 'refunded', id: 'order-1' });
+      expect(other.status).toBe(409);
+      expect(other.json()).toMatchObject({ type: '/problems/id-conflict', seq: head + 1, stored: false });
+
+      expect((await appended(1)).map(({ id, message }) => [id, message])).toEqual([['order-1', 'paid']]);
+    }),
+  );
+
+  it(
+    'requests with the same ids that race each other append each id once, and all hear the same seq',
+    shared(async () => {
+      // Round by round, so that each id is asked for again while its first request is on its way to
+      // the disk.
+      const rounds = Array.from({ length: 10 }, () => Array.from({ length: 20 }, (_, id) => `race-${id}`));
+      const answers = await Promise.all(rounds.flat().map((id) => master.post({ message: `of ${id}`, id, w: 2 })));
+      expect(answers.filter(({ status }) => status === 201)).toHaveLength(20);
+      expect(answers.filter(({ status }) => status === 200)).toHaveLength(180);
+
+      const entries = await appended(20);
+      expect(new Set(entries.map(({ id }) => id)).size).toBe(20);
+      const seqOf = new Map(entries.map(({ id, seq }) => [id, seq]));
+      for (const answer of answers) expect(answer.json().seq).toBe(seqOf.get(String(answer.json().id)));
     }),
   );
 });

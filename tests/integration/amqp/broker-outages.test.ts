@@ -134,7 +134,7 @@ it.each([TEST_QUEUE_TYPE])(
 );
 
 it.each([TEST_QUEUE_TYPE])(
-  'a broker that stops and comes back has what it confirmed in a %s queue, and its absence is warned of once',
+  'a restarted broker keeps its %s queue, is warned of once, and is found by a new node past a dead address',
   async (type) => {
     cast.queueType = type;
     const { master, secondary } = await pair();
@@ -144,7 +144,16 @@ it.each([TEST_QUEUE_TYPE])(
     await Promise.all([master.seen.next('down'), secondary.seen.next('down')]);
     await master.seen.next('broker.unreachable');
     expect(master.broker.status()).toMatchObject({ connected: false, up: false });
-    await node.server.start();
+    const late = new Cast(['amqp://guest:guest@127.0.0.1:1', node.url]);
+    try {
+      const lateMaster = late.master();
+      await lateMaster.seen.next('broker.unreachable');
+      await node.server.start();
+      await lateMaster.seen.next('up');
+      await lateMaster.broker.publishEntries(batch(1));
+    } finally {
+      await late.close();
+    }
     expect(await master.seen.next('up')).toEqual({ freshBroker: false });
     await secondary.seen.next('up');
     secondary.broker.consumeEntries();
@@ -154,19 +163,6 @@ it.each([TEST_QUEUE_TYPE])(
       2,
     );
     expect(unreachable.length).toBeGreaterThan(2);
-  },
-);
-
-testWithPrivateNode(
-  'a broker that starts after its nodes is found, and one address that is dead does not matter',
-  async () => {
-    await node.server.halt();
-    cast = new Cast(['amqp://guest:guest@127.0.0.1:1', node.url]);
-    const master = cast.master();
-    await master.seen.next('broker.unreachable');
-    await node.server.start();
-    await master.seen.next('up');
-    await master.broker.publishEntries(batch(1));
   },
 );
 

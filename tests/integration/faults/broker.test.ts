@@ -101,41 +101,36 @@ it(
 );
 
 it(
-  'a broker that is restarted while nothing happens is connected to again, in the same epoch',
-  withCluster(async () => {
-    await started();
-    const { epoch } = await cluster.master.health();
-    const before = sessions();
-    await broker.halt();
-    await broker.start();
-    await clients.append('majority');
-    await untilNewSessions(before);
-    await expectRecovered();
-    expect(await cluster.master.health()).toMatchObject({ epoch, status: 'ok' });
-  }),
+  'after a broker restart an idle log keeps its epoch, and in-memory secondaries rejoin without a force',
+  withCluster(() =>
+    onCluster({ brokerUrl: broker.amqpUrl, env: { LOG_STORE: 'memory' } }, async (inMemory) => {
+      await Promise.all([started(), inMemory.start()]);
+      const { epoch } = await cluster.master.health();
+      const before = sessions();
+      await broker.halt();
+      await broker.start();
+      await clients.append('majority');
+      await untilNewSessions(before);
+      await expectRecovered();
+      expect(await cluster.master.health()).toMatchObject({ epoch, status: 'ok' });
+
+      const writers = new Clients(() => inMemory.master);
+      await writers.append('all');
+      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.node(id).kill()));
+      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.startSecondary(id)));
+      await writers.append('all');
+      expect(await inMemory.agreed()).toHaveLength(2);
+    })(),
+  ),
   TEST_MS,
 );
 
 it(
-  'a broker that is killed under load loses nothing that matters: what it has not confirmed is published again',
+  'a broker killed under load leaves the log read-only, and waiting appends succeed in the same epoch when it returns',
   withCluster(async () => {
     await atWork();
     const { epoch } = await cluster.master.health();
     const inFlight = clients.burst(100, 'all');
-    await broker.kill();
-    await broker.start();
-    await clients.append('majority');
-    await inFlight;
-    await expectRecovered();
-    expect(await cluster.master.health()).toMatchObject({ epoch });
-  }),
-  TEST_MS,
-);
-
-it(
-  'while the broker is down the log can be read, is read-only, and says why; who waits goes on waiting',
-  withCluster(async () => {
-    await atWork();
     await broker.kill();
     const downAt = performance.now();
     await eventually('it is read-only', async () => {
@@ -155,7 +150,9 @@ it(
     for (const { process } of cluster.nodes) expect(process.isRunning).toBe(true);
     await broker.start();
     await clients.append('majority');
+    await inFlight;
     await expectRecovered();
+    expect(await cluster.master.health()).toMatchObject({ epoch });
   }),
   TEST_MS,
 );
@@ -192,22 +189,5 @@ it(
     await clients.append('majority');
     await expectRecovered(toldBeforeLoss);
   }),
-  TEST_MS,
-);
-
-it(
-  'in-memory secondaries rejoin without a force after a broker restart',
-  () =>
-    onCluster({ brokerUrl: broker.amqpUrl, env: { LOG_STORE: 'memory' } }, async (inMemory) => {
-      await inMemory.start();
-      const writers = new Clients(() => inMemory.master);
-      await broker.halt();
-      await broker.start();
-      await writers.append('all');
-      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.node(id).kill()));
-      await Promise.all(inMemory.secondaryIds.map((id) => inMemory.startSecondary(id)));
-      await writers.append('all');
-      expect(await inMemory.agreed()).toHaveLength(2);
-    })(),
   TEST_MS,
 );
