@@ -69,9 +69,12 @@ export function connectionsMaxOf(descriptorsMax: number | 'unlimited' | undefine
   return Math.max(CONNECTIONS_LEAST, Math.floor((descriptorsMax - DESCRIPTORS_KEPT) / DESCRIPTORS_PER_CONNECTION));
 }
 
+/** Read once, since a report takes milliseconds. */
+let userLimits: { open_files?: { soft?: number | 'unlimited' } } | undefined;
+
 function descriptorsMax(): number | 'unlimited' | undefined {
-  const report = process.report.getReport() as { userLimits?: { open_files?: { soft?: number | 'unlimited' } } };
-  return report.userLimits?.open_files?.soft;
+  userLimits ??= (process.report.getReport() as { userLimits?: typeof userLimits }).userLimits ?? {};
+  return userLimits.open_files?.soft;
 }
 
 interface ListeningAt {
