@@ -65,7 +65,8 @@ const unshipped = {
 const pageOnly = { regex: '^#(?!console/model/|protocol/consumer-input$)', message: 'The page knows the model only.' };
 
 export default tseslint.config(
-  { ignores: ['dist/**'] },
+  // Tests and benchmarks have one import rule, which oxlint checks.
+  { ignores: ['dist/**', 'tests/**', 'bench/**'] },
   { files: ['**/*.{ts,tsx}'], languageOptions: { parser: tseslint.parser } },
   {
     files: ['services/**/*.ts', 'shared/**/*.ts'],

@@ -51,7 +51,8 @@ const VIOLATIONS = [
 
   ...[...PURE, 'packages/console/lab'].map((folder) => imports(folder, 'node:fs', 'fs', 'amqplib')),
   ...CORES.map((folder) => imports(folder, '#storage/a')),
-  imports('tests/unit', '../../a'),
+  ...ANYWHERE.map((folder) => imports(folder, '../../a')),
+  plant('no-restricted-imports', TESTS, "import { a } from '../../a';", "export * from '../../a';"),
   imports('tools', '#tests/a', '#bench/a'),
   imports('shared/storage', '#http/a'),
   imports('shared/amqp', '#storage/a'),
