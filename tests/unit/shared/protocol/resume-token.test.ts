@@ -11,6 +11,7 @@ import {
   tokenText,
 } from '#protocol/resume-token';
 import { type ModelNode, RaftModel } from '#tests/support/fakes/raft-model';
+import { anyCharacter } from '#tests/unit/shared/protocol/odd-strings';
 
 /**
  * A log in short: `a:3 b:2` are three entries of reign a and two of reign b, each reign an epoch;
@@ -121,7 +122,7 @@ describe('the text of a token', () => {
   });
 
   test('comes back as it was', () => {
-    const reign = fc.oneof(fc.stringMatching(/^[0-9a-f]{0,16}$/), fc.string({ unit: 'binary', maxLength: 10 }));
+    const reign = fc.oneof(fc.stringMatching(/^[0-9a-f]{0,16}$/), fc.string({ unit: anyCharacter, maxLength: 10 }));
     const segment = reign.filter((text) => !text.includes('/'));
     const number = fc.nat({ max: 10 ** 15 - 1 });
     const log = fc.array(segment, { minLength: 1, maxLength: 5 }).map((path) => path.join('/'));

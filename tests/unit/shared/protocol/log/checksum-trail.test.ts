@@ -29,7 +29,8 @@ test('it knows each point that was recorded and not cut, and no other', () => {
           for (const index of [...oracle.keys()]) if (index > end) oracle.delete(index);
         }
       }
-      for (let index = 1; index <= start + 400; index += 1) expect(trail.at(index)).toBe(oracle.get(index) ?? null);
+      const indexes = Array.from({ length: start + 400 }, (_, at) => at + 1);
+      expect(indexes.filter((index) => trail.at(index) !== (oracle.get(index) ?? null))).toEqual([]);
       expect(trail.at(0)).toBe(0);
     }),
   );

@@ -8,6 +8,7 @@ import { type FileSystem, nodeFileSystem } from '#storage/disk/file-system';
 import { MemoryLogStore } from '#storage/memory';
 import { RecordSource } from '#tests/contract/log-records';
 import { backupBytes, FakeBackups } from '#tests/support/fakes/backups';
+import { anyCharacter } from '#tests/unit/shared/protocol/odd-strings';
 
 /** Files in memory, to read. */
 function filesOf(files: Readonly<Record<string, Buffer>>): FileSystem {
@@ -234,7 +235,7 @@ test('while the uncommitted end is cut and members change, a backup has what was
 });
 
 test('any messages are read back, and any missing or repeated range of bytes is detected', async () => {
-  const logs = fc.array(fc.string({ unit: 'binary' }));
+  const logs = fc.array(fc.string({ unit: anyCharacter }));
   await fc.assert(
     fc.asyncProperty(logs, fc.nat(), fc.nat(), async (messages, a, b) => {
       const [backups, source] = [new FakeBackups(), new RecordSource()];

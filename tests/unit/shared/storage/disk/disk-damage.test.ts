@@ -71,7 +71,7 @@ async function expectEqual(
 ): Promise<void> {
   expect(plain(await readAll(store))).toEqual(records);
   expect(store.promised).toEqual(PROMISED);
-  for (const [id, seq] of ids) expect(store.seqOfId(id)).toBe(seq);
+  expect([...ids].filter(([id, seq]) => store.seqOfId(id) !== seq)).toEqual([]);
 }
 
 test('a bit that flips after the open is found by the read, which names the record', async () => {

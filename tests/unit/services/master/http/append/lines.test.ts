@@ -5,6 +5,7 @@ import { FakeMaster } from '#tests/support/fakes/master';
 import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 import { runSlices } from '#tests/support/slices';
+import { anyCharacter } from '#tests/unit/shared/protocol/odd-strings';
 
 const DEFAULTS = {
   query: {},
@@ -23,7 +24,7 @@ const entriesIn = (body: string) => (separately(body).takeRuns?.() ?? []).flatMa
 test('both modes find every message and every bad line, however the file was saved', () => {
   const line = fc.oneof(
     fc
-      .tuple(fc.string({ unit: 'binary' }), fc.boolean())
+      .tuple(fc.string({ unit: anyCharacter }), fc.boolean())
       .map(([message, isBare]) => ({ kind: 'good', message, text: JSON.stringify(isBare ? message : { message }) })),
     fc.constantFrom('', ' \t', '\u00a0').map((text) => ({ kind: 'blank', message: '', text })),
     fc.constantFrom('{', 'null', '"a",', 'text\0', '{"mesage":""}').map((text) => ({ kind: 'bad', message: '', text })),
