@@ -25,8 +25,8 @@ import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start'
 import { awaitGone } from '#tests/support/real/processes';
 import { needing } from '#tests/support/requirements';
 
-/** An installation from git installs the development packages and builds. */
-jest.setTimeout(300_000);
+/** An installation from git installs the development packages and builds: two minutes of a core that others share. */
+jest.setTimeout(1_200_000);
 
 const it = needing('a Git clone');
 

@@ -13,9 +13,9 @@ const WITHIN_MS = 30_000;
  * Between two looks: most conditions hold within milliseconds. Who has waited for long looks less
  * often, since looks at three nodes take processor time from the very nodes that are waited for.
  */
-const BETWEEN_LOOKS_MS = { first: 15, longest: 60 };
+const BETWEEN_LOOKS_MS = { first: 15, longest: 200 };
 /** Part of the wait so far. */
-const LOOK_AFTER_SHARE = 0.05;
+const LOOK_AFTER_SHARE = 0.2;
 
 export interface Patience {
   readonly withinMs?: number;

@@ -8,6 +8,7 @@ import { AmqpError } from '#amqp/error';
 import { freePorts } from '#launcher/broker/ports';
 import type { WireMessage } from '#protocol/wire/messages';
 import { eventually } from '#tests/support/eventually';
+import { ManagementApi } from '#tests/support/real/management-api';
 import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { ackOf, announcement, batch, Cast } from './amqp-support';
 import { PrivateNode } from './private-node';
@@ -173,9 +174,8 @@ function removal(queue: string): string {
 
 /** What a broker is that was cut off from the others: the same objects, and other nodes or none. */
 async function cutOffBroker(vhost: string): Promise<string> {
-  const { username, pathname } = new URL(node.url);
-  await node.ctl('add_vhost', vhost);
-  await node.ctl('set_permissions', '-p', vhost, username, '.*', '.*', '.*');
+  const { pathname } = new URL(node.url);
+  await new ManagementApi(node.management).addVhost(vhost, {});
   return `${node.url.slice(0, node.url.length - pathname.length)}/${vhost}`;
 }
 

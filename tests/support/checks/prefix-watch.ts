@@ -1,10 +1,14 @@
 /**
- * Readers that poll every node as fast as it answers, and what they must see at each look (S1, S2):
+ * Readers that poll every node, and what they must see at each look (S1, S2):
  * the seqs 1…k without a gap or a duplicate, never fewer than before, and at each seq the same
  * entry as any look at any node before.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
 import type { HttpNode } from '../http/http-node';
+
+/** Far shorter than a gap lasts. Without a pause, the readers take a whole core. */
+const BETWEEN_LOOKS_MS = 20;
 
 /** Whatever shows a log. */
 type Watched = Pick<HttpNode, 'id' | 'entries'>;
@@ -40,6 +44,7 @@ export class PrefixWatch {
       seen = entries.length;
       entries.forEach((entry, at) => void this.check(node, entry, at));
       this.looks += 1;
+      await pause(BETWEEN_LOOKS_MS);
     }
   }
 
