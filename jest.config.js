@@ -64,7 +64,7 @@ const common = {
 
 module.exports = {
   // Ends a test that hangs. It says nothing of how fast a test has to be: the machine may be busy.
-  testTimeout: 60_000,
+  testTimeout: 400_000,
   testSequencer: '<rootDir>/tests/support/jest/sequencer.js',
   projects: [
     {

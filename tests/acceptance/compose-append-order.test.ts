@@ -2,8 +2,6 @@
 import { ComposeProject, onProject } from '../support/compose/project';
 import { eventually } from '../support/eventually';
 
-jest.setTimeout(400_000);
-
 const PUBLISH = `
   require('amqplib').connect(process.env.AMQP_URL.split(',')[0]).then(async (connection) => {
     const channel = await connection.createConfirmChannel();

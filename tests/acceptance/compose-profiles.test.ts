@@ -12,8 +12,6 @@ import { AppendLoad } from '../support/http/append-load';
 import type { HttpNode } from '../support/http/http-node';
 import type { MasterHealth } from '../support/real/cluster';
 
-jest.setTimeout(300_000);
-
 const BROKERS = ['rabbitmq', 'rabbitmq-2', 'rabbitmq-3'] as const;
 const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
 

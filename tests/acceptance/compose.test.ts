@@ -15,8 +15,6 @@ import { AppendLoad } from '../support/http/append-load';
 import type { HttpNode } from '../support/http/http-node';
 import type { SecondaryHealth } from '../support/real/cluster';
 
-jest.setTimeout(240_000);
-
 const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
 const NO_FAULTS = { delayMs: 0, failRate: 0, dropRate: 0, duplicateRate: 0, reorderRate: 0 };
 

@@ -11,7 +11,6 @@ import { SECONDARY_OPERATIONS } from '#secondary/http/operations';
 import { startLoneMaster } from '#tests/support/http/lone-master';
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
-jest.setTimeout(180_000);
 
 const MODULES = join(__dirname, '../../node_modules');
 

@@ -195,4 +195,4 @@ test('the disk store does what an array does, through any reopen', async () => {
     }),
     { numRuns: 300, examples: [[REPLACED_BY_NAMED]] },
   );
-}, 60_000);
+});

@@ -5,8 +5,6 @@ import { type ExampleRequest, exampleRequests } from '#tests/support/http/exampl
 import { makePlace, NpmStart, type Place, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
 
-jest.setTimeout(180_000);
-
 let place: Place;
 let launcher: NpmStart;
 

@@ -9,8 +9,6 @@
 import type { Answer, Asked } from '../support/http/ask';
 import { onShared, RealCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(120_000);
-
 const AT_ONCE_MS = 10_000;
 const MESSAGE_BYTES_MAX = 256 * 1024;
 

@@ -16,8 +16,6 @@ import type { Sender, WireMessage } from '#protocol/wire/messages';
 import { eventually } from '../support/eventually';
 import { onShared, RealCluster, type RealNode, type SecondaryHealth } from '../support/real/cluster';
 
-jest.setTimeout(120_000);
-
 /** The text of every entry that no client has sent. */
 const FORGED = 'forged';
 const DROPPED = 'a malformed wire message was dropped';

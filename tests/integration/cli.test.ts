@@ -7,8 +7,6 @@ import { promisify } from 'node:util';
 import { makePlace, NpmStart, type Place, removePlace } from '../support/real/npm-start';
 import { awaitGone } from '../support/real/processes';
 
-jest.setTimeout(180_000);
-
 const PROGRAM = join(__dirname, '../../dist/packages/cli/main.js');
 const LEFTOVER_MS = 30_000;
 

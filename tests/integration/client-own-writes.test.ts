@@ -2,8 +2,6 @@
 import { RlogClient } from '#client/client';
 import { onShared, RealCluster } from '../support/real/cluster';
 
-jest.setTimeout(60_000);
-
 let cluster: RealCluster;
 const shared = (play) => onShared(() => cluster, play);
 const [LAGGING, LEADER, FOLLOWER] = ['secondary-1', 'secondary-2', 'master'];

@@ -4,8 +4,6 @@ import { eventually } from '../support/eventually';
 import { brokerUrl, onCluster, type RealNode } from '../support/real/cluster';
 import { TcpProxy } from '../support/real/tcp-proxy';
 
-jest.setTimeout(90_000);
-
 const clientOf = (...nodes: RealNode[]) => new RlogClient({ urls: nodes.map(({ url }) => url) });
 
 const untilStale = (node: RealNode, reason: string) =>

@@ -92,4 +92,4 @@ it('the accounts example conserves money and projects each transfer once, while 
     const lines = await all(json.read({ stream: 'bank:statement' }));
     expect(lines.map(({ value }) => value.seq)).toEqual(credits.map(({ seq }) => seq));
   });
-}, 150_000);
+});

@@ -11,8 +11,6 @@ import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster } from '../support/real/cluster';
 
-jest.setTimeout(150_000);
-
 const COUNT = 300;
 const MESSAGES = Array.from({ length: COUNT }, (_, at) => `message ${at}`);
 

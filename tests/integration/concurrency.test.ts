@@ -8,8 +8,6 @@ import { eventually } from '../support/eventually';
 import type { Answer } from '../support/http/ask';
 import { onCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(150_000);
-
 const UP_ONLY = ['secondary-1'];
 
 it(

@@ -10,8 +10,6 @@ import { eventually } from '#tests/support/eventually';
 import { brokerUrl } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
 
-jest.setTimeout(300_000);
-
 /** Its working and temporary folder. */
 let folder: string;
 beforeEach(() => {

@@ -4,8 +4,6 @@ import type { Asked } from '#tests/support/http/ask';
 import { Description } from '#tests/support/http/description';
 import { onCluster, type RealNode } from '#tests/support/real/cluster';
 
-jest.setTimeout(120_000);
-
 const HTML = { Accept: 'text/html' };
 
 const sent = (method: string, path: string, value: unknown): Asked => ({

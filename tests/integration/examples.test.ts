@@ -15,9 +15,6 @@ import { launchBrowser, testInBrowser } from '../support/browser';
 import { eventually } from '../support/eventually';
 import { brokerUrl } from '../support/real/cluster';
 
-/** A log that does not start says so after a minute. */
-jest.setTimeout(90_000);
-
 const ROOT = resolve(__dirname, '../..');
 
 let log: TestLog;

@@ -119,5 +119,4 @@ it(
       await copyTrimmedStream(source, target);
     })();
   }),
-  60_000,
 );

@@ -9,8 +9,6 @@ import { onCluster } from '#tests/support/real/cluster';
 import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 
-jest.setTimeout(180_000);
-
 const FORWARDING = { FORWARD_TO_MASTER: 'true' };
 const EQUAL = { ...FORWARDING, PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 const PYTHON = '/usr/bin/python3';

@@ -2,8 +2,6 @@
 import { eventually } from '../support/eventually';
 import { onCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(60_000);
-
 const ALL_DONE = { masterOnly: 0, belowMajority: 0, oldestMs: 0 };
 
 async function jsonOf(node: RealNode, path: string): Promise<Record<string, unknown>> {

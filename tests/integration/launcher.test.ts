@@ -10,8 +10,6 @@ import { brokerUrl } from '../support/real/cluster';
 import { makePlace, NpmStart, type Place, removePlace } from '../support/real/npm-start';
 import { awaitGone, observe } from '../support/real/processes';
 
-/** Three starts with a broker each, on a machine that others use too. */
-const STORY_MS = 400_000;
 /**
  * A killed launcher's nodes stop in the 10 s that every node has; its broker's supervisor has as
  * long.
@@ -86,198 +84,162 @@ afterEach(async () => {
   await removePlace(place, launchers);
 });
 
-it(
-  'npm start brings up a log that outlives Ctrl-C, a node that was killed, and a launcher that was killed',
-  async () => {
-    const first = start();
-    await first.isUp();
-    expect(first.output).toMatch(/ {2}master +http:\/\/127\.0\.0\.1:\d+ +ready, 0 entries, pid \d+\n/);
-    expect(first.output).toMatch(/ {2}secondary-2 +http\S+ +ready, 0 entries, pid \d+\n/);
-    expect(first.output).toContain(place.dataDir);
-    expect(await append('one')).toMatchObject({ seq: 1, acks: ['master', 'secondary-1', 'secondary-2'] });
-    await untilAllShow(['one']);
-    const [log, kept] = await logIds();
-    expect(kept).toBe(log);
+it('npm start brings up a log that outlives Ctrl-C, a node that was killed, and a launcher that was killed', async () => {
+  const first = start();
+  await first.isUp();
+  expect(first.output).toMatch(/ {2}master +http:\/\/127\.0\.0\.1:\d+ +ready, 0 entries, pid \d+\n/);
+  expect(first.output).toMatch(/ {2}secondary-2 +http\S+ +ready, 0 entries, pid \d+\n/);
+  expect(first.output).toContain(place.dataDir);
+  expect(await append('one')).toMatchObject({ seq: 1, acks: ['master', 'secondary-1', 'secondary-2'] });
+  await untilAllShow(['one']);
+  const [log, kept] = await logIds();
+  expect(kept).toBe(log);
 
-    const second = start();
-    expect(await second.ended()).toBe(69);
-    expect(second.output).toContain(`is in use by process ${first.pid}`);
+  const second = start();
+  expect(await second.ended()).toBe(69);
+  expect(second.output).toContain(`is in use by process ${first.pid}`);
 
-    await expectOrderlyStop(first);
+  await expectOrderlyStop(first);
 
-    const third = start();
-    await third.isUp();
-    expect(third.output).toMatch(/ {2}master .* 1 entry, /);
-    await append('two');
-    await untilAllShow(['one', 'two']);
-    expect(await logIds()).toEqual([log, log]);
-    const orphans = third.started;
-    third.signal('SIGKILL');
-    expect(await awaitGone(orphans, LEFTOVER_MS)).toEqual([]);
+  const third = start();
+  await third.isUp();
+  expect(third.output).toMatch(/ {2}master .* 1 entry, /);
+  await append('two');
+  await untilAllShow(['one', 'two']);
+  expect(await logIds()).toEqual([log, log]);
+  const orphans = third.started;
+  third.signal('SIGKILL');
+  expect(await awaitGone(orphans, LEFTOVER_MS)).toEqual([]);
 
-    const fourth = start();
-    await fourth.isUp();
-    await untilAllShow(['one', 'two']);
-    await expectOrderlyStop(fourth);
-  },
-  STORY_MS,
-);
+  const fourth = start();
+  await fourth.isUp();
+  await untilAllShow(['one', 'two']);
+  await expectOrderlyStop(fourth);
+});
 
-it(
-  'with every node’s folder lost no other log begins: the greeting says what was lost, and what can be done',
-  async () => {
-    const first = start();
-    await first.isUp();
-    const [log] = await logIds();
-    await expectOrderlyStop(first);
-    for (const node of ['master', 'secondary-1', 'secondary-2']) rmSync(join(place.dataDir, node), { recursive: true });
+it('with every node’s folder lost no other log begins: the greeting says what was lost, and what can be done', async () => {
+  const first = start();
+  await first.isUp();
+  const [log] = await logIds();
+  await expectOrderlyStop(first);
+  for (const node of ['master', 'secondary-1', 'secondary-2']) rmSync(join(place.dataDir, node), { recursive: true });
 
-    const second = startOnSharedBroker();
-    await second.isUp();
-    expect(second.output).toContain(`the log ${log} was kept in ${place.dataDir}, and the folder of no node holds`);
-    expect(await logIds()).toEqual([log, log]);
-    await expectStop(second);
+  const second = startOnSharedBroker();
+  await second.isUp();
+  expect(second.output).toContain(`the log ${log} was kept in ${place.dataDir}, and the folder of no node holds`);
+  expect(await logIds()).toEqual([log, log]);
+  await expectStop(second);
 
-    const keptId = readFileSync(join(place.dataDir, 'log-id'));
-    rmSync(place.dataDir, { recursive: true });
-    const third = start();
-    await third.isUp();
-    expect(third.output).toMatch(/ {2}master .* ready, 0 entries, /);
-    const [other, kept] = await logIds();
-    expect(other).not.toBe(log);
-    expect(kept).toBe(other);
-    await expectOrderlyStop(third);
+  const keptId = readFileSync(join(place.dataDir, 'log-id'));
+  rmSync(place.dataDir, { recursive: true });
+  const third = start();
+  await third.isUp();
+  expect(third.output).toMatch(/ {2}master .* ready, 0 entries, /);
+  const [other, kept] = await logIds();
+  expect(other).not.toBe(log);
+  expect(kept).toBe(other);
+  await expectOrderlyStop(third);
 
-    writeFileSync(join(place.dataDir, 'log-id'), keptId);
-    const fourth = startOnSharedBroker();
-    expect(await fourth.ended()).toBe(78);
-    expect(fourth.output).toMatch(/^\S+ \(pid \d+\) ended: exit code 78\. Its last lines, from /m);
-    expect(fourth.output).toContain(`holds the log with LOG_ID ${other}, but LOG_ID is set to ${log}`);
-  },
-  STORY_MS,
-);
+  writeFileSync(join(place.dataDir, 'log-id'), keptId);
+  const fourth = startOnSharedBroker();
+  expect(await fourth.ended()).toBe(78);
+  expect(fourth.output).toMatch(/^\S+ \(pid \d+\) ended: exit code 78\. Its last lines, from /m);
+  expect(fourth.output).toContain(`holds the log with LOG_ID ${other}, but LOG_ID is set to ${log}`);
+});
 
-it(
-  'a node that ends is told of, and is started again: after a crash by itself, after a stop when told to',
-  async () => {
-    const launcher = start('--memory');
+it('a node that ends is told of, and is started again: after a crash by itself, after a stop when told to', async () => {
+  const launcher = start('--memory');
+  await launcher.isUp();
+  expect(launcher.output).toContain('gone when this stops');
+
+  process.kill(launcher.pidOf('secondary-1'), 'SIGTERM');
+  await launcher.says('secondary-1 (pid');
+  await launcher.says(`ended: exit code 0. The other nodes keep running. It stays down until you start it again`);
+  expect(launcher.output).toContain('npx rlog start secondary-1 --data ');
+  launcher.signal('SIGUSR2');
+  await launcher.says('secondary-1 is ready.');
+  // It is back with an empty store, which has to get a vote before another one may be lost.
+  await eventually('every store has a vote', async () =>
+    expect((await ask(url(0), { path: '/health' })).json()).toMatchObject({ voters: { up: 3 } }),
+  );
+
+  process.kill(launcher.pidOf('secondary-2'), 'SIGKILL');
+  await launcher.says('ended: killed by SIGKILL. The other nodes keep running. Its last lines, from ');
+  await launcher.says('It restarts in 10 s');
+  await launcher.says('secondary-2 is ready.');
+  await append('all are back');
+  expect(existsSync(join(place.dataDir, 'master'))).toBe(false);
+  await expectOrderlyStop(launcher);
+});
+
+it('a start without --secondaries runs the members of the saved log, also after a lost folder and after removals', async () => {
+  const run = async (options: string[], secondaries: number, act = async () => undefined) => {
+    const launcher = startOnSharedBroker(...options);
     await launcher.isUp();
-    expect(launcher.output).toContain('gone when this stops');
+    expect(launcher.output.match(/^ {2}secondary-\d +http/gm) ?? []).toHaveLength(secondaries);
+    expect(await append('everywhere')).toMatchObject({ w: secondaries + 1 });
+    await act();
+    await expectStop(launcher);
+  };
+  await run(['--secondaries', '0'], 0);
+  await run([], 0);
+  await run(['--secondaries', '6'], 6);
+  rmSync(join(place.dataDir, 'secondary-6'), { recursive: true });
+  await run(['--delay', 'secondary-5=1'], 6, async () => {
+    for (const number of [3, 4, 5, 6])
+      expect((await ask(url(0), { method: 'DELETE', path: `/members/secondary-${number}` })).status).toBe(204);
+  });
+  await run([], 2);
 
-    process.kill(launcher.pidOf('secondary-1'), 'SIGTERM');
-    await launcher.says('secondary-1 (pid');
-    await launcher.says(`ended: exit code 0. The other nodes keep running. It stays down until you start it again`);
-    expect(launcher.output).toContain('npx rlog start secondary-1 --data ');
-    launcher.signal('SIGUSR2');
-    await launcher.says('secondary-1 is ready.');
-    // It is back with an empty store, which has to get a vote before another one may be lost.
-    await eventually('every store has a vote', async () =>
-      expect((await ask(url(0), { path: '/health' })).json()).toMatchObject({ voters: { up: 3 } }),
-    );
+  const grown = startOnSharedBroker('--secondaries', '3');
+  await grown.says('secondary-3 was removed from this log. To add it again: npx rlog members add secondary-3');
+  await expectStop(grown);
+});
 
-    process.kill(launcher.pidOf('secondary-2'), 'SIGKILL');
-    await launcher.says('ended: killed by SIGKILL. The other nodes keep running. Its last lines, from ');
-    await launcher.says('It restarts in 10 s');
-    await launcher.says('secondary-2 is ready.');
-    await append('all are back');
-    expect(existsSync(join(place.dataDir, 'master'))).toBe(false);
-    await expectOrderlyStop(launcher);
-  },
-  STORY_MS,
-);
-
-it(
-  'a start without --secondaries runs the members of the saved log, also after a lost folder and after removals',
-  async () => {
-    const run = async (options: string[], secondaries: number, act = async () => undefined) => {
-      const launcher = startOnSharedBroker(...options);
-      await launcher.isUp();
-      expect(launcher.output.match(/^ {2}secondary-\d +http/gm) ?? []).toHaveLength(secondaries);
-      expect(await append('everywhere')).toMatchObject({ w: secondaries + 1 });
-      await act();
-      await expectStop(launcher);
-    };
-    await run(['--secondaries', '0'], 0);
-    await run([], 0);
-    await run(['--secondaries', '6'], 6);
-    rmSync(join(place.dataDir, 'secondary-6'), { recursive: true });
-    await run(['--delay', 'secondary-5=1'], 6, async () => {
-      for (const number of [3, 4, 5, 6])
-        expect((await ask(url(0), { method: 'DELETE', path: `/members/secondary-${number}` })).status).toBe(204);
-    });
-    await run([], 2);
-
-    const grown = startOnSharedBroker('--secondaries', '3');
-    await grown.says('secondary-3 was removed from this log. To add it again: npx rlog members add secondary-3');
-    await expectStop(grown);
-  },
-  STORY_MS,
-);
-
-it(
-  'a port in use is named, with what to do, and nothing is started',
-  async () => {
-    const other = createServer().listen(place.port + 1, '127.0.0.1');
-    await once(other, 'listening');
-    try {
-      const launcher = start();
-      expect(await launcher.ended()).toBe(69);
-      expect(launcher.output).toContain(`port ${place.port + 1} on 127.0.0.1, for secondary-1: is in use`);
-      expect(launcher.output).toMatch(/use other ports: npm start -- --port N/);
-      expect(existsSync(join(place.dataDir, 'broker'))).toBe(false);
-      expect(existsSync(join(place.dataDir, 'lock'))).toBe(false);
-    } finally {
-      other.close();
-    }
-  },
-  STORY_MS,
-);
-
-it(
-  'a data folder that is a file is named',
-  async () => {
-    rmSync(place.dataDir, { recursive: true });
-    writeFileSync(place.dataDir, 'text');
+it('a port in use is named, with what to do, and nothing is started', async () => {
+  const other = createServer().listen(place.port + 1, '127.0.0.1');
+  await once(other, 'listening');
+  try {
     const launcher = start();
     expect(await launcher.ended()).toBe(69);
-    expect(launcher.output).toContain(`The data folder ${place.dataDir} cannot be used: `);
-    expect(launcher.output).not.toContain('    at ');
-  },
-  STORY_MS,
-);
+    expect(launcher.output).toContain(`port ${place.port + 1} on 127.0.0.1, for secondary-1: is in use`);
+    expect(launcher.output).toMatch(/use other ports: npm start -- --port N/);
+    expect(existsSync(join(place.dataDir, 'broker'))).toBe(false);
+    expect(existsSync(join(place.dataDir, 'lock'))).toBe(false);
+  } finally {
+    other.close();
+  }
+});
 
-it(
-  'wrong options are told all at once',
-  async () => {
-    const launcher = start('--secondaries', 'many', '--colour');
-    expect(await launcher.ended()).toBe(64);
-    expect(launcher.output).toMatch(/unknown option --colour\n--secondaries must be.*\n--help/s);
-  },
-  STORY_MS,
-);
+it('a data folder that is a file is named', async () => {
+  rmSync(place.dataDir, { recursive: true });
+  writeFileSync(place.dataDir, 'text');
+  const launcher = start();
+  expect(await launcher.ended()).toBe(69);
+  expect(launcher.output).toContain(`The data folder ${place.dataDir} cannot be used: `);
+  expect(launcher.output).not.toContain('    at ');
+});
 
-it(
-  'Ctrl-C while it starts leaves nothing running',
-  async () => {
-    const launcher = start();
-    await untilBrokerBoots(launcher);
-    await expectStop(launcher);
-  },
-  STORY_MS,
-);
+it('wrong options are told all at once', async () => {
+  const launcher = start('--secondaries', 'many', '--colour');
+  expect(await launcher.ended()).toBe(64);
+  expect(launcher.output).toMatch(/unknown option --colour\n--secondaries must be.*\n--help/s);
+});
 
-it(
-  'stops in order when nobody reads what it says any more',
-  async () => {
-    const launcher = start();
-    await untilBrokerBoots(launcher);
-    const { started } = launcher;
-    launcher.closeOutput();
-    expect(await launcher.ended()).toBe(0);
-    expect(await awaitGone(started, LEFTOVER_MS)).toEqual([]);
-  },
-  STORY_MS,
-);
+it('Ctrl-C while it starts leaves nothing running', async () => {
+  const launcher = start();
+  await untilBrokerBoots(launcher);
+  await expectStop(launcher);
+});
+
+it('stops in order when nobody reads what it says any more', async () => {
+  const launcher = start();
+  await untilBrokerBoots(launcher);
+  const { started } = launcher;
+  launcher.closeOutput();
+  expect(await launcher.ended()).toBe(0);
+  expect(await awaitGone(started, LEFTOVER_MS)).toEqual([]);
+});
 
 async function expectOrderlyStop(launcher: NpmStart): Promise<void> {
   await expectStop(launcher);

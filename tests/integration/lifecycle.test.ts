@@ -4,8 +4,6 @@ import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster } from '../support/real/cluster';
 import type { RealProcess } from '../support/real/process';
 
-jest.setTimeout(150_000);
-
 describe('a master that is told to stop', () => {
   it(
     'answers who waits that the entry’s fate is unknown, exits 0 in time, and knows the entry when it is back',

@@ -11,8 +11,6 @@ import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(180_000);
-
 const NAMES = Array.from({ length: 250 }, (_, at) => `order-${at}`);
 const MAJORITY = { w: 'majority' };
 const position = (stream, seq) => ({ stream, expectedVersion: 0, position: seq, message: '{"prefix":"order-"}' });

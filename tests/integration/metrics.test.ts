@@ -8,8 +8,6 @@ import { parseMetrics } from '../support/prometheus-text';
 import { onCluster, type RealNode } from '../support/real/cluster';
 import { hasPrometheus, Prometheus } from '../support/real/prometheus';
 
-jest.setTimeout(120_000);
-
 const DASHBOARD = resolve(__dirname, '../../ops/grafana/replicated-log.json');
 /** The management API shows the queues, and this cluster asks none. */
 const WITHOUT_DATA = /rlog_member_queue_/;

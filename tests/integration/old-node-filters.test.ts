@@ -6,8 +6,6 @@ import { onCluster } from '#tests/support/real/cluster';
 import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 
-jest.setTimeout(120_000);
-
 needing('the full Git history').each(['8ae4093', 'c9158b94'])(
   'a read with a new option says to upgrade a node of %s',
   (commit) => {

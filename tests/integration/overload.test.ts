@@ -6,8 +6,6 @@ import { readFileSync } from 'node:fs';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(180_000);
-
 const CLIENTS = 100;
 const REQUESTS = 30;
 const WARM_UP = 8;

@@ -8,8 +8,6 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
 import { typedLines } from '#tools/transcripts/replay';
 
-jest.setTimeout(120_000);
-
 const [README, TUTORIAL] = ['README.md', 'docs/tutorial.md'].map((page) => readFileSync(join(ROOT, page), 'utf8'));
 const SET_UP = /```powershell\n(.*?)```/s.exec(TUTORIAL)[1];
 const env = { ...process.env, POWERSHELL_TELEMETRY_OPTOUT: '1', POWERSHELL_UPDATECHECK: 'Off' };

@@ -6,8 +6,6 @@ import { RlogClient } from '#client/client';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(180_000);
-
 const TEN = Array.from({ length: 10 }, (_, at) => ({ id: `id-${at + 1}`, message: `message ${at + 1}` }));
 
 let folder: string;

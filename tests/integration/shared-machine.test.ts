@@ -7,8 +7,6 @@ import { HttpNode } from '#tests/support/http/http-node';
 import { brokerUrl, onCluster } from '#tests/support/real/cluster';
 import { makePlace, NpmStart, type Place, removePlace } from '#tests/support/real/npm-start';
 
-jest.setTimeout(300_000);
-
 const started: { place: Place; launcher: NpmStart }[] = [];
 
 function start(place: Place, env = {}, options = []): NpmStart {

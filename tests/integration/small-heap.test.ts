@@ -2,8 +2,6 @@
 import { gzipSync } from 'node:zlib';
 import { RealCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(120_000);
-
 const BYTES = 16_000_000;
 const MODES = {
   single: ['/messages', 'application/json'],

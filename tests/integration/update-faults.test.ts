@@ -52,4 +52,4 @@ it('without a majority, an update ends, and so do those that wait for their turn
     await started[Symbol.asyncDispose]();
   }
   await expect(fetch(`${started.urls[0]}/livez`)).rejects.toThrow();
-}, 120_000);
+});

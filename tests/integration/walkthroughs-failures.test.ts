@@ -5,8 +5,6 @@ import { PrefixWatch } from '../support/checks/prefix-watch';
 import { eventually } from '../support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '../support/real/cluster';
 
-jest.setTimeout(150_000);
-
 describe('iteration 3: a secondary that comes late', () => {
   it(
     'gets everything it missed, in order, and only the client that asked for it has waited',

@@ -10,8 +10,6 @@ import { ask } from '../support/http/ask';
 import { onCluster, onShared, RealCluster, type RealNode } from '../support/real/cluster';
 import { RealProcess } from '../support/real/process';
 
-jest.setTimeout(120_000);
-
 /** Long enough that looking at two nodes takes less, on a busy machine too. */
 const FAST_MS = 2_000;
 const SLOW_MS = 5_000;

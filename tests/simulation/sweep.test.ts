@@ -18,5 +18,4 @@ test.each(['restarts', 'restarts after failover', 'bit rot'])(
   (schedule) => {
     expect(failureOf('--seed', FIRST_SEED, '--runs', 40, '--schedule', schedule)).toBeNull();
   },
-  300_000,
 );

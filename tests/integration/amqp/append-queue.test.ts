@@ -9,8 +9,6 @@ import { onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
 import { outputOf, startExample } from './page-example';
 
-const TEST_MS = 90_000;
-
 let broker: OwnBroker;
 let cluster: RealCluster;
 
@@ -18,11 +16,11 @@ beforeAll(async () => {
   broker = await launchOwnBroker('rlog-appends');
   cluster = new RealCluster({ brokerUrl: broker.amqpUrl, env: { APPEND_QUEUE: 'true' } });
   await cluster.start();
-}, TEST_MS);
+});
 afterAll(async () => {
   await cluster?.end();
   await broker?.stop();
-}, TEST_MS);
+});
 
 /** One connection of a client, until the broker ends it. */
 async function withChannel<T>(act: (channel: ConfirmChannel) => Promise<T>): Promise<T> {
@@ -75,7 +73,6 @@ it(
       });
     },
   ),
-  TEST_MS,
 );
 
 it(
@@ -97,5 +94,4 @@ it(
       expect(rejected?.properties.headers).toMatchObject({ status: 400, problem: 'invalid-request' });
     },
   ),
-  TEST_MS,
 );

@@ -14,8 +14,6 @@ import { ackOf, announcement, batch, Cast } from './amqp-support';
 import { PrivateNode } from './private-node';
 import { testWithPrivateNode } from './with-private-node';
 
-jest.setTimeout(120_000);
-
 let node: PrivateNode;
 let cast: Cast;
 
@@ -23,7 +21,7 @@ beforeAll(async () => {
   const launched = await PrivateNode.launch();
   if (launched === null) throw new Error('these tests need rabbitmq-server on Linux');
   node = launched;
-}, 180_000);
+});
 beforeEach(() => {
   cast = new Cast([node.url]);
 });

@@ -10,8 +10,6 @@ import { onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
 import { outputOf, startExample } from './page-example';
 
-const TEST_MS = 90_000;
-
 let broker: OwnBroker;
 let cluster: RealCluster;
 
@@ -20,11 +18,11 @@ beforeAll(async () => {
   const env = { COMMITTED_STREAM: 'true', COMMITTED_STREAM_MAX_AGE: '7D' };
   cluster = new RealCluster({ brokerUrl: broker.amqpUrl, env });
   await cluster.start();
-}, TEST_MS);
+});
 afterAll(async () => {
   await cluster?.end();
   await broker?.stop();
-}, TEST_MS);
+});
 
 let appended = 0;
 
@@ -87,7 +85,6 @@ it(
       expect(from?.properties.headers?.['x-stream-offset']).toBe(1_500);
     },
   ),
-  TEST_MS,
 );
 
 it(
@@ -117,7 +114,6 @@ it(
       expect(text).toMatch(/^id: 3001-.*\ndata: \{"seq":3001,/);
     },
   ),
-  TEST_MS,
 );
 
 it(
@@ -141,5 +137,4 @@ it(
       expect((await read('last', appended)).map(seqOf)).toContain(appended);
     },
   ),
-  TEST_MS,
 );

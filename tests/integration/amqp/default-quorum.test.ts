@@ -6,7 +6,6 @@ import { RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
 import { findBroker } from './amqp-support';
 
-const TEST_MS = 120_000;
 const OVERLOADED = { MAX_IN_FLIGHT_BYTES: '65536', MAX_MESSAGE_BYTES: '32768' };
 
 let api: ManagementApi;
@@ -44,62 +43,50 @@ async function publish(count: number): Promise<string[]> {
   return ids;
 }
 
-it(
-  'confirmed appends reach the log in order under overload and over two crashes of the master',
-  async () => {
-    const ids = await publish(3_000);
-    await cluster.start();
-    for (const head of [300, 900]) {
-      await eventually(`the log has ${head} entries`, async () =>
-        expect((await cluster.master.health()).head).toBeGreaterThan(head),
-      );
-      await cluster.master.kill();
-      await cluster.startMaster();
-    }
-    expect((await cluster.agreed(ids.length)).map(({ id }) => id)).toEqual(ids);
-    expect((await channel.checkQueue(cluster.topology.rejectedAppendsQueue)).messageCount).toBe(0);
-  },
-  TEST_MS,
-);
+it('confirmed appends reach the log in order under overload and over two crashes of the master', async () => {
+  const ids = await publish(3_000);
+  await cluster.start();
+  for (const head of [300, 900]) {
+    await eventually(`the log has ${head} entries`, async () =>
+      expect((await cluster.master.health()).head).toBeGreaterThan(head),
+    );
+    await cluster.master.kill();
+    await cluster.startMaster();
+  }
+  expect((await cluster.agreed(ids.length)).map(({ id }) => id)).toEqual(ids);
+  expect((await channel.checkQueue(cluster.topology.rejectedAppendsQueue)).messageCount).toBe(0);
+});
 
-it(
-  'an append on its last delivery is copied to the rejected queue, and is appended too',
-  async () => {
-    const { appendsQueue, rejectedAppendsQueue } = cluster.topology;
-    await publish(1);
-    for (let lost = 0; lost < 20; lost += 1) {
-      const consumer = await connection.createChannel();
-      await new Promise((resolve) => void consumer.consume(appendsQueue, resolve));
-      await consumer.close();
-    }
-    await cluster.start();
-    expect(await cluster.agreed(1)).toMatchObject([{ id: 'id-0' }]);
-    const copy = await new Promise((resolve) => void channel.consume(rejectedAppendsQueue, resolve));
-    expect(copy).toMatchObject({ properties: { messageId: 'id-0', headers: { status: 503 } } });
-  },
-  TEST_MS,
-);
+it('an append on its last delivery is copied to the rejected queue, and is appended too', async () => {
+  const { appendsQueue, rejectedAppendsQueue } = cluster.topology;
+  await publish(1);
+  for (let lost = 0; lost < 20; lost += 1) {
+    const consumer = await connection.createChannel();
+    await new Promise((resolve) => void consumer.consume(appendsQueue, resolve));
+    await consumer.close();
+  }
+  await cluster.start();
+  expect(await cluster.agreed(1)).toMatchObject([{ id: 'id-0' }]);
+  const copy = await new Promise((resolve) => void channel.consume(rejectedAppendsQueue, resolve));
+  expect(copy).toMatchObject({ properties: { messageId: 'id-0', headers: { status: 503 } } });
+});
 
-it(
-  'confirmed appends keep their order when another node takes over',
-  async () => {
-    const env = { PROMOTABLE: 'true', SECONDARIES: 'master,secondary-1,secondary-2' };
-    const nodes = await Promise.all([
-      cluster.startMaster(env),
-      ...['secondary-1', 'secondary-2'].map((id) => cluster.startSecondary(id, env)),
-    ]);
-    for (const node of nodes) await cluster.ready(node, []);
-    const published = publish(1_500);
-    const master = await eventually('a master has appended the first messages', async () => {
-      const all = await Promise.all(nodes.map((node) => node.health()));
-      const found = nodes.find((_, at) => all[at].role === 'master' && all[at].head > 100);
-      expect(found).toBeDefined();
-      return found;
-    });
-    await master.kill();
-    const ids = await published;
-    const survivors = nodes.filter((node) => node !== master);
-    expect((await cluster.agreed(ids.length, survivors)).map(({ id }) => id)).toEqual(ids);
-  },
-  TEST_MS,
-);
+it('confirmed appends keep their order when another node takes over', async () => {
+  const env = { PROMOTABLE: 'true', SECONDARIES: 'master,secondary-1,secondary-2' };
+  const nodes = await Promise.all([
+    cluster.startMaster(env),
+    ...['secondary-1', 'secondary-2'].map((id) => cluster.startSecondary(id, env)),
+  ]);
+  for (const node of nodes) await cluster.ready(node, []);
+  const published = publish(1_500);
+  const master = await eventually('a master has appended the first messages', async () => {
+    const all = await Promise.all(nodes.map((node) => node.health()));
+    const found = nodes.find((_, at) => all[at].role === 'master' && all[at].head > 100);
+    expect(found).toBeDefined();
+    return found;
+  });
+  await master.kill();
+  const ids = await published;
+  const survivors = nodes.filter((node) => node !== master);
+  expect((await cluster.agreed(ids.length, survivors)).map(({ id }) => id)).toEqual(ids);
+});

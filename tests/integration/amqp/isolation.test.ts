@@ -5,8 +5,6 @@ import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/su
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import { findBroker, Operator } from './amqp-support';
 
-const TEST_MS = 120_000;
-
 const eventsOf = ({ process }: RealNode, event: string) => process.lines.filter((line) => line.event === event);
 const warningOf = async ({ master }: RealCluster) => (await master.health<{ warning?: string }>()).warning;
 
@@ -42,7 +40,6 @@ it.each([
         await operator.close();
       }
     })(),
-  TEST_MS,
 );
 
 it(
@@ -66,7 +63,6 @@ it(
       Promise.all([appendsQueue, rejectedAppendsQueue].map((queue) => each.deleteQueue(queue))),
     );
   }),
-  TEST_MS,
 );
 
 it(
@@ -82,7 +78,6 @@ it(
     expect(await master.health()).toMatchObject({ status: 'ok', counters: { resends: 0 } });
     await cluster.agreed(20);
   }),
-  TEST_MS,
 );
 
 it(
@@ -107,5 +102,4 @@ it(
       await home.close();
     }
   }),
-  TEST_MS,
 );

@@ -11,8 +11,6 @@ import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import { ackOf, announcement, batch, Cast, findBroker, Operator, Recorder, type TestBroker } from './amqp-support';
 
-jest.setTimeout(60_000);
-
 let server: TestBroker;
 let operator: Operator;
 let cast: Cast;
@@ -20,7 +18,7 @@ let cast: Cast;
 beforeAll(async () => {
   server = await findBroker();
   operator = await Operator.at(server);
-}, 180_000);
+});
 beforeEach(() => {
   cast = new Cast([server.url]);
 });

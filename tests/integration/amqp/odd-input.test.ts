@@ -229,7 +229,6 @@ describe.each(['classic', 'quorum'])('with %s queues', (QUEUE_TYPE) => {
       await publishOverAmqp10(target, 'd', utf8(''));
       await cluster.master.untilShows(['a', 'b', 'c', 'd']);
     }),
-    200_000,
   );
 });
 

@@ -7,8 +7,6 @@ import { eventually } from '#tests/support/eventually';
 import { brokerUrl, RealCluster } from '#tests/support/real/cluster';
 import { RealProcess } from '#tests/support/real/process';
 
-jest.setTimeout(90_000);
-
 const PYTHON = '/usr/bin/python3';
 const hasAmqp = spawnSync(PYTHON, ['-c', 'import amqp']).status === 0;
 if (!hasAmqp && process.env.REQUIRE_PYTHON_AMQP === '1')

@@ -11,8 +11,6 @@ import { eventually } from '#tests/support/eventually';
 import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { ackOf, announcement, batch, Cast, findBroker, Operator, type Recorder, type TestBroker } from './amqp-support';
 
-jest.setTimeout(60_000);
-
 type Delivery = readonly [WireMessage, DeliveryHandle];
 
 let server: TestBroker;
@@ -22,7 +20,7 @@ let cast: Cast;
 beforeAll(async () => {
   server = await findBroker();
   operator = await Operator.at(server);
-}, 180_000);
+});
 beforeEach(() => {
   cast = new Cast([server.url]);
 });

@@ -7,7 +7,6 @@ import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { launchStrictBroker, type StrictBroker } from '#tests/support/real/strict-broker';
 
-const TEST_MS = 90_000;
 const LIMIT = 262_144;
 const AS_EVER = 16_777_216;
 const TOO_LARGE = 'x'.repeat(600_000);
@@ -17,7 +16,7 @@ let broker: StrictBroker;
 
 beforeAll(async () => {
   broker = await launchStrictBroker();
-}, 180_000);
+});
 beforeEach(() => takesUpTo(LIMIT));
 afterAll(() => broker?.stop());
 
@@ -62,7 +61,6 @@ it(
     // Nobody was thrown out for it.
     expect(cluster.master.process.linesOf('broker session ended')).toEqual([]);
   }),
-  TEST_MS,
 );
 
 it(
@@ -78,7 +76,6 @@ it(
     await cluster.startSecondary(VICTIM, { DATA_DIR: `${cluster.dataDirOf(VICTIM)}-anew` });
     await cluster.agreed(100);
   }),
-  TEST_MS,
 );
 
 it(
@@ -102,7 +99,6 @@ it(
     await cluster.agreed(2);
     await eventually('it is named no more', async () => expect(await warningOf(cluster)).toBeUndefined());
   }),
-  TEST_MS,
 );
 
 it(
@@ -125,7 +121,6 @@ it(
     await broker.ctl('close_all_connections', '--vhost', '/', 'restarted with the old settings');
     await cluster.agreed(2);
   }),
-  TEST_MS,
 );
 
 it(
@@ -141,5 +136,4 @@ it(
     await cluster.startSecondary(VICTIM, { DATA_DIR: `${cluster.dataDirOf(VICTIM)}-anew` });
     await cluster.agreed(4);
   }),
-  TEST_MS,
 );

@@ -8,7 +8,6 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
 import { findBroker, type TestBroker } from '../amqp/amqp-support';
 
-const TEST_MS = 90_000;
 const VICTIM = 'secondary-1';
 const RENEWED = 'the queue of a member has other settings: it is recreated, and the member fetches its backlog';
 
@@ -18,7 +17,7 @@ let api: ManagementApi;
 beforeAll(async () => {
   broker = await findBroker();
   api = new ManagementApi(broker.management);
-}, 180_000);
+});
 afterAll(() => broker?.stop());
 
 interface Health {
@@ -69,7 +68,6 @@ it.each<[string, Queues, Queues]>([
         await cluster.agreed(4);
       },
     )(),
-  TEST_MS,
 );
 
 it(
@@ -85,7 +83,6 @@ it(
       await append(cluster, 'one', 'all');
     },
   ),
-  TEST_MS,
 );
 
 it.each([
@@ -118,7 +115,6 @@ it.each([
         await append(cluster, 'one', 'all');
       },
     )(),
-  TEST_MS,
 );
 
 it(
@@ -138,7 +134,6 @@ it(
       expect({ status, warning }).toEqual({ status: 'ok', warning: undefined });
     },
   ),
-  TEST_MS,
 );
 
 it(
@@ -151,7 +146,6 @@ it(
       expect(link.policies).toBe('not known: MANAGEMENT_URL is not set');
     },
   ),
-  TEST_MS,
 );
 
 it(
@@ -174,5 +168,4 @@ it(
       await cluster.agreed(3);
     },
   ),
-  TEST_MS,
 );

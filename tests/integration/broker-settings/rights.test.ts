@@ -10,7 +10,6 @@ import { ManagementApi } from '#tests/support/real/management-api';
 import type { LogLine } from '#tests/support/real/process';
 import { findBroker, type TestBroker } from '../amqp/amqp-support';
 
-const TEST_MS = 90_000;
 const ALL = '.*';
 const EVERY_RIGHT = [ALL, ALL, ALL];
 const PASSWORD = 'pässwörd/☃';
@@ -24,7 +23,7 @@ let vhost: string;
 beforeAll(async () => {
   broker = await findBroker();
   api = new ManagementApi(broker.management);
-}, 180_000);
+});
 beforeEach(async () => {
   const id = randomUUID().slice(0, 8);
   [user, vhost] = [`zoë-${id}`, `vhöst ${id}`];
@@ -96,24 +95,20 @@ it(
     await api.limitConnections('user', user, -1);
     await expectAtWork(cluster);
   }),
-  2 * TEST_MS,
 );
 
 it.each([
   ['declare', ['^$', ALL, ALL]],
   ['write', [ALL, '^$', ALL]],
   ['read', [ALL, ALL, '^$']],
-] as const)(
-  'a user without the right to %s is named, and the node goes on when it is granted',
-  (_, rights) =>
-    play(async (cluster) => {
-      await grant(rights);
-      await startAll(cluster);
-      await expectNamed(cluster, /access to .* refused/);
-      await grant(EVERY_RIGHT);
-      await expectAtWork(cluster);
-    })(),
-  TEST_MS,
+] as const)('a user without the right to %s is named, and the node goes on when it is granted', (_, rights) =>
+  play(async (cluster) => {
+    await grant(rights);
+    await startAll(cluster);
+    await expectNamed(cluster, /access to .* refused/);
+    await grant(EVERY_RIGHT);
+    await expectAtWork(cluster);
+  })(),
 );
 
 it(
@@ -135,7 +130,6 @@ it(
     await grant(EVERY_RIGHT);
     await expectAtWork(cluster);
   }),
-  TEST_MS,
 );
 
 it(
@@ -151,7 +145,6 @@ it(
     await last.line('that it shares its connection', ({ msg }) => msg === sentence);
     await expectAtWork(cluster);
   }),
-  TEST_MS,
 );
 
 it(
@@ -165,5 +158,4 @@ it(
     },
     { AMQP_CONNECTIONS: '1' },
   ),
-  TEST_MS,
 );

@@ -5,8 +5,6 @@ import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { makePlace, removePlace } from '#tests/support/real/npm-start';
 
-jest.setTimeout(180_000);
-
 const TOKEN = 'a-token-of-this-test-0123456789';
 /** The height of a small laptop's window. */
 const SCREEN_PX = 600;

@@ -10,9 +10,6 @@ import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { ROOT } from '#tools/build';
 
-// A test takes some seconds, and much more on a machine that does other things.
-jest.setTimeout(120_000);
-
 const BUILT = join(ROOT, 'dist', 'console');
 const AXE = readFileSync(require.resolve('axe-core/axe.min.js'), 'utf8');
 

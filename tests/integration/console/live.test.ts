@@ -8,8 +8,6 @@ import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
 import { browseMessages } from './browse-messages';
 
-jest.setTimeout(120_000);
-
 /** Would be an element, and run, if it were not text. */
 const HOSTILE = '<img src=x onerror="document.title = `run`">';
 const PROMOTABLE = { PROMOTABLE: 'true', DEFAULT_W: 'majority' };

@@ -11,9 +11,6 @@ import { clusterView, masterView, nodeView } from '#tests/support/console-view';
 import { eventually } from '#tests/support/eventually';
 import { ScriptedSite, script, show } from './scripted-page';
 
-// A test takes half a second, and much more on a machine that does other things.
-jest.setTimeout(60_000);
-
 let site: ScriptedSite;
 beforeAll(async () => {
   site = await ScriptedSite.open();

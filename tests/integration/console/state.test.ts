@@ -3,8 +3,6 @@ import type { MasterReport } from '#node/state/report';
 import { WatchedState } from '#tests/support/http/state-events';
 import { onCluster } from '#tests/support/real/cluster';
 
-jest.setTimeout(90_000);
-
 /** People are to see it within a second: some 200 ms on a quiet machine. A busy one may take longer. */
 const SEEN_MS = 5_000;
 const OPERATOR = { Authorization: 'Bearer operator' };

@@ -10,7 +10,6 @@ import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(180_000);
 const ENTRIES = 1_000;
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 45_000 };

@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 
-const TEST_MS = 120_000;
 const ABC = ['a', 'b', 'c'];
 const JSON_BODY = { 'Content-Type': 'application/json' };
 
@@ -89,7 +88,6 @@ it(
     await append(again, 'd');
     expect(await cluster.agreed(4)).toMatchObject([...ABC, 'd'].map((message) => ({ message })));
   }),
-  TEST_MS,
 );
 
 it(
@@ -99,7 +97,6 @@ it(
     expect((await process.exited).code).toBe(78);
     expect(process.said.stdout + process.said.stderr).toMatch(/OPEN_MEMBERSHIP.*LOG_ID=new/s);
   }),
-  TEST_MS,
 );
 
 it(
@@ -132,7 +129,6 @@ it(
     await s1.stop();
     expect(filesOf(cluster.dataDirOf('s1'))).toEqual(kept);
   }),
-  TEST_MS,
 );
 
 it(
@@ -166,7 +162,6 @@ it(
     await append(again, 'd');
     expect(await cluster.agreed(4)).toMatchObject([...ABC, 'd'].map((message) => ({ message })));
   }),
-  TEST_MS,
 );
 
 it(
@@ -197,7 +192,6 @@ it(
     await append(anew, 'e');
     expect(await cluster.agreed(5)).toMatchObject([...ABC, 'd', 'e'].map((message) => ({ message })));
   }),
-  TEST_MS,
 );
 
 it(
@@ -233,7 +227,6 @@ it(
     await append(back, 'd');
     expect(await cluster.agreed(4)).toMatchObject([...ABC, 'd'].map((message) => ({ message })));
   }),
-  TEST_MS,
 );
 
 it.each([
@@ -253,7 +246,6 @@ it.each([
       expect(said).toMatch(named);
       expect(said).toContain('LOG_ID' in env ? String(log) : cluster.log);
     })(),
-  TEST_MS,
 );
 
 it(
@@ -277,7 +269,6 @@ it(
     await append(again, 'c');
     expect(await cluster.agreed(3)).toMatchObject(ABC.map((message) => ({ message })));
   }),
-  TEST_MS,
 );
 
 it(
@@ -300,7 +291,6 @@ it(
     expect((await again.ask(bulk)).status).toBe(200);
     expect(await cluster.agreed(2)).toMatchObject([{ message: 'a' }, { message: 'b' }]);
   }),
-  TEST_MS,
 );
 
 it(
@@ -320,7 +310,6 @@ it(
       expect([health.status, health.unsurvivable, health.young]).toEqual(['ok', undefined, []]);
     });
   }),
-  TEST_MS,
 );
 
 it(
@@ -343,5 +332,4 @@ it(
     await cluster.untilAllVote(master);
     expect(await cluster.agreed(5)).toMatchObject([...ABC, 'd', 'e'].map((message) => ({ message })));
   }),
-  TEST_MS,
 );

@@ -14,7 +14,6 @@ import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { PrivateNode } from '../amqp/private-node';
 import { testWithPrivateNode } from '../amqp/with-private-node';
 
-const TEST_MS = 90_000;
 const VICTIM = 'secondary-1';
 /** Of the broker's memory: below what it needs to run, and its default. */
 const TOO_LOW = '0.00001';
@@ -39,12 +38,12 @@ beforeAll(async () => {
   // How often a queue reports its depth, in milliseconds; every five seconds unless told otherwise.
   await broker.ctl('eval', 'application:set_env(rabbit, quorum_tick_interval, 500).');
   await cluster.start();
-}, TEST_MS);
+});
 
 afterAll(async () => {
   await cluster?.end();
   await broker?.stop();
-}, TEST_MS);
+});
 
 function withCluster(play: () => Promise<void>) {
   return onShared(() => cluster, play);
@@ -100,7 +99,6 @@ testWithPrivateNode(
     await expectRecovered();
     expect(await cluster.master.health()).toMatchObject({ epoch });
   }),
-  TEST_MS,
 );
 
 testWithPrivateNode(
@@ -133,7 +131,6 @@ testWithPrivateNode(
     await expectRecovered();
     expect(await cluster.master.health()).toMatchObject({ readOnly: false, broker: { blocked: false } });
   }),
-  TEST_MS,
 );
 
 testWithPrivateNode(
@@ -160,7 +157,6 @@ testWithPrivateNode(
     });
     await expectRecovered();
   }),
-  TEST_MS,
 );
 
 testWithPrivateNode(
@@ -190,7 +186,6 @@ testWithPrivateNode(
       expect((await memberOf(VICTIM))?.queue).toMatchObject({ messages: 0, overflowed: false }),
     );
   }),
-  TEST_MS,
 );
 
 function consumersOf(id: string): Promise<number> {

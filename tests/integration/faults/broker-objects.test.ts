@@ -10,7 +10,6 @@ import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onShared, RealCluster } from '#tests/support/real/cluster';
 
-const TEST_MS = 60_000;
 const VICTIM = 'secondary-1';
 
 const cluster = new RealCluster();
@@ -19,8 +18,8 @@ const { entriesQueue, entriesExchange, controlExchange } = cluster.topology;
 
 beforeAll(async () => {
   await cluster.start();
-}, TEST_MS);
-afterAll(() => cluster.end(), TEST_MS);
+});
+afterAll(() => cluster.end());
 
 /** Appends are on their way, and the cluster is well. */
 async function atWork(): Promise<void> {
@@ -88,7 +87,6 @@ it(
     await clients.append('all');
     expect(await fetchesOf(VICTIM)).toBeGreaterThan(before);
   }),
-  TEST_MS,
 );
 
 it(
@@ -98,7 +96,6 @@ it(
     await clients.append('all');
     await untilDeclared(VICTIM);
   }),
-  TEST_MS,
 );
 
 it(
@@ -110,7 +107,6 @@ it(
     await clients.append('all');
     await untilDeclared(VICTIM);
   }),
-  TEST_MS,
 );
 
 it(
@@ -122,7 +118,6 @@ it(
     await clients.append('all');
     for (const id of cluster.secondaryIds) await untilDeclared(id);
   }),
-  TEST_MS,
 );
 
 it(
@@ -133,7 +128,6 @@ it(
     await clients.append('all');
     expect(await cluster.master.health()).toMatchObject({ epoch });
   }),
-  TEST_MS,
 );
 
 it(
@@ -147,5 +141,4 @@ it(
     await cluster.master.kill();
     await cluster.startMaster();
   }),
-  TEST_MS,
 );

@@ -17,7 +17,6 @@ import { onCluster, onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
 import { expectPromised } from './promised';
 
-const TEST_MS = 120_000;
 const LATE_MS = 10_000;
 const DOWN_MS = 20_000;
 const SESSION = 'broker session established';
@@ -30,12 +29,12 @@ beforeAll(async () => {
   broker = await launchOwnBroker('rlog-faults');
   cluster = new RealCluster({ brokerUrl: broker.amqpUrl });
   clients = new Clients(() => cluster.master);
-}, TEST_MS);
+});
 
 afterAll(async () => {
   await cluster?.end();
   await broker?.stop();
-}, TEST_MS);
+});
 
 function withCluster(play: () => Promise<void>) {
   return onShared(() => cluster, play);
@@ -97,7 +96,6 @@ it(
     await clients.append('majority');
     await expectRecovered();
   }),
-  TEST_MS,
 );
 
 it(
@@ -122,7 +120,6 @@ it(
       expect(await inMemory.agreed()).toHaveLength(2);
     })(),
   ),
-  TEST_MS,
 );
 
 it(
@@ -154,7 +151,6 @@ it(
     await expectRecovered();
     expect(await cluster.master.health()).toMatchObject({ epoch });
   }),
-  TEST_MS,
 );
 
 it(
@@ -173,7 +169,6 @@ it(
     const { consumerCount } = await cluster.onBroker((channel) => channel.checkQueue(queue));
     expect(consumerCount).toBe(1);
   }),
-  TEST_MS,
 );
 
 it(
@@ -189,5 +184,4 @@ it(
     await clients.append('majority');
     await expectRecovered(toldBeforeLoss);
   }),
-  TEST_MS,
 );

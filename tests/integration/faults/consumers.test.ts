@@ -13,8 +13,6 @@ import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(180_000);
-
 const EQUAL = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
 const cleanups: (() => unknown)[] = [];
 let folder: string;

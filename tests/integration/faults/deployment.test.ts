@@ -6,8 +6,6 @@ import { onCluster } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(120_000);
-
 const MIB = 1024 * 1024;
 const SECONDARIES = ['secondary-1', 'secondary-2'];
 const OPTIONS = { env: { DEFAULT_W: 'majority', FAULT_INJECTION: 'true' } };

@@ -13,7 +13,6 @@ const MIB = 2 ** 20;
 const SEGMENT_BYTES = 64 * MIB;
 const LIMIT = 4_096;
 const STANDARD_STREAMS = 3;
-const TEST_MS = 90_000;
 
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0;
 if (!hasPrlimit) process.stderr.write('the test of file descriptors is skipped: there is no prlimit(1)\n');
@@ -53,5 +52,4 @@ withPrlimit(
     await clients.append('all');
     await expectConverged(cluster, clients);
   }),
-  TEST_MS,
 );

@@ -12,7 +12,6 @@ import { followEvents } from '#tests/support/http/event-stream';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { type Ran, runRlog } from '#tests/support/run-rlog';
 
-const TEST_MS = 120_000;
 const ORDERS = ['order-1', 'order-2', 'order-3', 'order-4'];
 /** Acknowledged after the backup. */
 const LATE = 'order-5';
@@ -138,7 +137,6 @@ describe.each([
       expect(await firstAfter(master, token)).toMatch(isSame ? /^message .*"seq":6/ : /^reset .*other-log/);
       await rlog(cluster, 'verify');
     }),
-    TEST_MS,
   );
 
   it(
@@ -168,7 +166,6 @@ describe.each([
       expect((await survivor.get('/backup')).status).toBe(503);
       expect(await order(master, 'one-more')).toEqual([201, 7]);
     }),
-    TEST_MS,
   );
 });
 
@@ -196,5 +193,4 @@ it(
     expect(await order(leader, 'new')).toEqual([201, 6]);
     await cluster.agreed(6);
   }),
-  TEST_MS,
 );

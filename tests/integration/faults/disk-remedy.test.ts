@@ -6,7 +6,6 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
 
-const TEST_MS = 120_000;
 const MIB = 1024 * 1024;
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const SECONDARIES = NODES.slice(1);
@@ -74,23 +73,20 @@ onSmallDisk.each([
   ['one secondary', ['secondary-2'], 4 * MIB],
   ['all nodes', NODES, 4 * MIB],
   ['both secondaries, with DISK_FREE_MIN=0', SECONDARIES, 0],
-])(
-  'a trim frees the full disks of %s, and appends resume',
-  (_, small, freeBytesMin) =>
-    onCluster({}, async (cluster) => {
-      await startSmall(cluster, small, freeBytesMin);
-      await flood(cluster);
-      // Of equal disks the master's fills first, and the others may stay just above their minimum.
-      await untilFull(cluster, small === NODES ? expect.arrayContaining(['master']) : small);
-      if (small !== NODES) expect(await cluster.node('secondary-2').health()).toMatchObject({ status: 'full' });
-      const doctor = await rlog(cluster, 'doctor');
-      expect([doctor.code, doctor.out]).toEqual([1, expect.stringMatching(`${small[0]} has .*refuses appends`)]);
-      const { commit } = await cluster.master.health();
-      expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
-      await untilWritable(cluster);
-      expect((await cluster.agreed()).at(-1)).toMatchObject({ id: 'again' });
-    })(),
-  TEST_MS,
+])('a trim frees the full disks of %s, and appends resume', (_, small, freeBytesMin) =>
+  onCluster({}, async (cluster) => {
+    await startSmall(cluster, small, freeBytesMin);
+    await flood(cluster);
+    // Of equal disks the master's fills first, and the others may stay just above their minimum.
+    await untilFull(cluster, small === NODES ? expect.arrayContaining(['master']) : small);
+    if (small !== NODES) expect(await cluster.node('secondary-2').health()).toMatchObject({ status: 'full' });
+    const doctor = await rlog(cluster, 'doctor');
+    expect([doctor.code, doctor.out]).toEqual([1, expect.stringMatching(`${small[0]} has .*refuses appends`)]);
+    const { commit } = await cluster.master.health();
+    expect(await rlog(cluster, 'trim', String(commit - 10), '--yes')).toMatchObject({ code: 0 });
+    await untilWritable(cluster);
+    expect((await cluster.agreed()).at(-1)).toMatchObject({ id: 'again' });
+  })(),
 );
 
 onSmallDisk(
@@ -104,7 +100,6 @@ onSmallDisk(
     await untilWritable(cluster);
     await cluster.agreed(32);
   }),
-  TEST_MS,
 );
 
 onSmallDisk(
@@ -117,7 +112,6 @@ onSmallDisk(
     await cluster.startMaster({ RETENTION_BYTES: String(2 * MIB) });
     await untilWritable(cluster);
   }),
-  TEST_MS,
 );
 
 test(
@@ -150,7 +144,6 @@ test(
     expect((await again.post({ message: 'next', stream: 'person-1' })).json()).toMatchObject({ seq: 3, version: 3 });
     await cluster.agreed(2);
   }),
-  TEST_MS,
 );
 
 test(
@@ -171,5 +164,4 @@ test(
     await cluster.ready(again);
     expect((await again.post({ message: 'next' })).json()).toMatchObject({ seq: 2 });
   }),
-  TEST_MS,
 );

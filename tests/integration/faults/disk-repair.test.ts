@@ -5,7 +5,6 @@ import { flipEntry, flipStreamIndex } from '#tests/support/real/flip-bits';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
 
-const TEST_MS = 120_000;
 const MIB = 1024 * 1024;
 const ENTRIES = 100;
 
@@ -34,35 +33,30 @@ onSmallDisk.each([
   ['secondary-1', 95],
   ['secondary-1', 3],
   ['master', 3],
-])(
-  '%s, whose log fills 60 %% of its disk, repairs entry %d',
-  (id, seq) =>
-    onCluster({}, async (cluster) => {
-      const { dataDir } = SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 16 * MIB);
-      const env = (node: string) => (node === id ? { DATA_DIR: dataDir, DISK_FREE_MIN: String(MIB) } : {});
-      const start = (node: string) =>
-        node === 'master' ? cluster.startMaster(env(node)) : cluster.startSecondary(node, env(node));
-      await Promise.all(['master', 'secondary-1', 'secondary-2'].map(start));
-      await cluster.ready(cluster.master);
-      await cluster.untilAllVote();
-      await fill(cluster.master);
-      await cluster.node(id).stop();
-      flipEntry(dataDir, seq);
-      const node = await start(id);
-      await eventually(
-        'it holds the log again',
-        async () => {
-          expect((await node.get(`/messages/${seq}`)).status).toBe(200);
-          expect((await cluster.master.post({ message: 'again', id: 'a', w: 'all', timeoutMs: 1_000 })).status).toBe(
-            200,
-          );
-          expect(await node.health()).not.toHaveProperty('losses');
-        },
-        { withinMs: 60_000 },
-      );
-      await cluster.agreed(ENTRIES + 1);
-    })(),
-  TEST_MS,
+])('%s, whose log fills 60 %% of its disk, repairs entry %d', (id, seq) =>
+  onCluster({}, async (cluster) => {
+    const { dataDir } = SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 16 * MIB);
+    const env = (node: string) => (node === id ? { DATA_DIR: dataDir, DISK_FREE_MIN: String(MIB) } : {});
+    const start = (node: string) =>
+      node === 'master' ? cluster.startMaster(env(node)) : cluster.startSecondary(node, env(node));
+    await Promise.all(['master', 'secondary-1', 'secondary-2'].map(start));
+    await cluster.ready(cluster.master);
+    await cluster.untilAllVote();
+    await fill(cluster.master);
+    await cluster.node(id).stop();
+    flipEntry(dataDir, seq);
+    const node = await start(id);
+    await eventually(
+      'it holds the log again',
+      async () => {
+        expect((await node.get(`/messages/${seq}`)).status).toBe(200);
+        expect((await cluster.master.post({ message: 'again', id: 'a', w: 'all', timeoutMs: 1_000 })).status).toBe(200);
+        expect(await node.health()).not.toHaveProperty('losses');
+      },
+      { withinMs: 60_000 },
+    );
+    await cluster.agreed(ENTRIES + 1);
+  })(),
 );
 
 onSmallDisk(
@@ -86,7 +80,6 @@ onSmallDisk(
     const { out } = await runRlog(['inspect', disk.dataDir, '--entries'], {});
     expect(out.trim().split('\n')).toHaveLength(ENTRIES - 1);
   }),
-  TEST_MS,
 );
 
 it(
@@ -118,5 +111,4 @@ it(
     expect(await rlog(cluster, 'backup', increment)).toMatchObject({ code: 1, complaints: loss });
     expect(await rlog(cluster, 'backup', increment, '--since', full)).toMatchObject({ code: 0 });
   }),
-  TEST_MS,
 );

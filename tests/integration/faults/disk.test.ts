@@ -18,7 +18,6 @@ import {
 import type { LogLine } from '#tests/support/real/process';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 
-const TEST_MS = 60_000;
 const SECONDARY = 'secondary-1';
 const DISK_BYTES = 4 * 1024 * 1024;
 const DISK_FREE_MIN = 2 * 1024 * 1024;
@@ -76,7 +75,6 @@ onSmallDisk(
     await clients.append('all');
     await expectConverged(cluster, clients);
   }),
-  TEST_MS,
 );
 
 onSmallDisk(
@@ -105,7 +103,6 @@ onSmallDisk(
     await expectConverged(cluster, clients);
     expect(clients.setbacks).toEqual([]);
   }),
-  TEST_MS,
 );
 
 onSmallDisk(
@@ -164,7 +161,6 @@ onSmallDisk(
     await clients.append('all');
     await expectConverged(cluster, clients);
   }),
-  TEST_MS,
 );
 
 /**
@@ -181,10 +177,8 @@ async function useUpRoom(cluster: RealCluster, clients: Clients, isUsedUp: () =>
 }
 
 describe.each(['last', 'middle'] as const)('a bit that flips in the %s record of a stopped', (which) => {
-  it.each([SECONDARY, 'master'])(
-    '%s is found at the start, named, and repaired from the others',
-    (id) => onCluster({}, (cluster) => flipAndRepair(cluster, id, which))(),
-    TEST_MS,
+  it.each([SECONDARY, 'master'])('%s is found at the start, named, and repaired from the others', (id) =>
+    onCluster({}, (cluster) => flipAndRepair(cluster, id, which))(),
   );
 });
 
@@ -207,10 +201,8 @@ async function flipAndRepair(cluster: RealCluster, id: string, which: 'last' | '
   await expectConverged(cluster, clients);
 }
 
-it.each(['false', 'true'])(
-  'corruption that a read finds is repaired without a restart (PROMOTABLE=%s)',
-  (PROMOTABLE) => onCluster({ env: { PROMOTABLE } }, repairWhileRunning)(),
-  TEST_MS,
+it.each(['false', 'true'])('corruption that a read finds is repaired without a restart (PROMOTABLE=%s)', (PROMOTABLE) =>
+  onCluster({ env: { PROMOTABLE } }, repairWhileRunning)(),
 );
 
 async function repairWhileRunning(cluster: RealCluster): Promise<void> {

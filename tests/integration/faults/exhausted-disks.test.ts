@@ -11,8 +11,6 @@ const SECONDARIES = ['secondary-1', 'secondary-2'];
 const missing = whyNoSmallDisk();
 if (missing !== null) process.stderr.write(`tests of full disks are skipped: ${missing}\n`);
 const onSmallDisk = missing === null ? it : it.skip;
-
-jest.setTimeout(120_000);
 afterEach(() => SmallDisk.unmountAll());
 
 function mount(cluster: RealCluster, id: string, mib: number, freeBytesMin: number) {

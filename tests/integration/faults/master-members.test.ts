@@ -10,7 +10,6 @@ import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 
-const TEST_MS = 90_000;
 const STRANGER = 'secondary-3';
 
 interface Member {
@@ -77,7 +76,6 @@ it(
     const left = { agreed: () => cluster.agreed(undefined, [master, cluster.node('secondary-1')]) };
     witnesses.expectTrue(await expectConverged(left, booksOf(clients, witnesses)));
   }),
-  TEST_MS,
 );
 
 it(
@@ -101,7 +99,6 @@ it(
     expect(await joined.entries()).toHaveLength(log.length);
     expect(clients.setbacks).toEqual([]);
   }),
-  TEST_MS,
 );
 
 it(
@@ -138,7 +135,6 @@ it(
       expect((await membersOf(again)).map(({ voter }) => voter)).toEqual([true, true]),
     );
   }),
-  TEST_MS,
 );
 
 it(
@@ -165,7 +161,6 @@ it(
     await expectConverged(cluster, clients);
     await cluster.untilAllVote();
   }),
-  TEST_MS,
 );
 
 it(
@@ -182,5 +177,4 @@ it(
       });
     },
   ),
-  TEST_MS,
 );

@@ -14,7 +14,6 @@ import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/
 import type { LogLine } from '#tests/support/real/process';
 import { expectPromised } from './promised';
 
-const TEST_MS = 90_000;
 const MASTERS = ['master', 'master-2'] as const;
 
 /**
@@ -92,7 +91,6 @@ it(
     await clients.stop();
     await expectPromised(reignOf(cluster, back), clients, toldByBoth);
   }),
-  TEST_MS,
 );
 
 async function takeOver(holder: RealNode, standby: RealNode): Promise<void> {
@@ -135,7 +133,6 @@ it(
     expect(cut).toMatchObject({ afterSeq: 20, lastSeq: 22 });
     await expectConverged(reignOf(cluster, holder), books);
   }),
-  TEST_MS,
 );
 
 /** Until both secondaries have voted for this master in an epoch after that one. */
@@ -175,5 +172,4 @@ it(
     await standby.kill();
     await expectWithoutMaster(false);
   }),
-  TEST_MS,
 );

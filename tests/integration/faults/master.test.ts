@@ -15,7 +15,6 @@ import type { RealProcess } from '#tests/support/real/process';
 import { runRlog } from '#tests/support/run-rlog';
 import { expectPromised } from './promised';
 
-const TEST_MS = 90_000;
 const MIX: readonly WriteConcern[] = [1, 2, 'all'];
 
 /** A cluster at work: appends are on their way all the time. */
@@ -77,7 +76,6 @@ it(
     expect(witnesses.unknown).toEqual([]);
     witnesses.expectTrue(await expectConverged(cluster, witnesses));
   }),
-  TEST_MS,
 );
 
 it(
@@ -91,7 +89,6 @@ it(
     await expectRecovered(cluster, clients);
     expect(new Set(clients.setbacks.map(({ stored }) => stored ?? 'unknown'))).not.toContain(true);
   }),
-  TEST_MS,
 );
 
 it(
@@ -114,7 +111,6 @@ it(
     await cluster.startSecondary('secondary-2');
     await expectRecovered(cluster, clients);
   }),
-  TEST_MS,
 );
 
 it(
@@ -134,7 +130,6 @@ it(
     await expectRecovered(cluster, clients, toldBeforeLoss);
     await cluster.untilAllVote();
   }),
-  TEST_MS,
 );
 
 it(
@@ -159,7 +154,6 @@ it(
     }
     await expectRecovered(cluster, clients, toldBeforeLoss);
   }),
-  TEST_MS,
 );
 
 it(
@@ -179,7 +173,6 @@ it(
     const log = await expectConverged(cluster, booksOf(clients));
     expect(log).toHaveLength(11);
   }),
-  TEST_MS,
 );
 
 it(
@@ -198,7 +191,6 @@ it(
     expect(await expectConverged(cluster, booksOf(clients))).toHaveLength(22);
     expect(await cluster.master.health()).not.toHaveProperty('forcedEpoch');
   }),
-  TEST_MS,
 );
 
 it(
@@ -226,5 +218,4 @@ it(
       master = await cluster.startMaster();
     }
   }),
-  TEST_MS,
 );

@@ -14,7 +14,6 @@ import { Clients } from '#tests/support/http/clients';
 import { brokerUrl, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
-const TEST_MS = 60_000;
 const SECONDARY = 'secondary-1';
 const SETTINGS = { AMQP_HEARTBEAT_S: '2' };
 const SESSION = 'broker session established';
@@ -33,12 +32,12 @@ beforeAll(async () => {
   ]);
   await cluster.ready(cluster.master);
   await cluster.untilAllVote();
-}, TEST_MS);
+});
 
 afterAll(async () => {
   await cluster.end();
   await Promise.all([masterLink.close(), secondaryLink.close()]);
-}, TEST_MS);
+});
 
 function sessionsOf(node: RealNode): number {
   return node.process.linesOf(SESSION).length;
@@ -81,7 +80,6 @@ describe("a secondary's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -102,7 +100,6 @@ describe("a secondary's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -119,7 +116,6 @@ describe("a secondary's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -135,7 +131,6 @@ describe("a secondary's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 });
 
@@ -155,7 +150,6 @@ describe("the master's link", () => {
         expect(await cluster.master.health()).toMatchObject({ epoch });
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -173,7 +167,6 @@ describe("the master's link", () => {
         expect(await cluster.master.health()).toMatchObject({ epoch });
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -199,7 +192,6 @@ describe("the master's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -215,7 +207,6 @@ describe("the master's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 
   it(
@@ -234,6 +225,5 @@ describe("the master's link", () => {
         await expectRecovered();
       },
     ),
-    TEST_MS,
   );
 });

@@ -19,8 +19,6 @@ const BEFORE_TRIMS = '401ab62d4';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
 const APPEND_INTERVAL_MS = 25;
 
-jest.setTimeout(180_000);
-
 const it = needing('the full Git history');
 
 const upgraded = new Set<string>();

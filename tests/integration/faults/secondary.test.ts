@@ -10,9 +10,6 @@ import { Clients } from '#tests/support/http/clients';
 import { type MemberHealth, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import type { LogLine, RealProcess } from '#tests/support/real/process';
 
-const TEST_MS = 60_000;
-const LONG_TEST_MS = 240_000;
-
 const VICTIM = 'secondary-1';
 
 interface CatchingUp {
@@ -82,7 +79,6 @@ it(
     }
     await expectUnharmed(cluster, clients);
   }),
-  TEST_MS,
 );
 
 it(
@@ -98,41 +94,36 @@ it(
     expect((await storeIdOf(again.process)).store).toBe(store);
     await expectUnharmed(cluster, clients);
   }),
-  TEST_MS,
 );
 
 it.each([
   ['whose data folder is deleted', { LOG_STORE: 'disk' }],
   ['in memory mode', { LOG_STORE: 'memory' }],
-])(
-  'a secondary %s gets the whole log and is a voter again, with another store',
-  async (_, env) => {
-    const play = onCluster({}, async (cluster) => {
-      await Promise.all([
-        cluster.startMaster(),
-        cluster.startSecondary('secondary-2'),
-        cluster.startSecondary(VICTIM, env),
-      ]);
-      await cluster.ready(cluster.master);
-      await cluster.untilAllVote();
-      const clients = new Clients(() => cluster.master);
-      clients.keepAppending();
-      await clients.burst(100, 'all');
-      const { store } = await storeIdOf(cluster.node(VICTIM).process);
-      await cluster.node(VICTIM).kill();
-      rmSync(cluster.dataDirOf(VICTIM), { recursive: true, force: true });
-      await clients.append('majority');
-      const again = await cluster.startSecondary(VICTIM, env);
-      const opened = await storeIdOf(again.process);
-      expect(opened.records).toBe(0);
-      expect(opened.store).not.toBe(store);
-      await expectUnharmed(cluster, clients);
-      await cluster.untilAllVote();
-    });
-    await play();
-  },
-  TEST_MS,
-);
+])('a secondary %s gets the whole log and is a voter again, with another store', async (_, env) => {
+  const play = onCluster({}, async (cluster) => {
+    await Promise.all([
+      cluster.startMaster(),
+      cluster.startSecondary('secondary-2'),
+      cluster.startSecondary(VICTIM, env),
+    ]);
+    await cluster.ready(cluster.master);
+    await cluster.untilAllVote();
+    const clients = new Clients(() => cluster.master);
+    clients.keepAppending();
+    await clients.burst(100, 'all');
+    const { store } = await storeIdOf(cluster.node(VICTIM).process);
+    await cluster.node(VICTIM).kill();
+    rmSync(cluster.dataDirOf(VICTIM), { recursive: true, force: true });
+    await clients.append('majority');
+    const again = await cluster.startSecondary(VICTIM, env);
+    const opened = await storeIdOf(again.process);
+    expect(opened.records).toBe(0);
+    expect(opened.store).not.toBe(store);
+    await expectUnharmed(cluster, clients);
+    await cluster.untilAllVote();
+  });
+  await play();
+});
 
 it(
   'thirty crashes in a row over the same backlog lose nothing of it',
@@ -157,7 +148,6 @@ it(
     await clients.append('all');
     await expectUnharmed(cluster, clients);
   }),
-  LONG_TEST_MS,
 );
 
 it(
@@ -187,7 +177,6 @@ it(
     );
     await cluster.untilStatus(VICTIM, 'Healthy');
   }),
-  TEST_MS,
 );
 
 it(
@@ -209,7 +198,6 @@ it(
     const changes = cluster.master.process.lines.slice(from).filter(({ msg }) => msg.startsWith('member is '));
     expect(changes).toEqual([]);
   }),
-  TEST_MS,
 );
 
 it(
@@ -242,7 +230,6 @@ it(
     await clients.append('all');
     await expectConverged(cluster, clients);
   }),
-  TEST_MS,
 );
 
 const MANY = 50_000;
@@ -299,5 +286,4 @@ it(
     await expectUnharmed(cluster, clients);
     expect((await node.health<CatchingUp>()).catchUp).toBeUndefined();
   }),
-  LONG_TEST_MS,
 );

@@ -6,7 +6,7 @@ import { type DiskPace, pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { RUN_DIR } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
-const TEST_MS = 120_000;
+const HUNG_SYNC_MS = 120_000;
 const ANSWER_MS = 60_000;
 const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority' };
 
@@ -49,23 +49,20 @@ test.each([
   ['15 MB on disks of 10 MB/s', { bytesPerMs: 10_000 }, 150, 100_000],
   ['1 MB on disks of 0.5 MB/s', { bytesPerMs: 500 }, 1, 1_000_000],
   ['a small entry where each sync takes 1.5 s', { syncMs: 1_500 }, 1, 10],
-])(
-  '%s is acknowledged without an election',
-  (_, pace, count, bytes) =>
-    onCluster({ env: EQUAL }, async (cluster) => {
-      const master = await start(cluster);
-      slowDisks(cluster, pace);
-      await append(master, count, bytes);
-      expect(linesOf(cluster, 'role.changing')).toEqual([]);
-    })(),
-  TEST_MS,
+])('%s is acknowledged without an election', (_, pace, count, bytes) =>
+  onCluster({ env: EQUAL }, async (cluster) => {
+    const master = await start(cluster);
+    slowDisks(cluster, pace);
+    await append(master, count, bytes);
+    expect(linesOf(cluster, 'role.changing')).toEqual([]);
+  })(),
 );
 
 test(
   'a master whose disk stops is replaced',
   onCluster({ env: EQUAL }, async (cluster) => {
     const master = await start(cluster);
-    slowDisks(cluster, { syncMs: TEST_MS }, [master]);
+    slowDisks(cluster, { syncMs: HUNG_SYNC_MS }, [master]);
     const stuck = master.post({ message: 'stuck' }, { withinMs: ANSWER_MS });
     await successorOf(cluster);
     expect((await stuck).status).toBe(503);
@@ -75,7 +72,6 @@ test(
     expect((await master.post({ message: 'late' })).json()).toMatchObject({ type: '/problems/not-ready' });
     expect((await master.get('/livez')).status).toBe(200);
   }),
-  TEST_MS,
 );
 
 test(
@@ -89,7 +85,6 @@ test(
     expect(linesOf(cluster, 'log.opened')).toHaveLength(3);
     expect((await successor.get('/metrics')).text).toMatch(/^rlog_master_changes_total{.*} 1$/m);
   }),
-  TEST_MS,
 );
 
 describe('behind a proxy', () => {
@@ -112,7 +107,6 @@ describe('behind a proxy', () => {
         expect(fetched).toEqual([...new Set(fetched)]);
       }
     }),
-    TEST_MS,
   );
 
   test(
@@ -125,6 +119,5 @@ describe('behind a proxy', () => {
       const { process } = await successorOf(cluster);
       expect(process.lines.filter(({ event }) => event === 'broker.session-ended')).toEqual([]);
     }),
-    TEST_MS,
   );
 });

@@ -75,7 +75,6 @@ test(
       'without the second master',
     ]);
   }),
-  90_000,
 );
 
 needing('POSIX signals')(
@@ -90,7 +89,6 @@ needing('POSIX signals')(
     const entries = await cluster.agreed(2);
     expect(entries.map(({ message }) => message)).toEqual(['before', 'while it hangs']);
   }),
-  90_000,
 );
 
 test(
@@ -111,7 +109,6 @@ test(
     expect(again.headers.location).toBe(`${cluster.node('secondary-2').url}/messages`);
     await cluster.agreed(2);
   }),
-  60_000,
 );
 
 needing('POSIX signals')(
@@ -128,7 +125,6 @@ needing('POSIX signals')(
     );
     expect(successor.process.lines.map(({ event }) => event)).not.toContain('election.pre-vote');
   }),
-  60_000,
 );
 
 needing('POSIX signals')(
@@ -144,7 +140,6 @@ needing('POSIX signals')(
     expect(await master.stop()).toEqual({ code: 0, signal: null });
     expect([(await health)[0].resume().statusCode, (await transfer).status]).toEqual([200, 409]);
   }),
-  60_000,
 );
 
 test(
@@ -155,7 +150,6 @@ test(
     expect(answer.status).toBe(409);
     expect(answer.json()).toMatchObject({ type: '/problems/no-successor' });
   }),
-  60_000,
 );
 
 test(
@@ -174,7 +168,6 @@ test(
     await Promise.all([first, last].map((node) => node.setFaults({ delayMs: 0 })));
     expect(await appendAnywhere([first, last], 'after the failover')).toMatchObject({ seq: 1 });
   }),
-  90_000,
 );
 
 needing('POSIX signals')(
@@ -188,5 +181,4 @@ needing('POSIX signals')(
     await master.stop();
     expect(await appendAnywhere(followers, 'after the failover')).toMatchObject({ seq: 50_001 });
   }),
-  90_000,
 );

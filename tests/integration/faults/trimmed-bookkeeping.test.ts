@@ -9,8 +9,6 @@ import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
-jest.setTimeout(120_000);
-
 const position = (expectedVersion: number) => ({ stream: 'mailer', expectedVersion, position: 0, message: '{}' });
 
 const untilTrimmed = (node: RealNode, range: object) =>

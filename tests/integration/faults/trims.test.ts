@@ -54,7 +54,6 @@ test(
     expect([repeated.status, repeated.json()]).toEqual([200, { seq: 1, id: 'first', trimmed: true, compared: true }]);
     expect((await again.post({ message: 'other', id: 'first' })).status).toBe(409);
   }),
-  180_000,
 );
 
 test(
@@ -74,5 +73,4 @@ test(
     await cluster.startSecondary('secondary-2');
     await eventually('it can be trimmed', async () => expect((await trimmed()).status).toBe(200));
   }),
-  60_000,
 );

@@ -157,13 +157,13 @@ const hasDocker =
     await live(await startNode({ ways: ['container'] }));
     const listing = ['--all', '--filter', 'label=replicated-log', '--filter', 'name=provide-test', '--quiet'];
     expect(await runCommand(['docker', 'ps', ...listing], { timeoutMs: 5_000 })).toBe('');
-  }, 120_000);
+  });
 });
 
 story('a private node for a test', () => {
   it(STORY, async () => {
     await live(await startNode());
-  }, 120_000);
+  });
 });
 
 story('interruption and failure', () => {
@@ -181,7 +181,7 @@ story('interruption and failure', () => {
     await interrupted;
     expect(await awaitGone(started, 2_000)).toEqual([]);
     expect(temporaryBrokers()).toEqual([]);
-  }, 60_000);
+  });
 
   it('shares its folder with nobody, tells of each death that it has not ordered, and can start again', async () => {
     const dataDir = mkdtempSync(join(tmpdir(), 'provide-test-'));
@@ -209,7 +209,7 @@ story('interruption and failure', () => {
       await broker.stop();
       rmSync(dataDir, { recursive: true });
     }
-  }, 120_000);
+  });
 
   it('shows the end of the log of a node that does not start, and leaves nothing of it', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'provide-test-'));
@@ -224,7 +224,7 @@ story('interruption and failure', () => {
     });
     expect(temporaryBrokers()).toEqual([]);
     rmSync(folder, { recursive: true });
-  }, 60_000);
+  });
 });
 
 story('the process that has asked for a broker', () => {
@@ -255,7 +255,7 @@ story('the process that has asked for a broker', () => {
     owner?.kill('SIGKILL');
     expect(await awaitGone([leash, started, ...around], 12_000)).toEqual([]);
     expect(existsSync(join(dataDir, 'lock'))).toBe(false);
-  }, 60_000);
+  });
 
   it('that is killed gives the folder to the next one once its broker has stopped', async () => {
     const { server: first } = await runOwner();
@@ -263,5 +263,5 @@ story('the process that has asked for a broker', () => {
     const next = await startNode({ dataDir, name: 'rlog-owner' });
     expect(observe(first)).toBeUndefined();
     await next.stop();
-  }, 60_000);
+  });
 });

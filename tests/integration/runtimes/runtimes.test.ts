@@ -8,8 +8,6 @@ import { buildSync } from 'esbuild';
 import { startLog, type TestLog } from 'replicated-log/testing';
 import { brokerUrl } from '#tests/support/real/cluster';
 
-jest.setTimeout(90_000);
-
 const TOUR = join(__dirname, 'tour.mjs');
 const MESSAGES = ['1', '2', '3', '6', '12'];
 const SEEN = {

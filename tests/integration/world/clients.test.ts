@@ -6,8 +6,6 @@ import { connect, type Socket } from 'node:net';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealNode } from '#tests/support/real/cluster';
 
-jest.setTimeout(120_000);
-
 const AT_ONCE_MS = 10_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 /** Several times what the kernel buffers for a connection that is not read. */

@@ -59,7 +59,7 @@ function observePs(pid: number): ObservedProcess | undefined {
 
 function ps(args: readonly string[]): string {
   try {
-    return execFileSync('ps', args, { encoding: 'utf8', timeout: 3_000, stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return execFileSync('ps', args, { encoding: 'utf8', timeout: 30_000, stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   } catch (error) {
     // ps exits with 1 when it has found nothing.
     if ((error as { status?: number | null }).status === 1) return '';

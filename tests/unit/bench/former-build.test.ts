@@ -5,9 +5,6 @@ import { dirname, join } from 'node:path';
 import { buildFormer } from '#bench/former-build';
 import { needing } from '#tests/support/requirements';
 
-/** Processes are started. */
-jest.setTimeout(60_000);
-
 /** A build that copies the source. */
 const BUILD = "const fs = require('node:fs'); fs.mkdirSync('dist'); fs.copyFileSync('source', 'dist/product');";
 const LOCK = JSON.stringify({ packages: { '': { version: '1.0.0' }, 'node_modules/koa': { version: '3.2.1' } } });

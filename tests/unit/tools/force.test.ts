@@ -6,9 +6,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json, text } from 'node:stream/consumers';
 
-/** A process is started by each. */
-jest.setTimeout(60_000);
-
 const ROOT = join(__dirname, '..', '..', '..');
 
 interface Answer {

@@ -5,9 +5,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { ROOT } from '#tools/build';
 
-/** Processes are started. */
-jest.setTimeout(60_000);
-
 const ENTRY = 'tools/run.js';
 
 let checkout: string;

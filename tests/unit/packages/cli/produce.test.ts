@@ -13,8 +13,6 @@ import type { HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 import { runRlog, type World } from '#tests/support/run-rlog';
 
-jest.setTimeout(60_000);
-
 const MESSAGES = Array.from({ length: 2_500 }, (_, at) => `message ${at + 1}`);
 const TOO_LARGE = 'x'.repeat(65);
 const exported = (message: string) => JSON.stringify({ id: message, message });

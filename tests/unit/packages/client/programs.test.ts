@@ -33,7 +33,7 @@ it('appends under fake timers, also past a node that is down', async () => {
   jest.useFakeTimers();
   expect(await new RlogClient({ urls }).append('x')).toMatchObject({ seq: 1 });
   expect(await new RlogClient({ urls }).health()).toMatchObject({ seq: 1 });
-}, 5_000);
+});
 
 it('uses a fetch mock for as long as it is installed', async () => {
   server.on('request', (_, response) => response.end('"real"'));
@@ -61,8 +61,9 @@ it("passes on the signal by which Next.js's build learns that a route is dynamic
   await expect(log.read().next()).rejects.toMatchObject({ digest });
   await expect(log.append('x')).rejects.toMatchObject({ digest, stored: false });
   expect(mock).toHaveBeenCalledTimes(2);
-}, 5_000);
+});
 
+// The short timeouts are part of the assertion: later, the client would close a silent connection anyway.
 describe.each(
   Object.entries({
     tail: () => log.tail({ stream: 's' }),

@@ -79,7 +79,6 @@ testWithCertificates(
     certificates.replace(node.key, before.key);
     certificates.replace(node.cert, before.cert);
   },
-  120_000,
 );
 
 testWithCertificates(

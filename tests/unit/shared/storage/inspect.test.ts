@@ -185,7 +185,7 @@ test('whatever byte is flipped, it says damage where an open does, and gives eve
     }
   }
   expect(damaged).toBeGreaterThan(400);
-}, 60_000);
+});
 
 test('a torn tail is no damage; its bytes are those that an open cuts', async () => {
   const { fileSystem } = await written();
@@ -280,5 +280,4 @@ test.each([5, 13, 26])(
     rmSync(folder, { recursive: true });
     expect(moments).toBeGreaterThan(10);
   },
-  60_000,
 );

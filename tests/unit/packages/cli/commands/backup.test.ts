@@ -170,7 +170,7 @@ describe('rlog backup', () => {
     const { code, complaints } = await run('backup', file);
     expect(complaints).toBe("rlog: no backup from secondary-1: its commit index is 601, and the master's is 602\n");
     expect([code, await madeBy()]).toEqual([0, 'master']);
-  }, 20_000);
+  });
 
   it('takes its time with --rate', async () => {
     const startedAt = performance.now();

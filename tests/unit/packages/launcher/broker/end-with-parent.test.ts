@@ -13,13 +13,9 @@ const PROGRAM = `
 it.each([
   ['asks for it', (child: ChildProcess) => child.send('SIGTERM')],
   ['is gone', (child: ChildProcess) => child.disconnect()],
-])(
-  'a child shuts down gracefully without signals when its parent %s',
-  async (_, stop) => {
-    const args = ['--require', 'tsx/cjs', '--require', PRELOAD, '-e', PROGRAM];
-    const child = spawn(process.execPath, args, { cwd: ROOT, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
-    stop(child);
-    expect(await once(child, 'exit')).toEqual([0, null]);
-  },
-  30_000,
-);
+])('a child shuts down gracefully without signals when its parent %s', async (_, stop) => {
+  const args = ['--require', 'tsx/cjs', '--require', PRELOAD, '-e', PROGRAM];
+  const child = spawn(process.execPath, args, { cwd: ROOT, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
+  stop(child);
+  expect(await once(child, 'exit')).toEqual([0, null]);
+});

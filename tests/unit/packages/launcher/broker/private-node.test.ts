@@ -80,7 +80,7 @@ describe('an installed server', () => {
     const start = () => tryPrivateNode(options, { script: 'false', epmd: 'true' }).catch(String);
     expect(await start()).not.toContain('rm -rf');
     expect(await start()).toContain(`rm -rf '${folder}/my data/mnesia'`);
-  }, 30_000);
+  });
 
   it('of the system is started by its own script, not by the wrapper', () => {
     expect(findServer({ PATH: '' }, systemScript())).toMatchObject({ script: systemScript() });

@@ -94,41 +94,37 @@ it.each([
   ['the same log', false, true],
   ['a new log that was trimmed', true, false],
   ['the same log, which was trimmed', true, true],
-])(
-  'no node opens a half of it, and the next restore finishes it: %s',
-  async (_, ofTrimmed, sameLog) => {
-    const last = await takeBackup(ofTrimmed);
-    const directory = join(parent, 'master');
-    const copies: string[] = [];
-    const look = async () => {
-      const copy = join(parent, `killed-${copies.length}`);
-      copies.push(copy);
-      // The locks of a process that has ended are taken over; this one goes on.
-      const filter = (path: string) => basename(path) !== 'lock';
-      await cp(directory, copy, { recursive: true, filter }).catch(ignoreMissing);
-    };
-    watchChanges(look);
-    await restore(directory, sameLog);
-    jest.restoreAllMocks();
-    await look();
-    expect(copies.length).toBeGreaterThan(20);
+])('no node opens a half of it, and the next restore finishes it: %s', async (_, ofTrimmed, sameLog) => {
+  const last = await takeBackup(ofTrimmed);
+  const directory = join(parent, 'master');
+  const copies: string[] = [];
+  const look = async () => {
+    const copy = join(parent, `killed-${copies.length}`);
+    copies.push(copy);
+    // The locks of a process that has ended are taken over; this one goes on.
+    const filter = (path: string) => basename(path) !== 'lock';
+    await cp(directory, copy, { recursive: true, filter }).catch(ignoreMissing);
+  };
+  watchChanges(look);
+  await restore(directory, sameLog);
+  jest.restoreAllMocks();
+  await look();
+  expect(copies.length).toBeGreaterThan(20);
 
-    const found: (number | string)[] = [];
-    const restored = new Set<string>();
-    for (const copy of copies) {
-      await cp(copy, `${copy}-opened`, { recursive: true }).catch(ignoreMissing);
-      found.push(await openAsNode(`${copy}-opened`));
-      // What is to be removed differs by its names alone.
-      const names = (await readdir(copy, { recursive: true }).catch(() => [])).sort().join();
-      if (restored.has(names)) continue;
-      restored.add(names);
-      const again = await restore(copy, sameLog).catch((error: unknown) => error);
-      // Only a restore that was done has nothing left to do.
-      if (again instanceof Error) expect([again, found.at(-1)]).toEqual([expect.any(RestoreRefused), last]);
-      expect(await openAsNode(copy)).toBe(last);
-    }
-    // Nothing yet, then refused, then complete.
-    expect(found.filter((each, at) => each !== found[at - 1])).toEqual([0, 'unfinished', last]);
-  },
-  120_000,
-);
+  const found: (number | string)[] = [];
+  const restored = new Set<string>();
+  for (const copy of copies) {
+    await cp(copy, `${copy}-opened`, { recursive: true }).catch(ignoreMissing);
+    found.push(await openAsNode(`${copy}-opened`));
+    // What is to be removed differs by its names alone.
+    const names = (await readdir(copy, { recursive: true }).catch(() => [])).sort().join();
+    if (restored.has(names)) continue;
+    restored.add(names);
+    const again = await restore(copy, sameLog).catch((error: unknown) => error);
+    // Only a restore that was done has nothing left to do.
+    if (again instanceof Error) expect([again, found.at(-1)]).toEqual([expect.any(RestoreRefused), last]);
+    expect(await openAsNode(copy)).toBe(last);
+  }
+  // Nothing yet, then refused, then complete.
+  expect(found.filter((each, at) => each !== found[at - 1])).toEqual([0, 'unfinished', last]);
+});

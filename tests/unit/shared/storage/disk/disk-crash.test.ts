@@ -85,7 +85,7 @@ describe.each(HISTORIES)('a crash at every operation of history %i, %s', (seed, 
     expect(points).toBeGreaterThan(100);
     expect(covered > 0).toBe(sizes === CHECKPOINTS);
     if (sizes !== AHEAD) expect(dropped).toBeGreaterThan(0);
-  }, 120_000);
+  });
 });
 
 test('a store goes on after each of many crashes in a row', async () => {
@@ -109,4 +109,4 @@ test('a store goes on after each of many crashes in a row', async () => {
       fileSystem = fileSystem.afterCrash(random() < 0.3 ? 'kill' : 'power loss', random);
     }
   }
-}, 120_000);
+});

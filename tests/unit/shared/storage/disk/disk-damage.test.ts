@@ -62,7 +62,7 @@ test('a flipped bit in any byte of any file is refused by name or makes no diffe
     const isNeeded = !path.includes('/ids/') && !path.endsWith('synced');
     expect([path, refused.get(path) ?? 0]).toEqual([path, isNeeded ? fileSystem.sizeOf(path) : 0]);
   }
-}, 60_000);
+});
 
 async function expectEqual(
   store: Awaited<ReturnType<typeof storeOn>>,

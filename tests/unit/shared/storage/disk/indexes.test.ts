@@ -39,48 +39,44 @@ async function written({ isUpgraded = true } = {}) {
   return { fileSystem, store, source, log, append, next };
 }
 
-test.each(['memory', 'disk'])(
-  '%s: lookups equal the filtered log through random histories',
-  async (kind) => {
-    for (let seed = 1; seed <= 6; seed += 1) {
-      const [fileSystem, source, random] = [CrashingFileSystem.empty(), new RecordSource(), randomOf(seed)];
-      const open = () => storeOn(fileSystem, { runIds: 1 + (seed % 3), checkpointBytes: 3_000 });
-      let store: LogStore = kind === 'disk' ? await open() : new MemoryLogStore();
-      const log = [source.epochRecord(), source.formatRecord()];
-      const writes = [store.append([...log])];
-      for (let step = 0; step < 120; step += 1) {
-        const choice = random();
-        const near = Math.max(2, store.promised.commit, log.length - Math.floor(random() * 15));
-        if (choice < 0.7) {
-          const entries = streamEntries(source, log, 1 + Math.floor(random() * 12), random);
-          log.push(...entries);
-          writes.push(store.append(entries));
-        } else if (choice < 0.85) {
-          log.length = near;
-          source.backTo(log.at(-1) ?? null);
-          writes.push(store.truncateAfter(near));
-        } else if (choice < 0.95) await Promise.all(writes).then(() => drop(store, near));
-        else {
-          await store.close();
-          store = store instanceof MemoryLogStore ? store.reopened() : await open();
-        }
-        checkStreams(store, log);
-        const busy = log.slice(store.baseIndex).filter(({ stream }) => stream === 'busy');
-        if (step % 2 === 0) busy.reverse();
-        const read = await store.readAt(
-          busy.map(({ index }) => index),
-          1e9,
-        );
-        expect(Buffer.concat(read.map(({ bytes }) => bytes)).toString()).toBe(
-          Buffer.concat(busy.map(({ bytes }) => bytes)).toString(),
-        );
-        if (random() < 0.5) await Promise.all(writes);
+test.each(['memory', 'disk'])('%s: lookups equal the filtered log through random histories', async (kind) => {
+  for (let seed = 1; seed <= 6; seed += 1) {
+    const [fileSystem, source, random] = [CrashingFileSystem.empty(), new RecordSource(), randomOf(seed)];
+    const open = () => storeOn(fileSystem, { runIds: 1 + (seed % 3), checkpointBytes: 3_000 });
+    let store: LogStore = kind === 'disk' ? await open() : new MemoryLogStore();
+    const log = [source.epochRecord(), source.formatRecord()];
+    const writes = [store.append([...log])];
+    for (let step = 0; step < 120; step += 1) {
+      const choice = random();
+      const near = Math.max(2, store.promised.commit, log.length - Math.floor(random() * 15));
+      if (choice < 0.7) {
+        const entries = streamEntries(source, log, 1 + Math.floor(random() * 12), random);
+        log.push(...entries);
+        writes.push(store.append(entries));
+      } else if (choice < 0.85) {
+        log.length = near;
+        source.backTo(log.at(-1) ?? null);
+        writes.push(store.truncateAfter(near));
+      } else if (choice < 0.95) await Promise.all(writes).then(() => drop(store, near));
+      else {
+        await store.close();
+        store = store instanceof MemoryLogStore ? store.reopened() : await open();
       }
-      await Promise.all(writes);
+      checkStreams(store, log);
+      const busy = log.slice(store.baseIndex).filter(({ stream }) => stream === 'busy');
+      if (step % 2 === 0) busy.reverse();
+      const read = await store.readAt(
+        busy.map(({ index }) => index),
+        1e9,
+      );
+      expect(Buffer.concat(read.map(({ bytes }) => bytes)).toString()).toBe(
+        Buffer.concat(busy.map(({ bytes }) => bytes)).toString(),
+      );
+      if (random() < 0.5) await Promise.all(writes);
     }
-  },
-  60_000,
-);
+    await Promise.all(writes);
+  }
+});
 
 test('a write that the disk refuses leaves no version behind', async () => {
   const { fileSystem, store, log, next } = await written();

@@ -135,7 +135,6 @@ describe.each([
       }
       expect(points).toBeGreaterThan(30);
     },
-    60_000,
   );
 });
 

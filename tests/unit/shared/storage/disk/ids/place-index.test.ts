@@ -134,7 +134,7 @@ test('it does what a map does through cuts and reopens', async () => {
     }),
     { numRuns: 100 },
   );
-}, 60_000);
+});
 
 test('a key that spans many blocks is bisected', async () => {
   const fileSystem = CrashingFileSystem.empty();

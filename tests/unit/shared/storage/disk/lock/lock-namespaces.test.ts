@@ -65,5 +65,4 @@ withNamespaces(
     await store.close();
     await rm(directory, { recursive: true });
   },
-  60_000,
 );

@@ -174,7 +174,6 @@ test.each(['power loss', 'kill'] as const)(
     }
     expect([...seen]).toEqual([0, baseIndex]);
   },
-  60_000,
 );
 
 async function installed(master: DiskLogStore, store: DiskLogStore, fileSystem: CrashingFileSystem): Promise<void> {
