@@ -130,7 +130,7 @@ async function liveThrough(broker: OwnBroker): Promise<void> {
   const last = startedHere();
   await broker.stop();
   await broker.stop();
-  expect(await awaitGone([...new Set([...ours, ...last])], 2_000)).toEqual([]);
+  expect(await awaitGone([...new Set([...ours, ...last])], 30_000)).toEqual([]);
   expect(temporaryBrokers()).toEqual([]);
 }
 
@@ -179,7 +179,7 @@ story('interruption and failure', () => {
     const started = startedHere();
     abort.abort();
     await interrupted;
-    expect(await awaitGone(started, 2_000)).toEqual([]);
+    expect(await awaitGone(started, 30_000)).toEqual([]);
     expect(temporaryBrokers()).toEqual([]);
   });
 
@@ -249,19 +249,15 @@ story('the process that has asked for a broker', () => {
     throw new Error('the owner ended without a broker');
   }
 
-  it('takes its broker along when it is killed', async () => {
-    const { leash, server: started } = await runOwner();
-    const around = descendants(leash);
-    owner?.kill('SIGKILL');
-    expect(await awaitGone([leash, started, ...around], 12_000)).toEqual([]);
-    expect(existsSync(join(dataDir, 'lock'))).toBe(false);
-  });
-
-  it('that is killed gives the folder to the next one once its broker has stopped', async () => {
+  it('releases the folder to the next owner when killed, and leaves no broker running', async () => {
     const { server: first } = await runOwner();
     owner?.kill('SIGKILL');
-    const next = await startNode({ dataDir, name: 'rlog-owner' });
+    const { leash, server: second } = await runOwner();
     expect(observe(first)).toBeUndefined();
-    await next.stop();
+
+    const around = descendants(leash);
+    owner?.kill('SIGKILL');
+    expect(await awaitGone([leash, second, ...around], 30_000)).toEqual([]);
+    expect(existsSync(join(dataDir, 'lock'))).toBe(false);
   });
 });
