@@ -1,11 +1,14 @@
 /** Every field of a new entry, through every way into a log and every way out. */
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { RlogClient } from '#client/client';
 import { NEW_ENTRY_FIELDS } from '#protocol/entry';
+import { appendsQueueArguments } from '#protocol/topology';
 import { onCluster } from '#tests/support/real/cluster';
+import { TEST_QUEUE_TYPE } from '#tests/support/real/process';
 import { runRlog } from '#tests/support/run-rlog';
 
 const sample = (id) => ({
@@ -88,7 +91,7 @@ test(
       const connection = await connect(process.env.RLOG_TEST_AMQP_URL);
       try {
         const channel = await connection.createChannel();
-        await channel.assertQueue(queue);
+        await channel.assertQueue(queue, { arguments: appendsQueueArguments(TEST_QUEUE_TYPE) });
         for (const [way, append] of Object.entries(WAYS_IN))
           await append({ master, client, channel, queue }, sample(way));
         expect(await cluster.agreed(ENTRIES.length)).toMatchObject(ENTRIES);
