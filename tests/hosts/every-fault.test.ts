@@ -27,7 +27,8 @@ testOnHosts("the append queue and the committed stream work after the loss of th
   const settings = { APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true' };
   const outage = { fault: 'power loss', host: 'host1', master: 'host1' } as const;
   const { entriesByHost } = await expectSurvived(hosts, { ...outage, settings });
-  const streamed = await hosts.call('appendOverAmqp', 'last');
+  // A broker that has just returned refuses stream consumers until its replica runs.
+  const streamed = await hosts.call('appendOverAmqp', 'host2', 'last');
   // The stream may repeat entries after a failover.
   expect([...new Set(streamed)]).toEqual([...(entriesByHost[0] ?? []).map(({ id }) => id), 'last']);
 });

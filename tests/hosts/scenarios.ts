@@ -1,9 +1,11 @@
 /** The part of the host tests that runs inside the sandbox. */
+
 import { join } from 'node:path';
 import { ROOT } from '#tools/build';
 import { eventually } from '../support/eventually';
 import { deploy, logNameOf } from '../support/hosts/deployment';
 import { HOST_FAULTS, type HostFault } from '../support/hosts/faults';
+import type { Host } from '../support/hosts/network';
 import { type Deployment, Nodes, type Settings } from '../support/hosts/nodes';
 import { type Outage, type OutageResult, playOutage } from '../support/hosts/outage';
 import type { Folders } from '../support/hosts/sandbox/sandbox';
@@ -30,10 +32,10 @@ export async function play({ fault, settings, ...outage }: Scenario): Promise<Ou
 }
 
 /** Publishes to the append queue, and resolves with the ids in the committed stream once it has this one. */
-export function appendOverAmqp(id: string): Promise<string[]> {
+export function appendOverAmqp(host: Host, id: string): Promise<string[]> {
   if (nodes === undefined) throw new Error('no scenario was played');
   const { appendsQueue, committedStream } = nodes.topology;
-  return deployment.brokers.use('host1', async (channel) => {
+  return deployment.brokers.use(host, async (channel) => {
     channel.sendToQueue(appendsQueue, Buffer.from('over AMQP'), { messageId: id, persistent: true });
     await channel.waitForConfirms();
     const ids: string[] = [];
