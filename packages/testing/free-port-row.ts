@@ -3,8 +3,11 @@ import { findRefused } from '#launcher/broker/ports';
 
 /** Below the ports that brokers draw (../broker/ports.ts), and those of outgoing connections. `fetch` refuses 10080. */
 const RANGE = { from: 10_100, to: 20_000 };
-/** Logs that are started at once by several processes look at different places. */
-const APART = 10;
+/**
+ * A row is unbound until its nodes start, so concurrent processes must search far apart. Test workers have
+ * nearly consecutive pids, which the golden section of the range spreads evenly.
+ */
+const APART = 3_781;
 
 let next = RANGE.from + ((APART * process.pid) % (RANGE.to - RANGE.from));
 

@@ -11,3 +11,15 @@ it('passes over a row with a port in use, and gives no port twice', async () => 
   server.close();
   expect(new Set([...ports, used]).size).toBe(7);
 });
+
+it('keeps the rows of 16 workers with consecutive pids at least 200 ports apart', async () => {
+  const firsts: number[] = [];
+  for (let pid = 1_000; pid < 1_016; pid += 1) {
+    Object.defineProperty(process, 'pid', { value: pid });
+    jest.resetModules();
+    // An empty row binds no port that another worker may be about to use.
+    firsts.push(await require('#testing/free-port-row').freePortRow(0));
+  }
+  firsts.sort((a, b) => a - b);
+  expect(Math.min(...firsts.slice(1).map((port, at) => port - firsts[at]))).toBeGreaterThanOrEqual(200);
+});
