@@ -30,7 +30,7 @@ long         random runs: fresh seeds, long simulation, long chaos
 integration  every integration test, and a minute of chaos
 compose      the acceptance tests on containers
 
-After "system" or "release", any of ${PROJECTS.join(', ')} selects those parts.
+After "system", any of ${PROJECTS.join(', ')} selects those parts; after "release", any but pure.
 Without a name or with "unit", a path or -t also finds system tests. Running no test is a failure.
 
 Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable

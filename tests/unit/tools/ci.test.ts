@@ -69,6 +69,12 @@ test.each([
   expect(runCi(stages)).toMatchObject({ status: 0, npm: ['ci', ...commands], tools });
 });
 
+test('the release stage requires Docker and the hosts even if their installation failed', () => {
+  const system = `[ "$REQUIRE_DOCKER,$REQUIRE_HOSTS" = 1,1 ] && ${PASSES}`;
+  const installers = { 'docker-engine': 'false', 'rabbitmq-4': 'false' };
+  expect(runCi(['release'], { system, installers }).last).toBe('2 passed, 0 failed');
+});
+
 test('a stage has its wall time and CPU time printed', () => {
   expect(runCi(['quick']).stdout).toMatch(/^ +\d+ s +\d+ s quick$/m);
 });
