@@ -126,8 +126,8 @@ it.each([
 });
 
 it(
-  'thirty crashes in a row over the same backlog lose nothing of it',
-  onCluster({}, async (cluster) => {
+  "a backlog survives more crashes than RabbitMQ 4's default delivery limit of 20",
+  onCluster({ env: { QUEUE_TYPE: 'quorum' } }, async (cluster) => {
     await cluster.start();
     await cluster.untilAllVote();
     const clients = new Clients(() => cluster.master);
@@ -136,7 +136,7 @@ it(
     await cluster.onBroker(async (channel) => {
       const queue = cluster.topology.entriesQueue(VICTIM);
       const waiting = async () => (await channel.checkQueue(queue)).messageCount;
-      for (let crash = 1; crash <= 30; crash += 1) {
+      for (let crash = 1; crash <= 22; crash += 1) {
         await clients.append('majority');
         const node = await cluster.startSecondary(VICTIM, { DELAY_MS: '600000' });
         await eventually('the backlog is delivered', async () => expect(await waiting()).toBe(0));

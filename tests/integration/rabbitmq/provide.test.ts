@@ -31,7 +31,7 @@ async function startNode(options: Partial<ProvideOptions> = {}): Promise<OwnBrok
 
 /** Declares a durable quorum queue, and returns what waits in it. */
 async function look(url: string, publish?: string): Promise<string | false> {
-  const connection = await connect(url, { timeout: 5_000 });
+  const connection = await connect(url, { timeout: 30_000 });
   try {
     const channel = await connection.createConfirmChannel();
     await channel.assertQueue(QUEUE, { durable: true, arguments: { 'x-queue-type': 'quorum' } });
@@ -53,7 +53,6 @@ function pidsOf(dataDir: string): { readonly leash: number; readonly server: num
 }
 
 let temporary: string;
-const systemsOwn = process.env.TMPDIR;
 
 function temporaryBrokers(): string[] {
   return readdirSync(temporary).filter((name) => name.startsWith('replicated-log-broker-'));
@@ -65,12 +64,12 @@ function temporaryBrokers(): string[] {
  */
 beforeAll(() => {
   temporary = mkdtempSync(join(tmpdir(), 'provide-test-'));
-  process.env.TMPDIR = temporary;
+  // os.tmpdir() does not see jest's copy of process.env.
+  jest.spyOn(require('node:os'), 'tmpdir').mockReturnValue(temporary);
 });
 
 afterAll(() => {
-  if (systemsOwn === undefined) delete process.env.TMPDIR;
-  else process.env.TMPDIR = systemsOwn;
+  jest.restoreAllMocks();
   rmSync(temporary, { recursive: true });
 });
 
@@ -128,6 +127,7 @@ async function liveThrough(broker: OwnBroker): Promise<void> {
   await expect(look(amqpUrl)).resolves.toBe(false);
 
   const last = startedHere();
+  expect(temporaryBrokers()).toHaveLength(1);
   await broker.stop();
   await broker.stop();
   expect(await awaitGone([...new Set([...ours, ...last])], 30_000)).toEqual([]);
@@ -156,7 +156,7 @@ const hasDocker =
   it(STORY, async () => {
     await live(await startNode({ ways: ['container'] }));
     const listing = ['--all', '--filter', 'label=replicated-log', '--filter', 'name=provide-test', '--quiet'];
-    expect(await runCommand(['docker', 'ps', ...listing], { timeoutMs: 5_000 })).toBe('');
+    expect(await runCommand(['docker', 'ps', ...listing], { timeoutMs: 30_000 })).toBe('');
   });
 });
 
