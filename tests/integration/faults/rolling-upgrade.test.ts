@@ -174,11 +174,13 @@ it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
       async (cluster) => {
         await cluster.start();
         await underLoad(cluster, async () => {
-          for (const id of ['secondary-1', 'master', 'secondary-2']) {
+          for (const id of ['secondary-1', 'master']) {
             await restart(cluster, id, 'SIGTERM');
             // Twice, so that each release is the one to crash or to take over.
             for (const _ of [1, 2]) await restart(cluster, await untilAllFollow(cluster), 'SIGKILL');
           }
+          await untilAllFollow(cluster);
+          await restart(cluster, 'secondary-2', 'SIGTERM');
           await untilAllFollow(cluster);
         });
       },

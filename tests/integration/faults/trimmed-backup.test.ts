@@ -34,10 +34,40 @@ async function loseEverything(cluster: RealCluster): Promise<void> {
   await cluster.loseBrokerData();
 }
 
-test.each([
-  ['a new log', []],
-  ['the same log', ['--same-log']],
-] as const)('restored as %s it begins where it did, and knows the ids of trimmed entries', (_, options) =>
+/** @param given The id that the master gave to entry 2. */
+async function expectRestored(cluster: RealCluster, file: string, given: unknown, options: readonly string[]) {
+  await loseEverything(cluster);
+  const { out } = await runRlog(['restore', file, '--data', cluster.dataDirOf('master'), '--json', ...options], {});
+  const restored = JSON.parse(out);
+  expect(restored).toMatchObject({ first: MESSAGES - 1, last: MESSAGES, formerMembers: cluster.secondaryIds });
+  const named = { LOG_ID: restored.log };
+  const master = await cluster.startMaster(named);
+  const secondary = await cluster.startSecondary('secondary-1', named);
+  if (options.length > 0)
+    expect(await rlog(master, 'members', 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
+  await secondary.process.line('that it has a snapshot', ({ event }) => event === 'store.snapshot-installed');
+  await cluster.ready(master);
+  await cluster.agreed(2, [master, secondary]);
+
+  const repeated = async (line: { readonly message: string; readonly id: unknown }) => {
+    const answer = await master.post(line);
+    return [answer.status, answer.json()];
+  };
+  expect(await repeated({ message: 'first', id: 'first' })).toEqual([
+    200,
+    { seq: 1, id: 'first', trimmed: true, compared: true },
+  ]);
+  expect(await repeated({ message: 'without an id', id: given })).toEqual([
+    200,
+    { seq: 2, id: given, trimmed: true, compared: false },
+  ]);
+  expect((await repeated({ message: 'another', id: 'first' }))[0]).toBe(409);
+  const next = await master.post({ message: 'next', w: 'all' });
+  expect([next.status, next.json().seq]).toEqual([201, MESSAGES + 1]);
+}
+
+test(
+  'a trimmed log keeps its first seq and trimmed ids when restored as a new log and as the same log',
   onCluster(SETTINGS, async (cluster) => {
     const before = await cluster.start();
     await before.post({ message: 'first', id: 'first' });
@@ -66,33 +96,7 @@ test.each([
       complaints: `The log was trimmed: the export begins with entry ${MESSAGES - 1}.\n`,
     });
 
-    await loseEverything(cluster);
-    const { out } = await rlog(before, 'restore', file, '--data', cluster.dataDirOf('master'), '--json', ...options);
-    const restored = JSON.parse(out);
-    expect(restored).toMatchObject({ first: MESSAGES - 1, last: MESSAGES, formerMembers: cluster.secondaryIds });
-    const named = { LOG_ID: restored.log };
-    const master = await cluster.startMaster(named);
-    const secondary = await cluster.startSecondary('secondary-1', named);
-    if (options.length > 0)
-      expect(await rlog(master, 'members', 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
-    await secondary.process.line('that it has a snapshot', ({ event }) => event === 'store.snapshot-installed');
-    await cluster.ready(master);
-    await cluster.agreed(2, [master, secondary]);
-
-    const repeated = async (line: { readonly message: string; readonly id: unknown }) => {
-      const answer = await master.post(line);
-      return [answer.status, answer.json()];
-    };
-    expect(await repeated({ message: 'first', id: 'first' })).toEqual([
-      200,
-      { seq: 1, id: 'first', trimmed: true, compared: true },
-    ]);
-    expect(await repeated({ message: 'without an id', id: given })).toEqual([
-      200,
-      { seq: 2, id: given, trimmed: true, compared: false },
-    ]);
-    expect((await repeated({ message: 'another', id: 'first' }))[0]).toBe(409);
-    const next = await master.post({ message: 'next', w: 'all' });
-    expect([next.status, next.json().seq]).toEqual([201, MESSAGES + 1]);
-  })(),
+    await expectRestored(cluster, file, given, []);
+    await expectRestored(cluster, file, given, ['--same-log']);
+  }),
 );
