@@ -252,14 +252,15 @@ describe('faults of a secondary', () => {
   it(
     'a delay holds up the clients that wait for it, and nobody else',
     onCluster(async () => {
-      await second.setFaults({ delayMs: 1500 });
+      await second.setFaults({ delayMs: 5000 });
       const order: number[] = [];
       const append = async (w: number) => {
         const answer = await master.post({ message: `delay w=${w}`, w });
         order.push(w);
         return answer.json().acks;
       };
-      const [three, two, one] = await Promise.all([append(3), append(2), append(1)]);
+      const delayed = append(3);
+      const [one, two, three] = [await append(1), await append(2), await delayed];
       expect(order).toEqual([1, 2, 3]);
       expect([one, two]).toEqual([['master'], ['master', 'secondary-1']]);
       expect(three).toEqual(['master', 'secondary-1', 'secondary-2']);

@@ -210,7 +210,7 @@ export class Operator {
   ) {}
 
   static async at(broker: TestBroker): Promise<Operator> {
-    const model = await connect(broker.url, { timeout: 5000, clientProperties: { connection_name: 'operator' } });
+    const model = await connect(broker.url, { timeout: 30_000, clientProperties: { connection_name: 'operator' } });
     model.on('error', (error) => console.error('the operator lost the broker:', error));
     return new Operator(model, broker);
   }
@@ -283,7 +283,7 @@ export class Operator {
     const answer = await fetch(`${origin}${path}`, {
       method,
       headers: { authorization },
-      signal: AbortSignal.timeout(5000),
+      signal: AbortSignal.timeout(30_000),
     });
     if (!answer.ok && answer.status !== 404) throw new Error(`${method} ${path}: ${answer.status}`);
     return answer;

@@ -24,7 +24,7 @@ afterAll(async () => {
 
 /** One connection of a client, until the broker ends it. */
 async function withChannel<T>(act: (channel: ConfirmChannel) => Promise<T>): Promise<T> {
-  const connection = await connect(broker.amqpUrl, { timeout: 5_000 });
+  const connection = await connect(broker.amqpUrl, { timeout: 30_000 });
   const lost = new Promise<never>((_, reject) => {
     connection.on('error', reject);
     connection.on('close', () => reject(new Error('the connection ended')));

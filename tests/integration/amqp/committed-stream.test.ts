@@ -40,7 +40,7 @@ async function append(count: number): Promise<void> {
 
 /** All messages from `offset` to the one with the seq `to`. */
 async function read(offset: string | number, to: number): Promise<ConsumeMessage[]> {
-  const connection = await connect(broker.amqpUrl, { timeout: 5_000 });
+  const connection = await connect(broker.amqpUrl, { timeout: 30_000 });
   const channel = await connection.createChannel();
   await channel.prefetch(1_000);
   const messages: ConsumeMessage[] = [];

@@ -1,4 +1,5 @@
 /** Starts the slow files first, so that no worker ends long after the others. A fresh clone has no timings. */
+const { readFileSync } = require('node:fs');
 const { default: Sequencer } = require('@jest/test-sequencer');
 
 /** In this order, before all other files. The runner lists the slowest files of each run. */
@@ -10,12 +11,15 @@ const FIRST = [
 ];
 
 function rankOf({ path }) {
+  // Chromium aborts requests when an interface changes (ERR_NETWORK_CHANGED), so it follows the tests that start containers.
+  if (readFileSync(path, 'utf8').includes('support/browser')) return FIRST.length;
   const rank = FIRST.findIndex((pattern) => pattern.test(path));
-  return rank < 0 ? FIRST.length : rank;
+  return rank < 0 ? FIRST.length + 1 : rank;
 }
 
 module.exports = class extends Sequencer {
   sort(tests) {
-    return super.sort(tests).sort((a, b) => rankOf(a) - rankOf(b));
+    const ranks = new Map(tests.map((test) => [test, rankOf(test)]));
+    return super.sort(tests).sort((a, b) => ranks.get(a) - ranks.get(b));
   }
 };

@@ -53,7 +53,7 @@ const untilRead = (begun: number) =>
 
 describe('a reader that takes nothing', () => {
   it('is cut off, and its place is free again', async () => {
-    await serve({ stalledMs: 200, readersMax: 1 });
+    await serve({ stalledMs: 2_000, readersMax: 1 });
     fillLog();
     await askAndStall();
     await untilRead(2);
@@ -174,7 +174,7 @@ describe('a body', () => {
   };
 
   it('that stops is given up, so that the next ones have room', async () => {
-    await serve({ stalledMs: 300 });
+    await serve({ stalledMs: 2_000 });
     const stalled = await begin(900_000);
     const full = Buffer.alloc(900_000, ' ');
     const post = () =>
@@ -201,7 +201,7 @@ describe('a body', () => {
   });
 
   it('that is slow and small is waited for', async () => {
-    await serve({ stalledMs: 200 });
+    await serve({ stalledMs: 1_000 });
     const socket = await service.connect();
     const body = '{"message": "slow"}';
     const head = ['POST /messages HTTP/1.1', 'Host: localhost', 'Content-Type: application/json', 'Connection: close'];
@@ -210,7 +210,7 @@ describe('a body', () => {
     const drip = setInterval(() => {
       if (sent < body.length) socket.write(body.charAt(sent));
       sent += 1;
-    }, 30);
+    }, 130);
     expect(await readToEnd(socket)).toMatch(/^HTTP\/1.1 201 /);
     clearInterval(drip);
   });

@@ -2,7 +2,7 @@ import { Load } from '#cli/bench/load';
 import { AbortedError, UnreachableError } from '#client/errors';
 
 /** Longer than any test takes: the test ends the load. */
-const LONG_MS = 60_000;
+const LONG_MS = 3_600_000;
 
 it('in a closed loop there are never more appends than callers', async () => {
   const end = new AbortController();

@@ -40,7 +40,7 @@ describe('pulling the image', () => {
   });
 
   it('is patient with a slow layer once the registry has answered', async () => {
-    expect(await pull('echo Pulling; sleep 0.6; echo done', { registryMs: 400 })).toBeUndefined();
+    expect(await pull('echo Pulling; sleep 3.5; echo done', { registryMs: 3_000 })).toBeUndefined();
   });
 
   it('ends with the caller’s reason when aborted', async () => {

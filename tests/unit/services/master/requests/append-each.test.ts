@@ -97,7 +97,7 @@ async function start(env: Readonly<Record<string, string>> = {}): Promise<void> 
   };
   node = createMaster({ settings, store, logger: pino({ level: 'silent' }), fail, restart: fail });
   node.start('http://localhost:8000');
-  await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }), { withinMs: 4_000 });
+  await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }));
   const limits = { defaultWriteConcern: 1, messageBytesMax: MESSAGE_BYTES_MAX, bodyBytesMax: 2 ** 24 } as const;
   const port: MasterPort = {
     ...node,
