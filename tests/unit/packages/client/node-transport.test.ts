@@ -167,10 +167,12 @@ describe('an abort', () => {
 describe('the choice of fetch', () => {
   /** Node keeps its dispatcher on the global object outside jest's sandbox. */
   const outer = process.getBuiltinModule('vm').runInThisContext('globalThis');
+  /** Undici 8, in Node 26, has only a wrapper in the first slot. */
+  const nodesSlot = Symbol.for(`undici.globalDispatcher.${Number.parseInt(process.versions.undici, 10) >= 8 ? 2 : 1}`);
 
   async function newAgent(options?: object) {
     await fetch('data:,');
-    return new outer[DISPATCHER].constructor(options);
+    return new outer[nodesSlot].constructor(options);
   }
 
   async function usesFetch(dispatcher: object) {
@@ -214,14 +216,14 @@ describe('the choice of fetch', () => {
     const agent = await newAgent({
       connect: { lookup: (_name, _options, done) => done(null, [{ address: '127.0.0.1', family: 4 }]) },
     });
-    const before = outer[DISPATCHER];
-    outer[DISPATCHER] = agent;
+    const before = outer[nodesSlot];
+    outer[nodesSlot] = agent;
     url = url.replace('127.0.0.1', 'node.invalid');
     try {
       expect([await usesFetch(agent), await usesFetch(agent)]).toEqual([true, true]);
       expect(lookup).toHaveBeenCalledTimes(1);
     } finally {
-      outer[DISPATCHER] = before;
+      outer[nodesSlot] = before;
     }
   });
 
