@@ -6,7 +6,8 @@ import { type DiskPace, pacedBy, setPace } from '#tests/support/real/disk-pace';
 import { RUN_DIR } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
-const HUNG_SYNC_MS = 120_000;
+/** Outlasts the test's timeout. */
+const HUNG_SYNC_MS = 3_600_000;
 const ANSWER_MS = 60_000;
 const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority' };
 

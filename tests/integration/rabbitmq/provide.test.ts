@@ -130,7 +130,7 @@ async function liveThrough(broker: OwnBroker): Promise<void> {
   expect(temporaryBrokers()).toHaveLength(1);
   await broker.stop();
   await broker.stop();
-  expect(await awaitGone([...new Set([...ours, ...last])], 30_000)).toEqual([]);
+  expect(await awaitGone([...new Set([...ours, ...last])], 2_000)).toEqual([]);
   expect(temporaryBrokers()).toEqual([]);
 }
 
@@ -179,7 +179,7 @@ story('interruption and failure', () => {
     const started = startedHere();
     abort.abort();
     await interrupted;
-    expect(await awaitGone(started, 30_000)).toEqual([]);
+    expect(await awaitGone(started, 2_000)).toEqual([]);
     expect(temporaryBrokers()).toEqual([]);
   });
 
@@ -257,7 +257,7 @@ story('the process that has asked for a broker', () => {
 
     const around = descendants(leash);
     owner?.kill('SIGKILL');
-    expect(await awaitGone([leash, second, ...around], 30_000)).toEqual([]);
+    expect(await awaitGone([leash, second, ...around], 12_000)).toEqual([]);
     expect(existsSync(join(dataDir, 'lock'))).toBe(false);
   });
 });

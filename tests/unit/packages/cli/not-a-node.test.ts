@@ -33,13 +33,17 @@ describe.each([
     ['http://HOST/307', /redirects to https:\S+\/login \(307\)/, [1, 4]],
     ['http://user:secret@HOST', /without a user name or password/, [2]],
     ['user:secret/#@HOST', /without a user name or password/, [2]],
-  ])('at %s', async (url, cause, codes) => {
-    const args = command.split(' ').map((word) => (word === 'FILE' ? join(folder, 'backup') : word));
-    const { code, out, complaints } = await runRlog([...args, '--url', url.replace('HOST', host()), '--retry', '0'], {
-      input: ['{"id":"a","message":"a"}'],
-    });
-    expect(out + complaints).toMatch(cause);
-    expect(out + complaints).not.toMatch(/secret|<html|--allow-stale/);
-    expect(codes).toContain(code);
-  });
+  ])(
+    'at %s',
+    async (url, cause, codes) => {
+      const args = command.split(' ').map((word) => (word === 'FILE' ? join(folder, 'backup') : word));
+      const { code, out, complaints } = await runRlog([...args, '--url', url.replace('HOST', host()), '--retry', '0'], {
+        input: ['{"id":"a","message":"a"}'],
+      });
+      expect(out + complaints).toMatch(cause);
+      expect(out + complaints).not.toMatch(/secret|<html|--allow-stale/);
+      expect(codes).toContain(code);
+    },
+    4000,
+  );
 });
