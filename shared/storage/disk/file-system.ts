@@ -247,6 +247,32 @@ export const nodeFileSystem: FileSystem = {
   },
 };
 
+/** The file system with some operations replaced. */
+export function withOperations(fileSystem: FileSystem, replaced: Partial<FileSystem>): FileSystem {
+  return {
+    makeDirectory: (path) => fileSystem.makeDirectory(path),
+    list: (path) => fileSystem.list(path),
+    open: (path, mode) => fileSystem.open(path, mode),
+    readAll: (path) => fileSystem.readAll(path),
+    rename: (from, to) => fileSystem.rename(from, to),
+    remove: (path) => fileSystem.remove(path),
+    removeDirectory: (path) => fileSystem.removeDirectory(path),
+    openDirectory: (path) => fileSystem.openDirectory(path),
+    syncDirectory: (path) => fileSystem.syncDirectory(path),
+    ...replaced,
+  };
+}
+
+/** Closes the file after `use`. */
+export async function withFile<T>(opening: Promise<OpenFile>, use: (file: OpenFile) => Promise<T>): Promise<T> {
+  const file = await opening;
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
+}
+
 /** `length` bytes of a file, with zeros beyond its end. */
 export async function readRange(file: OpenFile, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.alloc(length);

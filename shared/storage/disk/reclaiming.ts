@@ -3,7 +3,7 @@
  * kept open for later reads. Under a low `ulimit -n` they would otherwise block appends and votes for good.
  */
 import { isOutOfDescriptors } from '../storage-fault';
-import type { FileSystem } from './file-system';
+import { type FileSystem, withOperations } from './file-system';
 
 /** @param reclaim closes the files that nothing uses; never rejects */
 export function reclaiming(fileSystem: FileSystem, reclaim: () => Promise<void>): FileSystem {
@@ -13,7 +13,7 @@ export function reclaiming(fileSystem: FileSystem, reclaim: () => Promise<void>)
       await reclaim();
       return operation();
     });
-  return {
+  return withOperations(fileSystem, {
     list: (path) => retried(() => fileSystem.list(path)),
     open: (path, mode) => retried(() => fileSystem.open(path, mode)),
     readAll: (path) => retried(() => fileSystem.readAll(path)),
@@ -21,8 +21,5 @@ export function reclaiming(fileSystem: FileSystem, reclaim: () => Promise<void>)
     syncDirectory: (path) => retried(() => fileSystem.syncDirectory(path)),
     // A second attempt would find the folder, and skip the sync that has failed.
     makeDirectory: (path) => reclaim().then(() => fileSystem.makeDirectory(path)),
-    rename: (from, to) => fileSystem.rename(from, to),
-    remove: (path) => fileSystem.remove(path),
-    removeDirectory: (path) => fileSystem.removeDirectory(path),
-  };
+  });
 }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { pointOf, readBase } from '../base';
-import { type OpenFile, readRange } from '../file-system';
+import { type OpenFile, readRange, withFile } from '../file-system';
 import { MARKER, readManifest, type StorePlace } from '../files';
 import { type ScanPlace, scanFile } from '../segments/frame-scan';
 import { findStretch } from '../segments/frame-search';
@@ -134,16 +134,11 @@ async function endBefore(place: StorePlace, name: string | undefined): Promise<S
   });
 }
 
-async function withSegment<T>(
+function withSegment<T>(
   { fileSystem, directory }: StorePlace,
   name: string,
   mode: 'read' | 'write',
   use: (file: OpenFile) => Promise<T>,
 ): Promise<T> {
-  const file = await fileSystem.open(join(directory, name), mode);
-  try {
-    return await use(file);
-  } finally {
-    await file.close();
-  }
+  return withFile(fileSystem.open(join(directory, name), mode), use);
 }

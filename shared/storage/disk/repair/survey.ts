@@ -11,7 +11,7 @@ import { decodeRecord, type LogRecord, RecordError, UnknownControlError } from '
 import { laterVersionFault } from '#storage/storage-fault';
 import { identityOfRecords } from '#storage/store-identity';
 import { type LogBase, pointOf } from '../base';
-import type { OpenFile } from '../file-system';
+import { type OpenFile, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import type { Frame } from '../segments/frame';
 import { type ScanEnd, type ScanPlace, scanFile } from '../segments/frame-scan';
@@ -173,12 +173,7 @@ class Survey {
     }
   }
 
-  private async withFile<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
-    const file = await this.options.fileSystem.open(join(this.options.directory, name), 'read');
-    try {
-      return await use(file);
-    } finally {
-      await file.close();
-    }
+  private withFile<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
+    return withFile(this.options.fileSystem.open(join(this.options.directory, name), 'read'), use);
   }
 }

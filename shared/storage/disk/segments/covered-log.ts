@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { LogPoint } from '../base';
-import type { FileSystem, OpenFile } from '../file-system';
+import { type FileSystem, type OpenFile, withFile } from '../file-system';
 import { type ScanPlace, scanFile } from './frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 
@@ -76,13 +76,8 @@ async function isSame(
   name: string,
   expected: Expected,
 ): Promise<boolean> {
-  const file = await fileSystem.open(join(directory, name), 'read').catch(nullIfMissing);
-  if (file === null) return false;
-  try {
-    return await holds(file, expected);
-  } finally {
-    await file.close();
-  }
+  const opening = fileSystem.open(join(directory, name), 'read');
+  return (await withFile(opening, (file) => holds(file, expected)).catch(nullIfMissing)) === true;
 }
 
 async function holds(file: OpenFile, expected: Expected): Promise<boolean> {

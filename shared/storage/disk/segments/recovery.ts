@@ -14,7 +14,7 @@ import { decodeRecord, RecordError, UnknownControlError } from '#protocol/record
 import { StorageError } from '#storage/log-store';
 import { damagedFault, laterVersionFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
-import type { FileSystem, OpenFile } from '../file-system';
+import { type FileSystem, type OpenFile, withFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
 import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
@@ -308,12 +308,7 @@ class LogRecovery {
     return join(this.options.directory, name);
   }
 
-  private async withFile<T>(name: string, mode: 'read' | 'write', use: (file: OpenFile) => Promise<T>): Promise<T> {
-    const file = await this.options.fileSystem.open(this.pathOf(name), mode);
-    try {
-      return await use(file);
-    } finally {
-      await file.close();
-    }
+  private withFile<T>(name: string, mode: 'read' | 'write', use: (file: OpenFile) => Promise<T>): Promise<T> {
+    return withFile(this.options.fileSystem.open(this.pathOf(name), mode), use);
   }
 }
