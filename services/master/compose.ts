@@ -59,7 +59,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
         forcePlan: (begin) => view.forcePlan(performance.now(), begin),
         force: (begin, approved) => operators.force(begin, approved),
       },
-      context,
+      driver,
     ),
     trim,
     leases: () => parts.leases.current(),

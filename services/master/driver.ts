@@ -108,6 +108,13 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.dispatch(why === undefined ? { type: 'shutdown' } : { type: 'shutdown', why });
   }
 
+  /** Orders every node, this one too, to give up a damaged record unless it finds a copy. */
+  abandon(index: number): void {
+    const order = { type: 'abandon', ...this.sender, index } as const;
+    this.parts.broker.sendControl(order);
+    this.repairer.receive(order, null);
+  }
+
   /** The lock is held and everything is declared. */
   becomeUp({ freshBroker }: { readonly freshBroker: boolean }): void {
     this.dispatch({ type: 'up', freshBroker, reign: freshReign() });
@@ -139,7 +146,13 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     const { settings, machine, broker } = this.parts;
     const { view } = machine;
     return {
-      facts: () => ({ node: settings.nodeId, sender: this.sender, outline: view.outline, first: view.first }),
+      facts: () => ({
+        node: settings.nodeId,
+        sender: this.sender,
+        outline: view.outline,
+        first: view.first,
+        isSuspect: false,
+      }),
       ask: (_, message) => broker.sendControl(message),
     };
   }
@@ -232,16 +245,15 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   }
 
   private async answerFetch(effect: Effect<'serve'>): Promise<void> {
-    const { to, node, header, lastIndex, withChecksum } = effect;
-    const { store, broker, machine } = this.parts;
+    const { to, node, header, lastIndex } = effect;
+    const { broker, machine } = this.parts;
     const pauseMs = this.pace.pauseMs(node, performance.now(), lastIndex);
     if (pauseMs > 0) await pause(pauseMs);
-    const records = await this.fetches.read(effect);
-    const prevChecksum = withChecksum ? await store.checksumAt(header.prevIndex) : undefined;
-    const isBehind = header.prevIndex + records.length < lastIndex;
+    const answer = await this.fetches.read(effect);
+    const isBehind = header.prevIndex + answer.records.length < lastIndex;
     this.pace.keep(machine.view.members);
     this.pace.recordAnswered(node, { at: performance.now(), lastIndex, isBehind });
-    broker.sendTo(to, prevChecksum === undefined ? { ...header, records } : { ...header, records, prevChecksum });
+    broker.sendTo(to, answer);
   }
 
   /** A failure is not the end: the member's next join, or the next session, tries again. */

@@ -103,7 +103,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   private readonly loop: MachineDriver<Event | SharedEvent, Effect>;
   private readonly promises: PromiseKeeper;
   private readonly snapshots: SnapshotExchange;
-  private readonly repairer: Repairer;
+  readonly repairer: Repairer;
   private ticker: NodeJS.Timeout | null = null;
   private tender: NodeJS.Timeout | undefined;
 
@@ -127,6 +127,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       ...parts,
       role: this.repairingRole(),
       snapshots: this.snapshots,
+      now: () => performance.now(),
+      send: (to, message) => this.sendSnapshot(to, message),
       drop: (effect) => this.drop(effect),
       run: (work) => this.run(work),
     });
@@ -164,7 +166,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   /** The log that this node catches up with; null: none is known now. */
   protected abstract get peerLog(): PeerLog | null;
 
-  /** Sends a part of a snapshot, or asks for one. `to`: null for the master. */
+  /** Sends a message of a snapshot or a repair. `to`: null for the master. */
   protected abstract sendSnapshot(to: string | null, message: WireMessage): void;
 
   /** Called by the constructor, before the role's own fields are set. */

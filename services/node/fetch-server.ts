@@ -7,17 +7,12 @@
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
-import type { LogRecord } from '#protocol/record';
+import type { FetchEffect } from '#protocol/log/replica-log';
+import type { MessageOf } from '#protocol/wire/messages';
 import { type LogStore, StorageError, TrimmedError } from '#storage/log-store';
 import { isRepairing } from '#storage/storage-fault';
 
-/** The records `header.prevIndex` + 1 … `lastIndex`, at most one batch of `limit` records. */
-interface Fetch {
-  readonly node: string;
-  readonly header: { readonly prevIndex: number };
-  readonly lastIndex: number;
-  readonly limit: number;
-}
+type Fetch = Extract<FetchEffect, { readonly do: 'serve' }>;
 
 /** Answers the fetches that a node receives. */
 export class FetchServer {
@@ -51,12 +46,22 @@ export class FetchServer {
     }
   }
 
-  async read({ header, lastIndex, limit }: Fetch): Promise<readonly LogRecord[]> {
-    if (lastIndex <= header.prevIndex) return [];
-    const limits = { to: lastIndex, maxBytes: BATCH_BYTES_MAX, maxRecords: limit };
-    return this.parts.store.read(header.prevIndex + 1, limits).catch((error: unknown) => {
-      if (isRepairing(error)) return [];
-      throw error;
-    });
+  /** The answer. It waits for no repair: the asker may be the node that this one is asking. */
+  async read({ header, lastIndex, limit, withChecksum }: Fetch): Promise<MessageOf<'entries'>> {
+    const { store } = this.parts;
+    const limits = { to: lastIndex, maxBytes: BATCH_BYTES_MAX, maxRecords: limit, isImmediate: true };
+    try {
+      const checksum = withChecksum && { prevChecksum: await store.checksumAt(header.prevIndex) };
+      const records =
+        lastIndex > header.prevIndex ? await store.read(header.prevIndex + 1, limits).catch(noneInHole) : [];
+      return { ...header, ...checksum, records };
+    } catch (error) {
+      return { ...header, records: noneInHole(error) };
+    }
   }
+}
+
+function noneInHole(error: unknown): [] {
+  if (isRepairing(error)) return [];
+  throw error;
 }

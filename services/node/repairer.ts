@@ -1,15 +1,18 @@
 /** Performs the effects of a node's repairs (`#protocol/log/repair`), which run beside its core. */
+
+import type { Logger } from 'pino';
 import type { DropEffect } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
-import { NO_DAMAGE, Repair, type RepairEffect, type RepairFacts } from '#protocol/log/repair';
+import { Repair, type RepairEffect, type RepairFacts, wantedHoles } from '#protocol/log/repair';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
-import { damagedFault, isPassing } from '#storage/storage-fault';
+import { isPassing } from '#storage/storage-fault';
+import { FetchServer } from './fetch-server';
 import type { SnapshotExchange } from './snapshot-exchange';
 
 /** What a repair needs of the node's role. */
 export interface RepairingRole {
-  facts(): Pick<RepairFacts, 'sender' | 'outline' | 'first'> & { readonly node: string };
+  facts(): Pick<RepairFacts, 'node' | 'sender' | 'outline' | 'first' | 'isSuspect'>;
   /** Sends the fetch so that this node gets it. */
   ask(node: string, message: MessageOf<'fetch'>): void;
 }
@@ -17,6 +20,11 @@ export interface RepairingRole {
 interface RepairerParts {
   readonly role: RepairingRole;
   readonly store: LogStore;
+  readonly logger: Logger;
+  /** The monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  /** Sends to a queue. */
+  readonly send: (to: string, message: WireMessage) => void;
   readonly snapshots: Pick<SnapshotExchange, 'take' | 'isBusy'>;
   readonly drop: (effect: DropEffect) => Promise<void>;
   /** Runs work in the background, and handles its failure. */
@@ -24,26 +32,68 @@ interface RepairerParts {
   readonly restart: (error: unknown) => void;
 }
 
+/** A damaged record for which a node has found no copy so far. */
+export interface Unrepaired {
+  readonly node: string;
+  readonly index: number;
+  readonly seq: number;
+  /** The node's last entry if the record is abandoned, and its last one now. */
+  readonly keptSeq: number;
+  readonly lastSeq: number;
+}
+
+/** Longer than a round of a repair among five nodes. */
+const SOUGHT_MS = 15_000;
+const REPAIR_MESSAGES: ReadonlySet<string> = new Set(['entries', 'trimmed', 'diverged', 'fetch', 'abandon']);
+
 export class Repairer {
   private readonly repair = new Repair();
+  private readonly fetches: FetchServer;
+  /** By node: the first record beyond this node's log that it asks for. */
+  private readonly sought = new Map<string, Unrepaired & { readonly at: number }>();
   /** Operations of the store that are under way. The next question depends on their result. */
   private working = 0;
 
-  constructor(private readonly parts: RepairerParts) {}
+  constructor(private readonly parts: RepairerParts) {
+    this.fetches = new FetchServer(parts);
+  }
 
   tick(): void {
-    if (this.working > 0 || this.parts.store.damage === NO_DAMAGE) return;
-    for (const effect of this.repair.tick(performance.now(), this.facts)) this.perform(effect);
+    if (this.working > 0) return;
+    for (const effect of this.repair.tick(this.parts.now(), this.facts)) this.perform(effect);
   }
 
   /** @returns false for a message that the core takes */
   receive(message: WireMessage, replyTo: string | null): boolean {
-    // A promotable node hears its own broadcast.
-    if (message.type === 'fetch') return message.node === this.parts.role.facts().node;
-    if (message.type !== 'entries' && message.type !== 'trimmed' && message.type !== 'diverged') return false;
-    const effects = this.repair.receive(message, replyTo, this.facts);
+    if (!REPAIR_MESSAGES.has(message.type)) return false;
+    if (message.type === 'fetch') this.recordSought(message);
+    const effects = this.repair.receive(this.parts.now(), message, replyTo, this.facts);
     for (const effect of effects ?? []) this.perform(effect);
     return effects !== null;
+  }
+
+  /** This node's first hole; null: it has none that it needs. */
+  get unrepaired(): Unrepaired | null {
+    const { facts } = this;
+    const { node, outline, baseIndex } = facts;
+    const [hole] = wantedHoles(facts);
+    if (hole === undefined) return null;
+    const keptSeq = outline.seqAt(Math.max(hole.keptIndex, baseIndex));
+    return { node, index: hole.next, seq: outline.seqAt(hole.next), keptSeq, lastSeq: outline.lastSeq };
+  }
+
+  /** The hole of another node that keeps this one from catching up with it; null: none was heard of lately. */
+  unrepairedOn(node: string): Unrepaired | null {
+    const { role, now } = this.parts;
+    for (const [name, { at, index }] of this.sought)
+      if (now() - at > SOUGHT_MS || index <= role.facts().outline.lastIndex) this.sought.delete(name);
+    return this.sought.get(node) ?? null;
+  }
+
+  private recordSought({ node, from: index, expects, repair }: MessageOf<'fetch'>): void {
+    if (repair === undefined || expects === undefined || repair.keptSeq > expects.lastSeq) return;
+    if (index > this.facts.outline.lastIndex && index <= (this.unrepairedOn(node)?.index ?? index))
+      this.sought.set(node, { ...repair, node, index, seq: expects.lastSeq, at: this.parts.now() });
   }
 
   /** A snapshot has arrived. @returns false for one that may replace the log, which the core decides */
@@ -59,33 +109,40 @@ export class Repairer {
   }
 
   private get facts(): RepairFacts {
-    const { role, store, snapshots } = this.parts;
-    const { node, ...ofRole } = role.facts();
-    const { damage, storeId, baseIndex, promised } = store;
-    const isTakingSnapshot = snapshots.isBusy(performance.now());
+    const { role, store, snapshots, now } = this.parts;
+    const { damage, baseIndex, promised } = store;
     return {
-      ...ofRole,
+      ...role.facts(),
       ...damage,
-      self: { node, store: storeId },
       baseIndex,
       commit: promised.commit,
-      isTakingSnapshot,
+      isTakingSnapshot: snapshots.isBusy(now()),
     };
   }
 
   private perform(effect: RepairEffect): void {
-    const { role, store, snapshots, drop, run, restart } = this.parts;
+    const { role, store, snapshots, drop, run, restart, send, now } = this.parts;
     switch (effect.do) {
       case 'ask':
         return role.ask(effect.node, effect.message);
       case 'patch':
-        return this.work(() => store.patch(effect.records).then(() => setImmediate(() => this.tick())));
+        return this.work(() =>
+          store.patch(effect.records, effect.prevChecksum).then(() => setImmediate(() => this.tick())),
+        );
       case 'takeIndexes':
-        return snapshots.take(performance.now(), effect);
+        return snapshots.take(now(), effect);
       case 'drop':
         return run(drop(effect));
-      case 'giveUp':
-        return this.work(() => store.renew(effect.why).then(() => restart(damagedFault(effect.why))));
+      case 'send':
+        return send(effect.to, effect.message);
+      case 'serve':
+        return run(this.fetches.serve(effect.node, async () => send(effect.to, await this.fetches.read(effect))));
+      case 'setAside':
+        return this.work(async () => {
+          const damage = 'the log was forced, and no reachable node had an intact copy of a damaged record';
+          await store.renew({ keptIndex: effect.keptIndex, damage });
+          restart(new Error(damage));
+        });
     }
   }
 

@@ -105,16 +105,24 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
     return isFollowing && log !== null ? { log, epoch, lastSeq } : null;
   }
 
-  /** A master with a fixed role hears no broadcast. */
+  /** A master with a fixed role hears no broadcast, also while it is a candidate. */
   protected override repairingRole(): RepairingRole {
     const { settings, machine, broker } = this.parts;
     const { view } = machine;
     return {
-      facts: () => ({ node: settings.nodeId, sender: view.sender, outline: view.outline, first: view.first }),
-      ask: (node, message) =>
-        view.leaderAt(performance.now())?.node === node
-          ? broker.sendTo(view.masterQueue, message)
-          : broker.broadcast(message),
+      facts: () => ({
+        node: settings.nodeId,
+        sender: view.sender,
+        outline: view.outline,
+        first: view.first,
+        isSuspect: view.status === 'differs' || view.status === 'foreign',
+      }),
+      ask(node, message) {
+        const leader = view.leaderAt(performance.now())?.node;
+        if (leader === node) return void broker.sendTo(view.masterQueue, message);
+        broker.broadcast(message);
+        if (leader === undefined) broker.sendTo(null, message);
+      },
     };
   }
 
@@ -189,8 +197,7 @@ export class SecondaryDriver extends NodeDriver<SecondaryEvent, SecondaryEffect,
   }
 
   private async answerFetch(effect: Effect<'serve'>): Promise<void> {
-    const records = await this.fetches.read(effect);
-    this.parts.broker.sendTo(effect.to, { ...effect.header, records });
+    this.parts.broker.sendTo(effect.to, await this.fetches.read(effect));
   }
 }
 

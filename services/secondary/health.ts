@@ -49,7 +49,7 @@ export function secondaryHealth({
     node,
     role: 'secondary',
     version: VERSION,
-    status: status === 'ok' && shortage !== null ? 'full' : status,
+    status: status !== 'ok' ? status : shortage !== null ? 'full' : losses.length > 0 ? 'degraded' : 'ok',
     log: identity === null ? null : logIdOf(identity),
     ...foreign,
     format: view.outline.format,

@@ -31,7 +31,7 @@ export class SecondaryReporter {
       role: 'secondary',
       httpUrl: httpUrl(),
       // `trouble` names a full disk.
-      status: health.status === 'full' ? 'ok' : health.status,
+      status: health.status === 'full' || health.status === 'degraded' ? 'ok' : health.status,
       log: health.log,
       epoch: health.epoch,
       first: health.first,

@@ -8,6 +8,7 @@
  * read one after the other, so the newest records may be missing or look torn. A purge can also remove
  * or split files between two reads, so a fault counts only when the next scan finds it again.
  */
+
 import { join } from 'node:path';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 import type { Part } from '#protocol/entry';
@@ -16,6 +17,7 @@ import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { entryOf, type LogFormat } from '#protocol/record';
 import { hasBeginPermission } from './begin-permission';
+import { toleratingBadSectors } from './disk/bad-sectors';
 import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
 import type { FileSystem } from './disk/file-system';
@@ -107,7 +109,7 @@ export async function inspectStore(
   directory: string,
   takeEntries: TakeEntries | null = null,
 ): Promise<Inspection | null> {
-  const place = { fileSystem, directory };
+  const place = { fileSystem: toleratingBadSectors(fileSystem), directory };
   const takeNew = takeEntries && withoutRepeats(takeEntries);
   for (let scans = 1, previous = ''; ; scans += 1) {
     const isFinal = (fault: string): boolean => {

@@ -26,6 +26,18 @@ export interface ReadLimits {
   /** The read stops after the record that passes this many bytes; at least one record is read. */
   readonly maxBytes: number;
   readonly maxRecords: number;
+  /** A read of a damaged record fails at once. Otherwise it first waits briefly for the repair. */
+  readonly isImmediate?: boolean;
+}
+
+/** With `to`, the limits for a look at one record. */
+export const ONE_RECORD = { maxBytes: 1, maxRecords: 1, isImmediate: true } as const;
+
+/** The decision to set aside the records after `keptIndex`. */
+export interface Abandonment {
+  readonly keptIndex: number;
+  /** The reason, as a sentence. */
+  readonly damage: string;
 }
 
 /** Several entries as one piece of bytes, which belongs to the caller. */
@@ -166,17 +178,17 @@ export interface LogStore extends StreamLookups {
   savePromise(promised: Promised): Promise<void>;
 
   /**
-   * Makes the next open give this store a new id. It keeps its intact records. Resolves when the request is
-   * durable.
-   * @param damage the reason, as a sentence; left out: it has lost acknowledged records
+   * Makes the next open give this store a new id. Resolves when the request is durable.
+   * @param abandonment left out: it has lost acknowledged records, and keeps the others
    */
-  renew(damage?: string): Promise<void>;
+  renew(abandonment?: Abandonment): Promise<void>;
 
   /**
    * Takes consecutive records from another node for the hole that needs the first of them. Once they are
    * complete and match the checksums, they replace the damaged bytes. Rejects with a `StorageError`.
+   * @param prevChecksum the running CRC before them, with which they may begin inside a hole
    */
-  patch(records: readonly LogRecord[]): Promise<void>;
+  patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void>;
 
   /** Removes the permission to begin a log, durably; without one it only resolves. */
   consumePermission(): Promise<void>;
@@ -323,7 +335,7 @@ export class TrimmedError extends Error {
  *   `failed`: a file operation failed.
  * - `locked`: another process has the folder. `closed`: this store is closed.
  * - `damaged`: a file does not match its checksums. `rolled-back`: the log ends below its commit.
- * - `repairing`: the answer depends on damaged data that is being fetched from another node.
+ * - `repairing`: the answer depends on damaged data, of which another node may have a copy.
  * - `lost`: the answer depends on index entries of trimmed records that corruption has destroyed.
  * - `unknown-format`: a later version wrote the store. `unfinished`: a restore into the folder was
  *   interrupted.

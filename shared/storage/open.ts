@@ -118,6 +118,9 @@ const CACHE_BYTES = 2 * 1024 * 1024;
  */
 const CHECKPOINT_BYTES = SEGMENT_BYTES / 2;
 
+/** A repair takes milliseconds, and half a second more for each node that does not answer. */
+const REPAIR_WAIT_MS = 2_000;
+
 /** The scrub begins when the node has had time to join the others. */
 const SCRUB_AFTER_MS = 2_000;
 /** Between two passes, and after one that found no free descriptor. */
@@ -140,8 +143,8 @@ export function logOpened(logger: Logger, store: LogStore, report: OpenReport): 
 }
 
 /**
- * Opens the store. A store that is damaged or was rolled back keeps its intact prefix, and the rest
- * is set aside. Rejects with a `StorageError`: `locked`, `full`, `failed`,
+ * Opens the store, and repairs it as disk/repair/remedy.ts decides.
+ * Rejects with a `StorageError`: `locked`, `full`, `failed`,
  * `unknown-format`, `unfinished`; or with a `ForeignStoreError`.
  */
 export async function openLogStore(options: LogStoreOptions): Promise<{ store: LogStore; report: OpenReport }> {
@@ -197,6 +200,7 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       nodeId: options.nodeId,
       segmentBytes: options.segmentBytes ?? SEGMENT_BYTES,
       aheadBytes: AHEAD_BYTES,
+      repairWaitMs: REPAIR_WAIT_MS,
       cacheBytes: options.cacheBytes ?? CACHE_BYTES,
       checkpointBytes: options.checkpointBytes ?? CHECKPOINT_BYTES,
       onProgress: options.onProgress ?? (() => undefined),

@@ -83,7 +83,10 @@ export function lostFault(what: string): StorageError {
 
 /** A `StorageError` `repairing`: the operation can succeed after a repair, or on another node. */
 export function repairingFault(what: string): StorageError {
-  return new StorageError(`${what}; this node is repairing it`, { code: 'repairing', fatal: false });
+  return new StorageError(`${what}; this node waits for an intact copy (see /health)`, {
+    code: 'repairing',
+    fatal: false,
+  });
 }
 
 export function isRepairing(fault: unknown): fault is StorageError {

@@ -42,6 +42,7 @@ export const PLAIN_MESSAGES: readonly WireMessage[] = [
   { type: 'prevoted', ...sender, ...at, round: 7, granted: true },
   { type: 'claim', ...sender, ...at, ...end },
   { type: 'vote', ...sender, ...at, granted: true, claimed: 3, ...end, storeKind: 'disk', voters: [at] },
+  { type: 'abandon', ...sender, index: 7 },
   { type: 'renew', ...sender, ...at },
   { type: 'trimmed', ...sender, baseIndex: 3 },
   { type: 'copy', ...sender, baseIndex: 3, offset: 0 },

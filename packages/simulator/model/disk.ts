@@ -127,7 +127,7 @@ export class DiskModel {
   /** As in `LogStore.damage`. */
   get holes(): Hole[] {
     const indexes = [...this.damaged].filter((index) => index > this.base).sort((a, b) => a - b);
-    return indexes.map((index) => ({ next: index, last: index, isIndexed: true, mismatches: 0 }));
+    return indexes.map((index) => ({ keptIndex: index - 1, next: index, last: index, isIndexed: true }));
   }
 
   /** As `LogStore.patch`. Where the store would find a wrong checksum, a repair has fetched another record. */

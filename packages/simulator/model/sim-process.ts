@@ -273,22 +273,24 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
 
   /** As services/node/repairer.ts. @returns false for a message that the machine takes */
   protected takeRepairMessage(message: WireMessage, replyTo: string | null): boolean {
-    if (message.type === 'fetch') return message.node === this.node;
-    const effects = this.repair.receive(message, replyTo, this.repairFacts);
+    if (message.type === 'fetch' && this.isOlder) return message.node === this.node;
+    const effects = this.repair.receive(this.world.now, message, replyTo, this.repairFacts);
     for (const effect of effects ?? []) this.performRepair(effect);
     return effects !== null;
   }
 
   private get repairFacts(): RepairFacts {
     const { node, sender, shown, disk } = this;
-    const { holes, store, base: baseIndex, promised } = disk;
+    const { holes, base: baseIndex, promised } = disk;
     const ofStore = { holes, lacksIndex: false, baseIndex, commit: promised.commit, isTakingSnapshot: false };
-    return { ...ofStore, self: { node, store }, sender, outline: shown.outline, first: shown.first };
+    return { ...ofStore, node, isSuspect: false, sender, outline: shown.outline, first: shown.first };
   }
 
   private performRepair(effect: RepairEffect): void {
     if (effect.do === 'ask') this.send(this.routeTo(effect.node), effect.message);
     else if (effect.do === 'patch') this.soon(() => this.disk.patch(effect.records));
+    else if (effect.do === 'send') this.send(effect.to, effect.message);
+    else if (effect.do === 'serve') this.serve(effect, effect.withChecksum);
     else if (effect.do === 'drop') this.drop(effect);
     else throw new Violation('R1', `${this.node} does not repair a record in place: ${JSON.stringify(effect)}`);
   }

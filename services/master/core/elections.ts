@@ -262,7 +262,7 @@ export class Elections {
     this.endOutdatedReign(step);
     const plan = ifApproved(this.view.forcePlan(step.now, begin), approved);
     step.out.push({ do: 'reply', to: 'force', request, reply: plan });
-    if (plan.state === 'refused') return;
+    if (plan.state === 'refused') return plan.problem === 'plan-changed' ? this.state.force.hold(step.now) : undefined;
     if (plan.state === 'listening' && approved !== undefined) return this.state.force.hold(step.now);
     this.state.force.prepare(step.now);
     this.lookForLogs(step);

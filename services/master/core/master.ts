@@ -297,6 +297,7 @@ export class MasterMachine {
       case 'renew':
       case 'copy':
       case 'copied':
+      case 'abandon':
         return undefined;
       case 'ack':
       case 'fetch':

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { DiskLogStore } from '#storage/disk/store';
-import type { LogStore } from '#storage/log-store';
+import { type LogStore, ONE_RECORD } from '#storage/log-store';
 import { closedFault } from '#storage/storage-fault';
 
 type Operation = {
@@ -116,7 +116,7 @@ export class StoreLease {
     const opened = new LogOutline();
     opened.restore(lent.facts);
     const { lastIndex: to } = opened;
-    const reading = to > lent.baseIndex ? lent.read(to, { to, maxBytes: 1, maxRecords: 1 }) : Promise.resolve([]);
+    const reading = to > lent.baseIndex ? lent.read(to, { ...ONE_RECORD, to }) : Promise.resolve([]);
     const last = await reading.catch(() => null);
     if (last === null || lent.failure !== null || lent.durableIndex !== to || !isWanted()) return;
     this.next = new StoreLease(lent, isWanted, { opened, openedPart: last[0]?.part });

@@ -138,7 +138,7 @@ export class SecondaryBroker {
 
   /** To every node that is connected. False: dropped, and repeated by the protocol. */
   broadcast(message: Broadcast): boolean {
-    return this.control.broadcast(message);
+    return this.control.broadcast(withAnswerQueue(message, this.answers.name));
   }
 
   /**

@@ -246,6 +246,7 @@ export class SecondaryMachine {
       case 'vote':
       case 'copy':
       case 'copied':
+      case 'abandon':
         return undefined;
     }
   }

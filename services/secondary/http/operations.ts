@@ -23,6 +23,7 @@ const HEALTH = z
     version: z.string().describe('The release of this program.'),
     status: z.enum([
       'ok',
+      'degraded',
       'full',
       'catching-up',
       'joining',

@@ -17,8 +17,8 @@ export interface SecondaryHealth {
   readonly role: 'secondary';
   /** Release of this program. */
   readonly version: string;
-  /** `full`: as `ok`, but the disk takes no entries. */
-  readonly status: SecondaryStatus | 'full';
+  /** `full`: as `ok`, but the disk takes no entries. `degraded`: as `ok`, but with `losses`. */
+  readonly status: SecondaryStatus | 'full' | 'degraded';
   /** The log's id; null: this node holds none, and has followed none. */
   readonly log: string | null;
   /** Format of this node's log; null: it holds none yet. */

@@ -5,48 +5,46 @@
  *
  * | Damage | Remedy |
  * | --- | --- |
- * | Committed records | They are fetched from the other voters, one voter after the other. |
- * | Records that this node has trimmed | They are dropped. |
- * | Index entries of records that a voter has dropped, or this node has | The indexes come from that voter's snapshot. |
- * | Records that every voter lacks | The node waits for a trim. If it cannot work without them, it gives up. |
+ * | Committed records | They are fetched from any other node (repair-source.ts). |
+ * | Trimmed records that the indexes cover | They are dropped. |
+ * | Index entries of trimmed records | The indexes come from another node's snapshot. |
  *
- * The fetches are ordinary ones, so earlier releases answer them. Each `expects` one store that reaches
- * this node's commit index: no other node answers, and a voter that lags does not say `diverged`.
+ * A *round* puts each question to each node, until the node is silent. Rounds repeat without limit. Each fetch
+ * follows an answered probe, so that a narrow link carries the records once (as in gap-repair.ts).
  */
 import { BATCH_RECORDS_MAX } from '../limits';
-import type { LogRecord, Voter } from '../record';
+import { othersOf } from '../nodes';
+import type { LogRecord } from '../record';
 import { type MessageOf, type Sender, saidEnd, type WireMessage } from '../wire/messages';
 import type { DropEffect } from './drops';
-import type { OutlineView } from './outline';
+import { answerRepair, type SourceFacts } from './repair-source';
+import type { FetchEffect } from './replica-log';
 
 /** Consecutive committed records that a store cannot read. */
 export interface Hole {
+  /** End of the last whole unit before it. */
+  readonly keptIndex: number;
   /** The first record that has not been fetched yet, and the last one. */
   readonly next: number;
   readonly last: number;
   /** The indexes have the ids and streams of its entries. */
   readonly isIndexed: boolean;
-  /** Number of the complete copies that did not match the store's checksums. */
-  readonly mismatches: number;
 }
 
 /** What a store lacks. */
 export interface Damage {
   /** Ascending. */
   readonly holes: readonly Hole[];
-  /** An index has lost entries of dropped records, and other voters may have them. */
+  /** An index has lost entries of dropped records, and other nodes may have them. */
   readonly lacksIndex: boolean;
 }
 
 export const NO_DAMAGE: Damage = { holes: [], lacksIndex: false };
 
 /** The present state of the node. */
-export interface RepairFacts extends Damage {
-  readonly self: Voter;
+export interface RepairFacts extends Damage, SourceFacts {
   /** The epoch that it follows. */
   readonly sender: Sender;
-  readonly outline: OutlineView;
-  readonly baseIndex: number;
   /** The saved commit index. */
   readonly commit: number;
   /** Seq of the first entry that it retains. */
@@ -59,133 +57,172 @@ export type RepairEffect =
   /** Send the fetch so that this node gets it. */
   | { readonly do: 'ask'; readonly node: string; readonly message: MessageOf<'fetch'> }
   /** Hand the records to the store, then tick. */
-  | { readonly do: 'patch'; readonly records: readonly LogRecord[] }
+  | { readonly do: 'patch'; readonly records: readonly LogRecord[]; readonly prevChecksum: number | undefined }
   /** Take the snapshot of this base, and replace the indexes by it. */
   | { readonly do: 'takeIndexes'; readonly to: string; readonly baseIndex: number }
+  /** Set aside the records after this one, as an operator has ordered. */
+  | { readonly do: 'setAside'; readonly keptIndex: number }
   | DropEffect
-  /** Keep the intact prefix, under a new store id. */
-  | { readonly do: 'giveUp'; readonly why: string };
+  | FetchEffect;
 
-/** Time for an answer. It doubles whenever all voters were asked in vain. */
-const WAIT_MS = { first: 500, longest: 4_000 };
-/** A voter may be repairing the same records, so one refusal proves nothing. */
-const ROUNDS_MAX = 5;
+/** Time for an answer, and between two rounds. It doubles with each round. */
+const WAIT_MS = { first: 500, longest: 2_000 };
+/** For so long, the records of an unanswered fetch may still be on their way. */
+const TRANSFER_MS = 30_000;
 
 interface Question {
-  /** Null: it asks for a voter's base, to take its indexes. */
+  /** Null: it asks for a node's base, to take its indexes. */
   readonly hole: Hole | null;
   readonly from: number;
 }
 
+interface Asked extends Question {
+  readonly node: string;
+  readonly isProbe: boolean;
+}
+
 /** The repairs of one role. Times are milliseconds of the monotonic clock. */
 export class Repair {
-  /** Selects the voter, and then the hole. */
-  private turn = 0;
-  private turnsInVain = 0;
-  private dueAt = 0;
-  /** The last question, until it is answered. */
-  private asked: Question | null = null;
-  /** By a hole's last record: the voters in a row that have answered without it. */
-  private readonly refusals = new Map<number, number>();
+  /** Of this round: the nodes that were silent, and each `from` with the node that was asked for it. */
+  private readonly tried = new Set<string>();
+  private waitMs = WAIT_MS.first;
+  /** The last question, until it is answered or overdue. */
+  private asked: Asked | null = null;
+  private askedAt = 0;
+  private transferEndsAt = 0;
   private droppedTo = 0;
+  /** The record that an operator gives up, unless this round finds it. */
+  private abandoned: number | null = null;
 
   tick(now: number, facts: RepairFacts): RepairEffect[] {
-    const { holes, lacksIndex, outline, self } = facts;
-    if (holes.length === 0) this.refusals.clear();
-    if ((holes.length === 0 && !lacksIndex) || now < this.dueAt) return [];
-    const peers = (outline.newestConfiguration().members?.voters ?? []).filter(({ node }) => node !== self.node);
-    const trimmed = Math.min((outline.indexOf(facts.first) ?? Number.POSITIVE_INFINITY) - 1, facts.commit);
-    const isTrimmed = ({ last, isIndexed }: Hole): boolean => facts.first > 1 && last <= trimmed && isIndexed;
-    const hopeless = holes.find((hole) => !isTrimmed(hole) && this.isHopeless(hole, peers.length, trimmed));
-    if (hopeless !== undefined) {
-      this.dueAt = now + WAIT_MS.longest;
-      return [{ do: 'giveUp', why: `record ${hopeless.next} is damaged, and no other voter has an intact copy` }];
+    const { holes, lacksIndex } = facts;
+    if (this.asked !== null && now < this.askedAt + this.waitMs) return [];
+    if (this.asked !== null) this.tried.add(this.asked.node);
+    if (this.asked?.isProbe === false) this.transferEndsAt = now + TRANSFER_MS;
+    this.asked = null;
+    if (holes.length === 0 && !lacksIndex) {
+      this.abandoned = null;
+      return this.beginRound(WAIT_MS.first);
     }
-    const mayDrop = trimmed > this.droppedTo && holes.every((hole) => hole.next > trimmed || isTrimmed(hole));
-    if (mayDrop && holes.some(isTrimmed)) {
+    const [trimmed, wanted] = [trimmedIndexOf(facts), wantedHoles(facts)];
+    if (trimmed > this.droppedTo && wanted.length < holes.length && wanted.every(({ next }) => next > trimmed)) {
       this.droppedTo = trimmed;
       return [{ do: 'drop', index: trimmed, isExact: true, isUrgent: true }];
     }
-    const wanted: (Hole | null)[] = holes.filter((hole) => !isTrimmed(hole));
-    if (lacksIndex && !facts.isTakingSnapshot) wanted.push(null);
-    return peers.length === 0 || wanted.length === 0 ? [] : [this.ask(now, wanted, peers, facts)];
+    const peers = peersOf(facts).filter((node) => !this.tried.has(node));
+    for (const question of questionsOf(facts)) {
+      const node = peers.find((each) => !this.tried.has(`${question.from} ${each}`));
+      if (node !== undefined) return this.ask(now, { ...question, node, isProbe: true }, facts);
+    }
+    return this.endRound(now, facts);
   }
 
   /** @returns null when the message is for the core */
-  receive(message: WireMessage, replyTo: string | null, facts: RepairFacts): RepairEffect[] | null {
+  receive(now: number, message: WireMessage, replyTo: string | null, facts: RepairFacts): RepairEffect[] | null {
     const { asked } = this;
-    if (message.type === 'entries') return this.receiveRecords(message, replyTo, facts);
-    if (asked === null || message.log !== facts.sender.log) return null;
+    if (message.type === 'fetch') return message.repair === undefined ? null : answerRepair(message, replyTo, facts);
+    if (message.type === 'entries') return this.receiveRecords(now, message, replyTo, facts);
+    if (message.log !== facts.sender.log) return null;
+    if (message.type === 'abandon' && this.abandoned === null) {
+      // Every node is asked once more.
+      [this.abandoned, this.asked] = [message.index, asked?.isProbe === false ? asked : null];
+      return this.beginRound(this.waitMs);
+    }
     // The core would take these two for answers about the end of its log.
-    if (message.type === 'diverged' && message.endIndex < asked.from) return this.recordRefusal(asked);
-    if (message.type !== 'trimmed' || message.baseIndex < asked.from) return null;
-    const { hole } = asked;
-    const { baseIndex } = message;
-    if (hole !== null && baseIndex < hole.last) return this.recordRefusal(asked);
+    if (message.type === 'diverged' && asked !== null && message.endIndex < asked.from) return [];
+    if (message.type !== 'trimmed' || asked === null || message.baseIndex < asked.from) return null;
     this.asked = null;
-    return hole?.isIndexed === true ? [] : takeIndexes(replyTo, baseIndex, facts);
+    if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
+    const baseIndex = Math.max(message.baseIndex, asked.hole.last);
+    const isCovered = baseIndex <= Math.max(message.baseIndex, trimmedIndexOf(facts));
+    return isCovered && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
   }
 
   private receiveRecords(
-    batch: MessageOf<'entries'>,
+    now: number,
+    { prevIndex, prevChecksum, records }: MessageOf<'entries'>,
     replyTo: string | null,
     facts: RepairFacts,
   ): RepairEffect[] | null {
-    const { asked } = this;
-    const { prevIndex, prevChecksum, records } = batch;
-    if (prevChecksum !== undefined) return null;
-    const isAnswer = asked?.from === prevIndex + 1;
-    if (isAnswer && asked.hole === null) {
-      this.asked = null;
-      return takeIndexes(replyTo, facts.baseIndex, facts);
-    }
-    if (!facts.holes.some(({ next }) => next === prevIndex + 1)) return null;
-    if (records.length === 0) return isAnswer ? this.recordRefusal(asked) : [];
-    // A late answer is as good, and the voter that was asked last is asked again.
-    [this.asked, this.turnsInVain, this.dueAt] = [null, 0, 0];
-    return [{ do: 'patch', records }];
+    const asked = this.asked?.from === prevIndex + 1 ? this.asked : null;
+    // A late answer is as good.
+    if (asked === null && !questionsOf(facts).some(({ from }) => from === prevIndex + 1)) return null;
+    if (facts.isSuspect && prevChecksum !== undefined) return null;
+    if (asked !== null) this.asked = null;
+    if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
+    if (records.length > 0) return [{ do: 'patch', records, prevChecksum }];
+    return asked?.isProbe === true ? this.ask(now, { ...asked, isProbe: false }, facts) : [];
   }
 
-  private ask(
-    now: number,
-    wanted: readonly (Hole | null)[],
-    peers: readonly Voter[],
-    facts: RepairFacts,
-  ): RepairEffect {
-    const { outline, commit, sender, self } = facts;
-    // An unreachable voter is awaited.
-    if (this.asked?.hole != null) this.refusals.delete(this.asked.hole.last);
-    if (this.turnsInVain > 0) this.turn += 1;
-    const { node, store } = peers[this.turn % peers.length] as Voter;
-    const hole = wanted[Math.floor(this.turn / peers.length) % wanted.length] ?? null;
-    const rounds = Math.floor(this.turnsInVain / (peers.length * wanted.length));
-    this.dueAt = now + Math.min(WAIT_MS.first * 2 ** rounds, WAIT_MS.longest);
-    this.turnsInVain += 1;
-    const from = hole?.next ?? facts.baseIndex;
-    this.asked = { hole, from };
-    const positionAt = (index: number) => ({
-      index,
-      epoch: outline.epochAt(index) ?? 0,
-      reign: outline.reignAt(index),
-    });
-    const { epoch: lastEpoch, reign: lastReign } = positionAt(from - 1);
-    const expects = { store, ...saidEnd({ ...positionAt(commit), log: outline.identity }, outline.seqAt(commit)) };
-    const limit = Math.min((hole?.last ?? from) - from + 1, BATCH_RECORDS_MAX);
-    const range = { from, lastEpoch, lastReign, limit };
-    return { do: 'ask', node, message: { type: 'fetch', ...sender, node: self.node, ...range, expects } };
-  }
-
-  private recordRefusal({ hole }: Question): RepairEffect[] {
-    if (hole !== null) this.refusals.set(hole.last, (this.refusals.get(hole.last) ?? 0) + 1);
-    this.asked = null;
+  private beginRound(waitMs: number): RepairEffect[] {
+    if (this.tried.size > 0) this.tried.clear();
+    this.waitMs = waitMs;
     return [];
   }
 
-  /** Only reads need a hole that is indexed, unless the log is to begin inside it. */
-  private isHopeless({ next, last, isIndexed, mismatches }: Hole, peers: number, trimmed: number): boolean {
-    if (peers === 0 || mismatches >= ROUNDS_MAX) return true;
-    return (!isIndexed || next <= trimmed) && (this.refusals.get(last) ?? 0) >= ROUNDS_MAX * peers;
+  private endRound(now: number, facts: RepairFacts): RepairEffect[] {
+    const { abandoned } = this;
+    if (facts.isTakingSnapshot) return [];
+    if (abandoned !== null && now >= this.transferEndsAt) {
+      this.abandoned = null;
+      const hole = wantedHoles(facts).find(({ keptIndex, last }) => keptIndex < abandoned && abandoned <= last);
+      if (hole !== undefined) return [{ do: 'setAside', keptIndex: hole.keptIndex }];
+    }
+    return now < this.askedAt + this.waitMs ? [] : this.beginRound(Math.min(2 * this.waitMs, WAIT_MS.longest));
   }
+
+  private ask(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {
+    [this.asked, this.askedAt] = [asked, now];
+    this.tried.add(`${asked.from} ${asked.node}`);
+    return [{ do: 'ask', node: asked.node, message: fetchOf(asked, facts) }];
+  }
+}
+
+/** The holes that a trim has not ended. Dropping one without its index entries would free its ids and versions. */
+export function wantedHoles(facts: RepairFacts): readonly Hole[] {
+  return facts.holes.filter(({ last, isIndexed }) => !isIndexed || last > trimmedIndexOf(facts));
+}
+
+function trimmedIndexOf({ outline, first, commit }: RepairFacts): number {
+  return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);
+}
+
+/** Ascending. The retained end of a hole is a question of its own, because no node may have its beginning. */
+function questionsOf(facts: RepairFacts): Question[] {
+  const questions: Question[] =
+    facts.lacksIndex && !facts.isTakingSnapshot ? [{ hole: null, from: facts.baseIndex }] : [];
+  for (const hole of wantedHoles(facts)) {
+    const trimmed = trimmedIndexOf(facts);
+    if (hole.last > trimmed || !facts.isTakingSnapshot) questions.push({ hole, from: hole.next });
+    if (hole.next <= trimmed && trimmed < hole.last) questions.push({ hole, from: trimmed + 1 });
+  }
+  return questions;
+}
+
+function peersOf({ outline, node }: RepairFacts): string[] {
+  const { members } = outline.newestConfiguration();
+  const all = members === null ? [] : [...members.voters.map((voter) => voter.node), ...othersOf(members, node)];
+  return [...new Set(all)].filter((each) => each !== node);
+}
+
+/** It expects only the first record that it asks for, so that a node whose log ends inside the hole helps too. */
+function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): MessageOf<'fetch'> {
+  const { outline, sender, baseIndex } = facts;
+  const positionAt = (index: number) => ({ index, epoch: outline.epochAt(index) ?? 0, reign: outline.reignAt(index) });
+  const [previous, first] = [positionAt(from - 1), positionAt(from)];
+  const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
+  const last = Math.min(hole?.last ?? from, outline.endOfEpoch(first.epoch).index);
+  const keptSeq = outline.seqAt(Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex));
+  return {
+    type: 'fetch',
+    ...sender,
+    node: facts.node,
+    ...{ from, lastEpoch: previous.epoch, lastReign: previous.reign },
+    limit: Math.min(last - from + 1, BATCH_RECORDS_MAX),
+    expects: { store, ...saidEnd({ ...first, log: outline.identity }, outline.seqAt(from)) },
+    repair: { node, keptSeq, lastSeq: outline.lastSeq },
+    ...(isProbe ? { probe: true } : from !== hole?.next && { withChecksum: true }),
+  };
 }
 
 /** A base above the commit index is for later, or for the core, which takes the whole snapshot. */

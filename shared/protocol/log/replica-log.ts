@@ -64,7 +64,7 @@ export type FetchEffect =
       readonly header: BatchHeader;
       readonly lastIndex: number;
       readonly limit: number;
-      /** Include the checksum at `header.prevIndex`; only a reigning master is asked for it. */
+      /** Include the checksum at `header.prevIndex`. */
       readonly withChecksum: boolean;
     };
 

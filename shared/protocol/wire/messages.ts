@@ -135,6 +135,11 @@ export const wireSchemas = {
      * log lacks a record proves nothing.
      */
     expects: z.object({ ...end, store }).optional(),
+    /**
+     * The sender's copy is damaged, and only `node` answers, from any store and epoch (log/repair-source.ts).
+     * A force would keep the sender's entries up to `keptSeq`, of `lastSeq`. Releases up to 0.5.0 go by `expects`.
+     */
+    repair: z.object({ node, keptSeq: position, lastSeq: position }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
     /**
@@ -247,6 +252,8 @@ export const wireSchemas = {
    * store.
    */
   renew: z.object({ ...sender, node, store }),
+  /** master → control, during a force: a node that finds no copy of this damaged record sets aside its log from there. */
+  abandon: z.object({ ...sender, index: position }),
 } as const;
 
 type Schemas = typeof wireSchemas;
@@ -283,8 +290,8 @@ type WireType = WireMessage['type'];
 export type MessageOf<Type extends WireType> = Extract<WireMessage, { readonly type: Type }>;
 /** What a node sends to all nodes at once. */
 export type ControlMessage = MessageOf<'announce' | 'claim' | 'prevote'>;
-/** That, or the fetch of a repair, which only the node that it `expects` answers. */
-export type Broadcast = ControlMessage | MessageOf<'fetch'>;
+/** That, or a message of a repair. */
+export type Broadcast = ControlMessage | MessageOf<'fetch' | 'abandon'>;
 /** What a master takes from a member, or from a node that wants to be one. */
 export type MemberMessage = MessageOf<'ack' | 'heartbeat' | 'join' | 'leave' | 'fetch' | 'vote'>;
 
@@ -300,7 +307,7 @@ export function senderKnowsStreams(message: WireMessage): boolean | null {
 }
 
 /** Names the queue for the records in a fetch. Other messages stay as they are; so does a fetch with null. */
-export function withAnswerQueue(message: WireMessage, answerTo: string | null): WireMessage {
+export function withAnswerQueue<Message extends WireMessage>(message: Message, answerTo: string | null): Message {
   return message.type === 'fetch' && answerTo !== null ? { ...message, answerTo } : message;
 }
 

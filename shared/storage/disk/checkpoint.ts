@@ -114,14 +114,14 @@ export class CheckpointKeeper {
   }
 
   /**
-   * Reads the log. Before a rejection with `damaged`, unless `isStale`, the checkpoint is removed,
+   * Reads the log. Before a rejection with `damaged`, the checkpoint is removed,
    * and none is written any more.
    */
-  async watch<T>(read: () => Promise<T>, isStale = () => false): Promise<T> {
+  async watch<T>(read: () => Promise<T>): Promise<T> {
     try {
       return await read();
     } catch (error) {
-      if (error instanceof StorageError && error.code === 'damaged' && !isStale()) await this.forbid();
+      if (error instanceof StorageError && error.code === 'damaged') await this.forbid();
       throw error;
     }
   }

@@ -26,8 +26,6 @@ interface DroppingParts {
   readonly checkpoints: CheckpointKeeper;
   readonly setAside: SetAsideKeeper;
   readonly holes: Holes;
-  /** Running CRC-32 up to a record, read as any other. */
-  readonly checksumAt: (index: number) => Promise<number>;
   /** Replaces `PIECE_BYTES`; for tests. */
   readonly splitBytes: number | undefined;
   /** Index up to which the indexes may be flushed. */
@@ -93,14 +91,10 @@ export class Dropping {
    * until they fit on the disk.
    */
   async split(index: number): Promise<void> {
-    const { log, holes, checkpoints, checksumAt, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
+    const { log, holes, checkpoints, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
     if (log.baseUpTo(index).index >= index) return;
     const segment = log.segmentOf(index);
-    // The first read makes a hole of any damage on the way.
-    await checksumAt(index);
-    const start = await log.placeBehind(index);
-    segment.addPoint(start);
-    await checkpoints.watch(() => holes.verify(segment, start, async () => true));
+    await checkpoints.watch(() => holes.verify(segment, index, async () => true));
     let bytes = splitBytes;
     while (log.baseUpTo(index).index < index) {
       const bytesMax = bytes;

@@ -12,10 +12,13 @@ import { dirname, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 
+/** A page of the kernel, and the largest common sector. */
+export const SECTOR_BYTES = 4096;
+
 /** An open file. Sizes and positions are in bytes from the start of the file. */
 export interface OpenFile {
   /** The system's descriptor, which another thread can read; absent in a test double. */
-  readonly descriptor?: number;
+  readonly descriptor?: number | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /** Fills `into` as far as the file goes; resolves with the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
@@ -271,6 +274,11 @@ export async function withFile<T>(opening: Promise<OpenFile>, use: (file: OpenFi
   } finally {
     await file.close();
   }
+}
+
+/** As `FileSystem.readAll`. */
+export function readWhole(opening: Promise<OpenFile>): Promise<Buffer | null> {
+  return withFile(opening, async (file) => readRange(file, 0, await file.size())).catch(nullIfMissing);
 }
 
 /** `length` bytes of a file, with zeros beyond its end. */

@@ -4,7 +4,7 @@
  *     store.json     {format, storeId, logName, log}; written last when a store is made. `log` is
  *                    the identity of its log
  *     base.json      where the log begins, if it has lost its first records (base.ts)
- *     promise.json   the promise, without the identity
+ *     promise.json   the promise, without the identity, and `controlCount`
  *     begin          the one-time permission to begin a log (../begin-permission.ts)
  *     renew          the next open gives this store a new id (repair/)
  *
@@ -13,12 +13,14 @@
  * in a log that the store does not know. A store without its promise.json is treated as damaged: a
  * node that forgot its vote could elect two masters in one epoch.
  */
+
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { extendsLog, type Identity } from '#protocol/identity';
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { removeBeginPermission } from '../begin-permission';
+import type { Abandonment } from '../log-store';
 import { damagedFault, laterVersionFault, unlessDamaged } from '../storage-fault';
 import type { FileSystem } from './file-system';
 import { firstIndexOf } from './segments/segment';
@@ -100,10 +102,15 @@ export function isRenewalAsked({ fileSystem, directory }: StorePlace): Promise<b
   return fileSystem.readAll(join(directory, RENEW)).then((bytes) => bytes !== null);
 }
 
-/** The damage for which the renewal was asked; null: it has another reason, or none was asked for. */
-export async function damageOfRenewal({ fileSystem, directory }: StorePlace): Promise<string | null> {
-  const request = await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }));
-  return (request as { readonly damage?: string } | null)?.damage ?? null;
+/** The decision for which the renewal was asked; empty: it has another reason. Release 0.5.0 wrote no `keptIndex`. */
+export async function readRenewal({ fileSystem, directory }: StorePlace): Promise<Partial<Abandonment>> {
+  return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};
+}
+
+/** Number of the control records up to the saved commit index. Releases up to 0.5.0 do not save it. */
+export async function readControlCount({ fileSystem, directory }: StorePlace): Promise<number | undefined> {
+  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: PROMISE }));
+  return (saved as { readonly controlCount?: number } | null)?.controlCount;
 }
 
 /** A random store id. */
@@ -192,21 +199,20 @@ export class StoreFiles {
   }
 
   /** Saves the promise. Its identity must equal the saved one or be a later branch of it. */
-  async save(promised: Promised): Promise<void> {
+  async save(promised: Promised, controlCount?: number): Promise<void> {
     if (promised.identity !== this.manifest.log)
       await this.replaceManifest({ ...this.manifest, log: promised.identity });
-    await writePromise(this.place, promised);
+    await writePromise(this.place, promised, controlCount);
     this.promised = promised;
   }
 
   /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
-  async rewriteDamaged(): Promise<string[]> {
-    const { place } = this;
+  async rewriteDamaged(place: StorePlace, outline: OutlineView): Promise<string[]> {
     const names: string[] = [];
     if ((await unlessDamaged(readManifest(place))) === null) names.push(MANIFEST);
     if ((await unlessDamaged(readPromise(place))) === null) names.push(PROMISE);
     if (names.includes(MANIFEST)) await writeManifest(place, this.manifest);
-    if (names.includes(PROMISE)) await writePromise(place, this.promised);
+    if (names.includes(PROMISE)) await writePromise(place, this.promised, outline.controlCountAt(this.promised.commit));
     return names;
   }
 
@@ -216,9 +222,9 @@ export class StoreFiles {
   }
 
   /** Makes the next open give this store a new id (open-or-salvage.ts). */
-  askRenewal(damage?: string): Promise<void> {
+  askRenewal(abandonment?: Abandonment): Promise<void> {
     const { fileSystem, directory } = this.place;
-    return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, damage });
+    return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, ...abandonment });
   }
 
   removePermission(): Promise<void> {
@@ -238,6 +244,10 @@ export function writeManifest({ fileSystem, directory }: StorePlace, manifest: M
 }
 
 /** Replaces promise.json durably. */
-export function writePromise({ fileSystem, directory }: StorePlace, { identity: _, ...kept }: Promised): Promise<void> {
-  return replaceSmallFile(fileSystem, { directory, name: PROMISE }, kept);
+export function writePromise(
+  { fileSystem, directory }: StorePlace,
+  { identity: _, ...kept }: Promised,
+  controlCount?: number,
+): Promise<void> {
+  return replaceSmallFile(fileSystem, { directory, name: PROMISE }, { ...kept, controlCount });
 }

@@ -23,15 +23,17 @@ import { BlockCache } from './ids/block-cache';
 import type { KeyHash } from './ids/hash';
 import { PlaceIndex, type PlaceIndexOptions, type SavedPlaces } from './ids/place-index';
 import type { Found } from './ids/places';
-import { IDS, STREAMS } from './ids/runs';
+import { IDS, RUN_IDS, STREAMS } from './ids/runs';
 import { textHashOf } from './ids/text-hash';
 import { type Frame, FrameKind, type KindedRecords } from './segments/frame';
-import type { SkippedFrame } from './segments/frame-search';
+import type { Stretch } from './segments/stretches';
 
 /** No stream name contains it. */
 const POSITION_PREFIX = '#';
 /** About 6 MB. The cache is cleared when it is full. */
 const HEADS_MAX = 32_768;
+/** Places that each index keeps in memory behind a gap: 3 MB. */
+const UNFLUSHED_MAX = 8 * RUN_IDS;
 const KEYS = { [IDS]: 'ids', [STREAMS]: 'stream versions and positions' } as const;
 
 /** The part of a checkpoint that restores the indexes. */
@@ -104,7 +106,7 @@ export class StoreIndexes implements StreamLookups {
     return ([IDS, STREAMS] as const).flatMap((name) =>
       this[name].lossyRuns.map(({ name: file, from, visibleTo }) => {
         const entries = `entries ${this.outline.seqAt(from - 1) + 1} to ${this.outline.seqAt(visibleTo)}`;
-        return `this node lost ${KEYS[name]} of the trimmed ${entries} (${join(this.directory, name, file)} is damaged). Requests that depend on them are refused, as are full backups and snapshots`;
+        return `this node lost ${KEYS[name]} of the trimmed ${entries} (${join(this.directory, name, file)} is damaged). Requests that depend on them are refused, as are full backups and snapshots. Another node's index replaces it, if one is intact. Otherwise restore a backup with its increments, or import an export into a new log`;
       }),
     );
   }
@@ -123,23 +125,32 @@ export class StoreIndexes implements StreamLookups {
     return !this.gaps.some((gap) => gap.first <= last && gap.last >= first);
   }
 
-  /** Notes records that recovery cannot read. `frame` is the header of the last one. */
-  skip(first: number, frame: SkippedFrame): void {
-    const { index: last, kind, hasStream } = frame;
-    const lacksIds = last > this.ids.completeTo && (first < last || kind === FrameKind.namedEntry);
-    const mayHaveStream = first < last ? this.outline.formatAt(last) === 3 : hasStream;
+  /** Throws `repairing` while a gap keeps too many places in memory. */
+  checkRoom(): void {
+    const [gap] = this.gaps;
+    if (gap !== undefined && Math.max(this.ids.recentCount, this.streams.recentCount) > UNFLUSHED_MAX)
+      throw repairingFault(`the indexes cannot be saved beyond ${this.nameOf(gap)}, which is damaged, and are full`);
+  }
+
+  /** Notes records that recovery cannot read. The outline has them already. */
+  skip({ before, after: { index: last }, header }: Stretch): void {
+    const first = before.index + 1;
+    if (this.outline.seqAt(last) === this.outline.seqAt(before.index)) return;
+    const only = header?.index === first ? header : null;
+    const lacksIds = last > this.ids.completeTo && only?.kind !== FrameKind.entry;
+    const mayHaveStream = only?.hasStream ?? this.outline.formatAt(last) === 3;
     const lacksStreams = last > this.streams.completeTo && mayHaveStream;
     // Also for a gap: its names are unknown until the repair, and `fill` skips the records that the runs have.
     if (mayHaveStream) this.undecodedIndex = last;
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 
-  /** Indexes those of the repaired records that lie in gaps. Their hole may have grown since the open. */
+  /** Indexes those of the repaired records that lie in gaps. They end where their hole does. */
   fill({ records, kinds }: KindedRecords): void {
     const { ids, streams } = this;
     const from = records[0]?.index ?? 0;
-    for (const gap of this.gaps.filter(({ first, last }) => first >= from && last < from + records.length)) {
-      const lacking = records.slice(gap.first - from, gap.last - from + 1);
+    for (const gap of this.gaps.filter(({ last }) => last >= from && last < from + records.length)) {
+      const lacking = records.slice(Math.max(gap.first - from, 0), gap.last - from + 1);
       this.heads.clear();
       ids.insertAfter(gap.last, () => {
         for (const record of lacking)
@@ -148,7 +159,8 @@ export class StoreIndexes implements StreamLookups {
       streams.insertAfter(gap.last, () => {
         for (const record of lacking) if (record.index > streams.completeTo) this.addStream(record);
       });
-      this.gaps = this.gaps.filter((each) => each !== gap);
+      const rest = gap.first < from ? [{ ...gap, last: from - 1 }] : [];
+      this.gaps = this.gaps.flatMap((each) => (each === gap ? rest : each));
     }
   }
 
@@ -173,7 +185,7 @@ export class StoreIndexes implements StreamLookups {
       const gap = this.gaps.find(({ lacksIds, last }) => lacksIds && last > (found?.index ?? 0));
       // An id that has expired may have been used again.
       if (gap !== undefined && (found?.index ?? 0) <= forgottenIndexOf(this.outline, this.outline.lastIndex))
-        throw gapFault(gap);
+        throw this.gapFault(gap);
       return found;
     } catch (error) {
       throw this.unknown(error, `whether the id ${JSON.stringify(id)} was used`);
@@ -276,7 +288,7 @@ export class StoreIndexes implements StreamLookups {
 
   /** Rejects with `repairing` if a gap begins at or below the index. */
   async flushTo(index: number, stableIndex: () => number): Promise<void> {
-    if (index > this.completeTo) throw gapFault(this.gaps[0] as Gap);
+    if (index > this.completeTo) throw this.gapFault(this.gaps[0] as Gap);
     await this.ids.flushTo(index, this.beforeGaps(stableIndex));
     if (this.outline.formatAt(index) === 3) await this.streams.flushTo(index, this.beforeGaps(stableIndex));
   }
@@ -298,6 +310,14 @@ export class StoreIndexes implements StreamLookups {
     }
   }
 
+  private nameOf({ first }: Gap): string {
+    return `entry ${this.outline.seqAt(first - 1) + 1}`;
+  }
+
+  private gapFault(gap: Gap): StorageError {
+    return repairingFault(`the answer may depend on ${this.nameOf(gap)}, which is damaged`);
+  }
+
   private beforeGaps(stableIndex: () => number): () => number {
     return () => Math.min(stableIndex(), this.completeTo);
   }
@@ -312,7 +332,7 @@ export class StoreIndexes implements StreamLookups {
         limit: 1,
         order: 'asc',
       });
-      if (next?.value !== (this.findVersion(stream, gap.last)?.value ?? 0) + 1) throw gapFault(gap);
+      if (next?.value !== (this.findVersion(stream, gap.last)?.value ?? 0) + 1) throw this.gapFault(gap);
     }
   }
 
@@ -357,10 +377,6 @@ export class StoreIndexes implements StreamLookups {
 /** Index up to which the committed trims have expired the ids. */
 export function forgottenIndexOf(outline: OutlineView, commit: number): number {
   return (outline.indexOf(outline.idsFromAt(commit)) ?? 1) - 1;
-}
-
-function gapFault({ first }: Gap): StorageError {
-  return repairingFault(`the answer may depend on record ${first}, which is damaged`);
 }
 
 function streamPlaceOf({ index, value }: Found): StreamPlace {

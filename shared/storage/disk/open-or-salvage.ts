@@ -17,10 +17,11 @@ import {
   unlessDamaged,
 } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
+import { toleratingBadSectors } from './bad-sectors';
 import { NO_BASE, readBase } from './base';
 import type { FileSystem } from './file-system';
-import { damageOfRenewal, isRenewalAsked, readManifest, type StorePlace } from './files';
-import { type DiskOptions, type OpenedDiskStore, openDiskLogStore } from './open';
+import { isRenewalAsked, readManifest, readRenewal, type StorePlace } from './files';
+import { type DiskOptions, type OpenedDiskStore, openDiskLogStore, TornUnit } from './open';
 import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
 import { finishPatch, patchHeaders } from './repair/patch';
@@ -28,7 +29,6 @@ import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from
 import { trimmedIndexOf } from './repair/safeguards';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
 import { scanFile } from './segments/frame-scan';
-import { DamagedRecord } from './segments/recovery';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from './segments/segment';
 import { finishSplit } from './segments/split';
 import { removeSnapshots } from './snapshots/snapshot';
@@ -68,7 +68,8 @@ export interface BelongingOptions extends DiskOptions {
  * Opens the store and says whether it was repaired. Rejects with a `StorageError`, or with a
  * `ForeignStoreError` when the folder holds another log; nothing has been changed then.
  */
-export async function openOrSalvage(options: BelongingOptions): Promise<OpenedOrSalvaged> {
+export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSalvaged> {
+  const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
@@ -134,8 +135,8 @@ async function repair(place: StorePlace, plan: RepairPlan): Promise<Change> {
 /** The open store, or the reason for a repair. */
 async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | Finding> {
   if (await isRenewalAsked(options)) {
-    const damage = await damageOfRenewal(options);
-    if (damage !== null) return { why: 'damaged', what: `${options.directory}: ${damage}` };
+    const { damage, keptIndex } = await readRenewal(options);
+    if (damage !== undefined) return { why: 'damaged', what: `${options.directory}: ${damage}`, keptIndex };
     const what = `${options.directory}: other nodes hold more of the log than this store, which had acknowledged it`;
     return { why: 'renewal-asked', what };
   }
@@ -143,7 +144,7 @@ async function openOrFind(options: BelongingOptions): Promise<OpenedDiskStore | 
     return await openDiskLogStore(options);
   } catch (error) {
     if (!(error instanceof StorageError) || (error.code !== 'damaged' && error.code !== 'rolled-back')) throw error;
-    return { why: error.code, what: error.message, mayKeepHoles: !(error instanceof DamagedRecord) };
+    return { why: error.code, what: error.message, keptIndex: error instanceof TornUnit ? error.keptIndex : undefined };
   }
 }
 

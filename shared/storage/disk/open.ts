@@ -5,10 +5,12 @@
  * A folder holds a store when it holds `store.json`: that file is written last when a store is
  * made, so after a crash on the way the folder is made anew.
  */
+
 import { join } from 'node:path';
 import type { Part } from '#protocol/entry';
 import { isForeign } from '#protocol/identity';
 import { continuedFacts, LogOutline } from '#protocol/log/outline';
+import { wholeIndexAt } from '#protocol/log/units';
 import { hasBeginPermission } from '../begin-permission';
 import { StorageError } from '../log-store';
 import { damagedFault } from '../storage-fault';
@@ -21,9 +23,9 @@ import { Gatherer } from './gathering/gatherer';
 import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { reclaiming } from './reclaiming';
-import { HOLES_MAX } from './repair/holes';
+import { HoleFinder } from './repair/hole-finder';
 import type { RepairReport } from './repair/patch';
-import { bridge, readControls, trimmedIndexOf } from './repair/safeguards';
+import { readControls } from './repair/safeguards';
 import type { Room } from './room';
 import { OpenSegments } from './segments/open-segments';
 import { type RecoveryProgress, recoverLog } from './segments/recovery';
@@ -52,6 +54,8 @@ export interface DiskOptions {
   readonly cacheBytes: number;
   /** Growth of the log after which a new checkpoint is written. */
   readonly checkpointBytes: number;
+  /** How long reads wait for the repair of a hole, from the first one on. Left out: not at all. */
+  readonly repairWaitMs?: number;
   /** Ids that make a run of the id index; for tests. */
   readonly runIds?: number;
   /** Bytes of a piece of a snapshot; for tests. */
@@ -68,6 +72,13 @@ export interface DiskOptions {
   readonly room: Room;
   /** The folder's lock; checked before each write, and released last by the store's `close`. */
   readonly lock: Pick<StoreLock, 'check' | 'release'>;
+}
+
+/** A release up to 0.5.0 has set aside only the end of an atomic append. An election would delete its beginning. */
+export class TornUnit extends StorageError {
+  constructor(readonly keptIndex: number) {
+    super('an earlier repair has set aside the rest of their atomic append', { code: 'damaged', fatal: true });
+  }
 }
 
 /** The open store, and the facts for the log line of the open. */
@@ -103,7 +114,7 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
     const outline = new LogOutline();
     const salt = () => (base === NO_BASE ? outline.reignAt(1) : base.salt);
     const gatherer = new Gatherer();
-    const hasPeers = () => hasOtherVoter(outline, { nodeId: options.nodeId, storeId });
+    const hasPeers = () => hasOtherNode(outline, { nodeId: options.nodeId, storeId });
     const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer, hasPeers }, outline, base);
     try {
       return await recoverStore(options, {
@@ -153,14 +164,14 @@ async function recoverStore(
   const checkpoint = await readCheckpoint(options, storeId);
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
   const controls = await readControls(options, storeId);
-  let holeCount = 0;
+  const scan = { ...options, synced: marker.found, commit: files.promised.commit, outlines: [outline, opened] };
+  const finder = new HoleFinder({ ...scan, controls });
+  const { holes } = finder;
   let coveredIndex = Number.POSITIVE_INFINITY;
-  const { segments, holes, tornBytes, readBytes } = await recoverLog({
-    ...options,
+  const { segments, tornBytes, readBytes } = await recoverLog({
+    ...scan,
     storeId,
     base,
-    synced: marker.found,
-    outlines: [outline, opened],
     covered: isUsable ? checkpoint.log : null,
     onCovered: () => {
       if (checkpoint === null) return;
@@ -169,32 +180,30 @@ async function recoverStore(
       coveredIndex = outline.lastIndex;
     },
     onEntry: (frame) => indexes.recover(frame),
-    onHole: (first, last) => {
-      holeCount += 1;
-      if (last.index > files.promised.commit || holeCount > HOLES_MAX) return false;
-      if (![outline, opened].every((each) => bridge(each, last, controls))) return false;
-      indexes.skip(first, last);
-      return true;
+    skipHole: async (file, before, segment, next) => {
+      const hole = await finder.skip(file, before, segment, next);
+      if (hole !== null) indexes.skip(hole);
+      return hole;
     },
     onChunk: () => indexes.flushIfLarge(() => outline.lastIndex),
   });
   checkLog(options, { outline, manifest, commit: files.promised.commit });
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
-  const isRepairable = (last: number): boolean =>
-    last <= files.promised.commit &&
-    (hasPeers() || (last <= trimmedIndexOf(outline, files.promised) && indexes.hasPlacesOf(1, last)));
-  for (const { after, fault } of holes) if (!isRepairable(after.index)) throw fault;
   indexes.endRecovery(base.index);
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
   await keepSpare(options);
-  for (const { after } of holes) segments.findLast(({ firstIndex }) => firstIndex <= after.index)?.addPoint(after);
   const log = new SegmentedLog(
     { fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer, openSegments },
     [...segments],
   );
+  const setAside = await SetAsideKeeper.open(options, () => ({ outline, commit: files.promised.commit }));
+  // A commit index lies between units.
+  const part = holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline);
+  const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });
+  if (wholeIndex < outline.lastIndex && setAside.endsAtCut) throw new TornUnit(wholeIndex);
   const store = new DiskLogStore({
     place: { fileSystem, directory },
     syncs: options.syncs,
@@ -202,25 +211,25 @@ async function recoverStore(
     indexes,
     gatherer,
     checkpoints: new CheckpointKeeper(options, checkpointBytes, readBytes, coveredIndex),
-    setAside: await SetAsideKeeper.open({ fileSystem, directory }, () => ({ outline, commit: files.promised.commit })),
+    setAside,
     onDamage: options.onDamage ?? (() => undefined),
     report: options.onRepair ?? (() => undefined),
     found: { holes, controlCount: controls.count },
     hasPeers,
-    isRepairable,
     openSegments,
     mayBegin: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
     outline,
     opened,
-    // A commit index lies between units.
-    openedPart: holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline),
+    openedPart: part,
     log,
     cacheBytes,
     pieceBytes: options.pieceBytes,
     splitBytes: options.splitBytes,
+    repairWaitMs: options.repairWaitMs ?? 0,
     room,
     lock,
   });
+  await store.mended();
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }
 
@@ -255,13 +264,14 @@ function checkLog(
 }
 
 /** The name counts as well as the id, because a sole voter may have been renewed. */
-function hasOtherVoter(
+function hasOtherNode(
   outline: LogOutline,
   self: { readonly nodeId: string | undefined; readonly storeId: string },
 ): boolean {
-  const voters = outline.newestConfiguration().members?.voters ?? [];
+  const { voters = [], members = [] } = outline.newestConfiguration().members ?? {};
   return (
-    voters.length > 1 || voters.some(({ node, store }) => node !== (self.nodeId ?? node) && store !== self.storeId)
+    voters.length + members.length > 1 ||
+    voters.some(({ node, store }) => node !== (self.nodeId ?? node) && store !== self.storeId)
   );
 }
 

@@ -5,9 +5,10 @@
 import type { LogOutline } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '../log-store';
+import { isRepairing } from '../storage-fault';
 import type { CheckpointKeeper } from './checkpoint';
 import { DecodedRecords, JoinedRecords, type RecordSink } from './record-sinks';
-import type { Holes } from './repair/holes';
+import { type Holes, REREADS_MAX } from './repair/holes';
 import type { SegmentedLog } from './segments/segmented-log';
 import { joinEntries, type TailCache } from './tail-cache';
 
@@ -62,11 +63,10 @@ export class StoreReads {
   private async readScattered<Sink extends RecordSink>(indexes: readonly number[], newSink: () => Sink): Promise<Sink> {
     const [first] = indexes;
     if (first === undefined) return newSink();
-    for (;;) {
+    return this.retrying(indexes, () => {
       this.checkReadable(first);
-      const read = await this.fromDisk(() => this.gather(indexes, newSink()));
-      if (read !== null) return read.found;
-    }
+      return this.gather(indexes, newSink());
+    });
   }
 
   private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
@@ -84,25 +84,23 @@ export class StoreReads {
     }
   }
 
-  async readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
-    for (;;) {
+  readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
+    return this.retrying([from], () => {
       this.checkReadable(from);
-      const read = await this.fromDisk(() => this.parts.log.readFrames(from, this.beforeHole(from, limits)));
-      if (read !== null) return read.found;
-    }
+      return this.parts.log.readFrames(from, this.beforeHole(from, limits));
+    });
   }
 
-  /** Running CRC-32 up to this durable index. */
-  async runningAt(index: number): Promise<number> {
-    for (;;) {
-      this.parts.checkOpen();
-      const read = await this.fromDisk(() => this.parts.log.runningAt(index));
-      if (read !== null) return read.found;
-    }
+  /** Running CRC-32 up to this durable index. It waits for no repair, which may itself wait for the caller. */
+  runningAt(index: number): Promise<number> {
+    const { log, holes, checkOpen } = this.parts;
+    return this.retrying(null, async () => {
+      checkOpen();
+      return (index === log.base.index ? log.base : await holes.placeBehind(index)).running;
+    });
   }
 
-  /** Reads again when records were taken back or dropped meanwhile. */
-  private async readFrom<T>(
+  private readFrom<T>(
     from: number,
     limits: ReadLimits,
     way: {
@@ -112,14 +110,12 @@ export class StoreReads {
   ): Promise<T> {
     const { cache, outline } = this.parts;
     const first = Math.max(from, 1);
-    for (;;) {
+    return this.retrying(limits.isImmediate === true ? null : [first], () => {
       this.checkReadable(first);
       if (first > Math.min(limits.to, outline.lastIndex)) return way.cached([]);
       if (first >= cache.firstIndex) return way.cached(cache.read(first, limits));
-      const within = { ...limits, to: Math.min(limits.to, cache.firstIndex - 1) };
-      const read = await this.fromDisk(() => way.fromDisk(first, this.beforeHole(first, within)));
-      if (read !== null) return read.found;
-    }
+      return way.fromDisk(first, this.beforeHole(first, { ...limits, to: Math.min(limits.to, cache.firstIndex - 1) }));
+    });
   }
 
   private beforeHole(from: number, limits: ReadLimits): ReadLimits {
@@ -127,22 +123,26 @@ export class StoreReads {
     return last < limits.to ? { ...limits, to: last } : limits;
   }
 
-  /** Null when records were taken back or dropped meanwhile, or the read has found a new hole. */
-  private async fromDisk<T>(read: () => Promise<T>): Promise<{ readonly found: T } | null> {
+  /**
+   * Reads again when records were taken back, moved or dropped meanwhile, and after a hole was found or filled.
+   * @param awaited the records for whose repair it waits
+   */
+  private async retrying<T>(awaited: readonly number[] | null, read: () => T | Promise<T>): Promise<T> {
     const { checkpoints, holes } = this.parts;
-    const { generation } = this;
-    const isStale = () => generation !== this.generation;
-    const readAroundHoles = (): Promise<T> =>
-      read().catch(async (error: unknown) => {
-        const hole = isStale() ? null : await holes.isolate(error);
-        throw hole === null ? error : holes.faultOf(hole);
-      });
-    try {
-      const found = await checkpoints.watch(readAroundHoles, isStale);
-      return isStale() ? null : { found };
-    } catch (error) {
-      if (isStale()) return null;
-      throw error;
+    const rereads: string[] = [];
+    for (;;) {
+      const { generation } = this;
+      try {
+        const reading = read();
+        const found = reading instanceof Promise ? await reading : reading;
+        if (generation === this.generation) return found;
+      } catch (error) {
+        if (generation !== this.generation) continue;
+        if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
+        const isStuck = rereads.filter((each) => each === String(error)).length === REREADS_MAX;
+        rereads.push(String(error));
+        await checkpoints.watch(() => (isStuck ? Promise.reject(error) : holes.isolate(error)));
+      }
     }
   }
 

@@ -43,10 +43,12 @@ import type { StreamPlace } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
 import type { ConsumerNames } from '../consumer-names';
 import {
+  type Abandonment,
   type DropPoint,
   type EntryBytes,
   type FrameBytes,
   type LogStore,
+  ONE_RECORD,
   type PeerLog,
   type ReadLimits,
   type Shortage,
@@ -55,7 +57,15 @@ import {
   TrimmedError,
 } from '../log-store';
 import { seqOfGeneratedId, seqOfNamed, takeRecords } from '../record-kind';
-import { closedFault, fatalFault, isDamage, isOutOfSpace, isPassing, storageFault } from '../storage-fault';
+import {
+  closedFault,
+  damagedFault,
+  fatalFault,
+  isDamage,
+  isOutOfSpace,
+  isPassing,
+  storageFault,
+} from '../storage-fault';
 import { checkExtends } from '../store-identity';
 import { type Checkpoint, type CheckpointKeeper, outlineToSave } from './checkpoint';
 import { Dropping } from './dropping';
@@ -67,16 +77,17 @@ import type { StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { probeDisk } from './probe';
 import { ADOPTED } from './repair/adopt-indexes';
+import { Filling } from './repair/filling';
 import { Holes } from './repair/holes';
 import { patchSegment, type RepairReport } from './repair/patch';
 import { Safeguards } from './repair/safeguards';
 import { scrub } from './repair/scrub';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
-import type { Stretch } from './segments/frame-search';
 import type { OpenSegments } from './segments/open-segments';
 import type { Segment } from './segments/segment';
 import type { SegmentedLog } from './segments/segmented-log';
+import type { Stretch } from './segments/stretches';
 import type { SetAsideKeeper } from './set-aside/keeper';
 import { checkRoomToUnpack } from './snapshots/snapshot';
 import { Snapshots } from './snapshots/snapshots';
@@ -105,10 +116,9 @@ interface DiskLogStoreParts {
   readonly report: RepairReport;
   /** By the open: the holes, and the count of controls.json. */
   readonly found: { readonly holes: readonly Stretch[]; readonly controlCount: number };
-  /** Whether the log has another voter. */
+  /** Whether the log has another node. */
   readonly hasPeers: () => boolean;
-  /** Whether damaged records up to this one can be fetched, or dropped. */
-  readonly isRepairable: (last: number) => boolean;
+  readonly repairWaitMs: number;
   readonly cacheBytes: number;
   readonly pieceBytes: number | undefined;
   readonly splitBytes: number | undefined;
@@ -134,6 +144,7 @@ export class DiskLogStore implements LogStore {
   private readonly snapshots: Snapshots;
   private readonly dropping: Dropping;
   private readonly holes: Holes;
+  private readonly filling: Filling;
   private readonly safeguards: Safeguards;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();
@@ -154,14 +165,22 @@ export class DiskLogStore implements LogStore {
     this.cache = new TailCache(parts.cacheBytes, parts.outline.lastIndex);
     this.backlog = new IndexBacklog(parts.indexes);
     const { flushableIndex } = this;
-    // The holes that the open has found precede every read.
-    const invalidateReads = (): void => this.reads?.invalidate();
+    const invalidateReads = (): void => this.reads.invalidate();
     const checksumAt = (index: number): Promise<number> => this.checksumAt(index);
-    const patch = (segment: Segment, offset: number, bytes: Buffer) => this.patchSegment(segment, offset, bytes);
-    const holes = new Holes({ ...parts, patch, invalidateReads }, parts.found.holes);
+    const holes = new Holes({ ...parts, invalidateReads, onFound: () => this.mend() });
     this.holes = holes;
+    this.filling = new Filling({
+      ...parts,
+      holes,
+      cache: this.cache,
+      recordAt: async (to) => (await this.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
+      patch: (segment, offset, bytes) => this.patchSegment(segment, offset, bytes),
+      setAside: (lost) => this.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
+      rollAfter: (index) => this.writer.inTurn(() => parts.log.rollAfter(index)),
+    });
     const fail = (error: unknown): void => this.failBeside('a derived file could not be written', error);
-    this.safeguards = new Safeguards({ ...parts, flushableIndex, fail }, parts.found.controlCount);
+    const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
+    this.safeguards = new Safeguards({ ...parts, flushableIndex, damagedIndex, fail }, parts.found.controlCount);
     this.reads = new StoreReads({
       ...parts,
       holes,
@@ -171,14 +190,13 @@ export class DiskLogStore implements LogStore {
       },
     });
     this.snapshots = new Snapshots({ ...parts, flushableIndex, checksumAt, isClosing: () => this.closing !== null });
-    this.writer = new GroupWriter(groupTargetOf(parts, this.reads), {
+    this.writer = new GroupWriter(groupTargetOf(parts, holes), {
       onDurable: () => this.becomeDurable(),
       onRefused: (index) => this.takeBack(index),
     });
     this.dropping = new Dropping({
       ...parts,
       holes,
-      checksumAt,
       flushableIndex,
       makeCheckpoint: () => this.makeCheckpoint(),
       keep: (fails, change) => this.keep(fails, change),
@@ -188,6 +206,7 @@ export class DiskLogStore implements LogStore {
       },
       invalidateReads,
     });
+    holes.add(parts.found.holes);
   }
 
   get openedPart(): LogRecord['part'] {
@@ -276,21 +295,27 @@ export class DiskLogStore implements LogStore {
     const check = () => checkExtends(this.promised.identity, promised.identity);
     const isEssential = () => !differsInEntriesOnly(this.promised, promised, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
-      await files.save(promised);
+      await files.save(promised, this.outline.controlCountAt(promised.commit));
       this.safeguards.update();
     };
     return this.keep('the hard state could not be made durable', save, { check, isEssential });
   }
 
-  renew(damage?: string): Promise<void> {
-    return this.keep('the request for a new store could not be made durable', (files) => files.askRenewal(damage));
+  renew(abandonment?: Abandonment): Promise<void> {
+    return this.keep('the request for a new store could not be made durable', (files) => files.askRenewal(abandonment));
   }
 
-  async patch(records: readonly LogRecord[]): Promise<void> {
+  async patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void> {
     this.checkWritable();
     await this.orFault('damaged records could not be replaced', () =>
-      this.dropping.between(() => this.holes.take(records)),
+      this.dropping.between(() => this.filling.take(records, prevChecksum)),
     );
+  }
+
+  /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
+  async mended(): Promise<void> {
+    await this.dropping.settled();
+    await this.safeguards.settled();
   }
 
   async consumePermission(): Promise<void> {
@@ -409,7 +434,7 @@ export class DiskLogStore implements LogStore {
     };
     const patchHeader = (segment: Segment, header: Buffer): Promise<void> =>
       this.dropping.between(() => this.patchSegment(segment, 0, header));
-    this.safeguards.update();
+    this.mend();
     try {
       const parts = { ...this.parts, holes: this.holes, keep: this.keepIfRoom, patchHeader };
       if (!(await scrub(parts, pace))) return false;
@@ -417,6 +442,7 @@ export class DiskLogStore implements LogStore {
       if (this.closing === null && this.failure === null) throw storageFault('the store could not be scrubbed', cause);
       return false;
     }
+    await this.mended();
     this.scrubbedAt = Date.now();
     return true;
   }
@@ -510,13 +536,26 @@ export class DiskLogStore implements LogStore {
   private readonly keepIfRoom = (fails: string, change: () => Promise<void>): Promise<void> =>
     this.keep(fails, change, { isEssential: () => false });
 
+  /** After a fault that passes, the next scrub tries again. */
+  private mend(): void {
+    if (this.closing !== null) return;
+    this.safeguards.update();
+    this.dropping
+      .between(() => this.filling.mend())
+      .catch((error: unknown) => {
+        if (!isPassing(error) && this.closing === null) this.failBeside('a hole could not be filled', error);
+      });
+  }
+
   /** Does nothing to a segment that a drop or a truncation has removed. */
   private async patchSegment(segment: Segment, offset: number, bytes: Buffer): Promise<void> {
     const { place, log, room } = this.parts;
     this.checkWritable();
     await this.writer.inTurn(async () => {
       if (await log.isGone(segment)) return;
-      await room.spend(() => patchSegment(place, { name: segment.name, offset, bytes, lastIndex: log.lastIndex }));
+      await room.spend(() =>
+        patchSegment(place, { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end }),
+      );
     });
   }
 
@@ -612,7 +651,7 @@ function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutli
  * Truncates the indexes before the records, so that a key never answers for a record that took
  * another's place, and removes before both a checkpoint of what is truncated.
  */
-function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, reads: StoreReads): GroupTarget {
+function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, holes: Holes): GroupTarget {
   return {
     get lastIndex() {
       return log.lastIndex;
@@ -620,7 +659,10 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, r
     get running() {
       return log.running;
     },
-    takeRoom: (bytes, mayUseReserve) => room.take(bytes, mayUseReserve),
+    takeRoom(bytes, mayUseReserve) {
+      indexes.checkRoom();
+      room.take(bytes, mayUseReserve);
+    },
     async appendGroup(group, isControl) {
       try {
         await (isControl ? room.spend(() => log.appendGroup(group)) : log.appendGroup(group));
@@ -632,7 +674,11 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, r
     },
     async truncateAfter(index) {
       // This makes a hole of any damage on the way. The truncation reports other faults itself.
-      if (index > log.base.index && index < log.lastIndex) await reads.runningAt(index).catch(() => undefined);
+      if (index > log.base.index && index < log.lastIndex)
+        await holes
+          .verify(log.segmentOf(index), index, async () => true)
+          .catch(() => holes.placeBehind(index))
+          .catch(() => undefined);
       await checkpoints.dropAbove(index);
       await indexes.saveCut();
       await checkpoints.watch(() => log.truncateAfter(index));

@@ -19,7 +19,9 @@ export const PLANTED_REPAIR_BUGS: readonly PlantedBug[] = [
     schedule: 'bit rot',
     plant: () =>
       withFacts((facts, repair) => {
-        Object.assign(repair, { turn: 0, turnsInVain: 0 });
+        const voters = facts.outline.newestConfiguration().members?.voters ?? [];
+        for (const { node } of voters.filter((voter) => voter.node !== facts.node).slice(1))
+          Reflect.get(repair, 'tried').add(node);
         return facts;
       }),
   },

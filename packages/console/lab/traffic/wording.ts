@@ -56,6 +56,8 @@ export function describeMessage(message: WireMessage): string {
       return 'a request for a snapshot';
     case 'copied':
       return 'part of a snapshot';
+    case 'abandon':
+      return 'an order to abandon a damaged record';
     case 'renew':
       return 'an order to rejoin with a new store id';
   }

@@ -82,7 +82,13 @@ export interface ForceFacts {
 export type ForcePlan =
   | { readonly state: 'refused'; readonly problem: ForceRefusal; readonly detail: string }
   | { readonly state: 'listening'; readonly detail: string; readonly from: null }
-  | { readonly state: 'fetching'; readonly plan: string; readonly detail: string; readonly from: string }
+  | {
+      readonly state: 'fetching';
+      readonly plan: string;
+      readonly detail: string;
+      readonly from: string;
+      readonly lastSeq: number;
+    }
   | {
       readonly state: 'ready';
       readonly plan: string;
@@ -117,6 +123,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
       state: 'fetching',
       plan: planId(best.end, facts),
       from: best.node,
+      lastSeq: best.lastSeq,
       detail: `Still fetching from ${best.node}, which has the most up-to-date reachable log: entries up to ${best.lastSeq}; this master has entries up to ${ownSeq}. ${losses(best.end, facts)}`,
     };
   return ready(facts);

@@ -8,7 +8,7 @@
  */
 import type { FileRange, Gatherer } from '../gathering/gatherer';
 import { BATCH_BYTES } from '../gathering/reading-thread';
-import { BLOCK_BYTES, isBlockIntact, type Run } from './run';
+import { BLOCK_BYTES, type Run } from './run';
 
 /** 16 MiB, for 700,000 places. The oldest block is replaced first. */
 const BLOCKS_MAX = 4_096;
@@ -101,7 +101,7 @@ export class BlockCache {
     let isFetched = false;
     const keep = (range: FileRange & { readonly block: RunBlock }, buffer: Buffer, start: number, end: number) => {
       const bytes = buffer.subarray(start, end);
-      if (bytes.length < BLOCK_BYTES || !isBlockIntact(bytes)) return;
+      if (bytes.length < BLOCK_BYTES || !range.block.run.isBlock(bytes, range.block.at)) return;
       this.keep(range.block, bytes);
       isFetched ||= range === ranges[0];
     };

@@ -150,6 +150,10 @@ export class PlaceIndex {
     return this.runs.at(-1)?.visibleTo ?? 0;
   }
 
+  get recentCount(): number {
+    return this.recent.count;
+  }
+
   /** The places up to `index` that no run holds. */
   recentUpTo(index: number): SavedPlaces {
     return { completeTo: this.completeTo, places: this.recent.upTo(index).toString('base64') };

@@ -265,8 +265,13 @@ export class Run {
     return entries;
   }
 
+  /** A misplaced block matches its CRC, but not its fence. */
+  isBlock(bytes: Buffer, at: number): boolean {
+    return isBlockIntact(bytes) && highAt(bytes, 0) === this.fences[at];
+  }
+
   async isBlockDamaged(at: number): Promise<boolean> {
-    return at < this.blockCount && !isBlockIntact(await readRange(this.file, at * BLOCK_BYTES, BLOCK_BYTES));
+    return at < this.blockCount && !this.isBlock(await readRange(this.file, at * BLOCK_BYTES, BLOCK_BYTES), at);
   }
 
   /** Null when all blocks are intact. */
@@ -299,7 +304,7 @@ export class Run {
   /** Checks the fences around the `count` places of a block, and loads the filter when that pays. */
   private checkFences(block: number, count: number): void {
     for (const at of block >= 0 && count < this.entriesIn(block) ? [block] : [block, block + 1])
-      if (at >= 0 && at < this.blockCount && highAt(this.load(at), 0) !== this.fences[at]) throw this.damagedFences();
+      if (at >= 0 && at < this.blockCount) this.load(at);
     this.unfilteredLookups += 1;
     if (UNFILTERED_SHARE * this.unfilteredLookups * BLOCK_BYTES < this.trailer.filterBytes || this.loading !== null)
       return;
@@ -314,7 +319,7 @@ export class Run {
   }
 
   private checkBlock(block: Buffer, at: number): void {
-    if (isBlockIntact(block)) return;
+    if (this.isBlock(block, at)) return;
     this.damagedBlock = at;
     throw (this.isLossy ? lostFault : damagedFault)(`${this.name}: block ${at} of the index is damaged`);
   }

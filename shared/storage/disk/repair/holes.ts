@@ -1,89 +1,106 @@
 /**
- * Keeps the holes of an open store: stretches of damaged records that are committed, so that another node
- * has the same ones. Reads go around a hole. Its records arrive from `#protocol/log/repair`, and replace
- * the damaged bytes once they lead from the checksum before the hole to the one behind it.
+ * Keeps the holes of an open store: stretches of damaged records that are committed. Reads go around a hole.
+ * It lasts until a copy fills it (filling.ts), a trim drops it, or an operator abandons it.
  *
  * Holes are known only in memory: the next open, read or scrub finds them again.
  */
 import type { OutlineView } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
-import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
-import type { StorageError } from '#storage/log-store';
-import { kindOf } from '#storage/record-kind';
+import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
-import { readRange } from '../file-system';
+import type { LogPoint } from '../base';
+import type { StoreFiles } from '../files';
 import type { StoreIndexes } from '../indexes';
-import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../segments/frame';
-import { DamagedFrame, type ScanPlace, scanBuffer } from '../segments/frame-scan';
-import { findStretch, type Stretch } from '../segments/frame-search';
+import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
 import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
 import type { SegmentedLog } from '../segments/segmented-log';
-import type { Pace } from '../segments/verifier';
+import { findStretches, type Stretch } from '../segments/stretches';
+import type { Between, Pace } from '../segments/verifier';
 import type { RepairReport } from './patch';
+import { remedyFor } from './remedy';
+import { trimmedIndexOf } from './safeguards';
 
-/** A disk with more is failing, and gets the repair that counts towards giving up on it. */
-export const HOLES_MAX = 1_024;
+/** Damage that a second read does not confirm so often in a row needs a reopen. */
+export const REREADS_MAX = 8;
 
-interface OpenHole extends Stretch {
-  /** Its first records, from other nodes. */
-  fetched: LogRecord[];
-  mismatches: number;
+export interface OpenHole extends Stretch {
+  readonly segment: Segment;
+  /** The records that have arrived so far, and the point that they follow. */
+  copy: LogPoint & { readonly records: readonly LogRecord[] };
+  /** As `Hole.keptIndex`; absent until the record before it has been read. */
+  keptIndex?: number;
+  /** What reads wait for, and its early end; absent until one has needed the hole. */
+  waiting?: Promise<void>;
+  wake?: () => void;
 }
 
 interface HoleParts {
   readonly log: SegmentedLog;
   readonly openSegments: OpenSegments;
   readonly outline: OutlineView;
+  readonly files: StoreFiles;
   readonly indexes: StoreIndexes;
-  /** Whether the records up to this one can be fetched, or dropped. */
-  readonly isRepairable: (last: number) => boolean;
-  /** As `patchSegment`, between two groups. */
-  readonly patch: (segment: Segment, offset: number, bytes: Buffer) => Promise<void>;
+  readonly repairWaitMs: number;
   readonly invalidateReads: () => void;
+  readonly onFound: () => void;
   readonly report: RepairReport;
 }
 
 export class Holes {
   /** Ascending. */
   private known: OpenHole[] = [];
+  private isolating: Promise<unknown> = Promise.resolve();
 
-  /** @param found by the open */
-  constructor(
-    private readonly parts: HoleParts,
-    found: readonly Stretch[],
-  ) {
-    for (const stretch of found) this.add(stretch);
+  constructor(private readonly parts: HoleParts) {}
+
+  /** Those that no drop has removed, and no split has rewritten. */
+  get open(): readonly OpenHole[] {
+    const { base } = this.parts.log;
+    if (this.known.length > 0)
+      this.known = this.known.filter(
+        ({ after, segment }) => after.index > base.index && after.index <= segment.lastIndex,
+      );
+    return this.known;
   }
 
   get all(): readonly Hole[] {
-    return this.retained.map(({ before, after, fetched, mismatches }) => ({
-      next: before.index + 1 + fetched.length,
+    return this.open.map(({ before, after, copy, keptIndex = before.index }) => ({
+      keptIndex,
+      next: copy.index + 1 + copy.records.length,
       last: after.index,
       isIndexed: this.parts.indexes.hasPlacesOf(before.index + 1, after.index),
-      mismatches,
     }));
   }
 
   /** As `LogStore.losses`. */
   get losses(): readonly string[] {
-    const [first, ...others] = this.retained;
+    const { outline, files, indexes } = this.parts;
+    if (this.open.length === 0) return [];
+    const droppable = Math.min(trimmedIndexOf(outline, files.promised), indexes.completeTo);
+    const holes = this.open.filter(({ after }) => after.index > droppable);
+    const [first, last] = [holes[0], holes.at(-1)?.after.index ?? 0];
     if (first === undefined) return [];
-    const more = others.length > 0 ? `, and ${others.length} more stretches` : '';
-    // A trim keeps the ids and versions of its entries, so it needs their places.
-    const remedy = this.all.every(({ isIndexed }) => isIndexed)
-      ? 'trim beyond the damage'
-      : 'stop the other nodes and force the log,';
+    const more = holes.length > 1 ? ` and further records up to entry ${outline.seqAt(last)}` : '';
+    const trim =
+      last <= indexes.completeTo
+        ? `, or those up to it (rlog trim ${outline.seqAt(last) + 1})`
+        : `. A trim helps only if another node's indexes cover the damage: this node's do not`;
     return [
-      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy from another voter. If none has one, ${remedy} or restore a backup`,
+      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy. If no node has one, restore a backup with its increments, or give up the entries from the damage on (rlog force)${trim}`,
     ];
   }
 
   /** The records around this one that no hole interrupts. Throws `repairing` if it is in one. */
   intactAround(index: number): { readonly first: number; readonly last: number } {
-    const at = this.known.findLastIndex(({ before }) => before.index < index);
-    const [below, above] = [this.known[at], this.known[at + 1]];
-    if (below !== undefined && below.after.index >= index) throw this.faultOf(below);
+    const { open } = this;
+    const at = open.findLastIndex(({ before }) => before.index < index);
+    const [below, above] = [open[at], open[at + 1]];
+    if (below !== undefined && below.after.index >= index)
+      throw repairingFault(`corruption has damaged ${this.describe(below)}`);
+    // Reads begin and end there.
+    below?.segment.addPoint(below.after);
+    above?.segment.addPoint(above.before);
     return { first: (below?.after.index ?? 0) + 1, last: above?.before.index ?? Number.POSITIVE_INFINITY };
   }
 
@@ -93,131 +110,123 @@ export class Holes {
     if (next <= last) this.intactAround(next);
   }
 
-  /** Makes a hole of the damage that a read has met. Null for any other error, and for damage that needs a reopen. */
-  async isolate(error: unknown): Promise<Stretch | null> {
-    const { log, openSegments, isRepairable } = this.parts;
-    if (!(error instanceof DamagedFrame) || this.retained.length >= HOLES_MAX) return null;
-    const { place } = error;
-    if (place.index < log.base.index || place.index >= log.lastIndex) return null;
-    const segment = log.segmentOf(place.index + 1);
-    const { cuts, lastIndex: index, end: offset, running } = segment;
-    if (openSegments.pathOf(segment) !== error.path) return null;
-    const stretch = await openSegments.withSegment(segment, (file) =>
-      findStretch(file, place, { index, offset, running }),
-    );
-    if (stretch === null || !isRepairable(stretch.after.index)) return null;
-    // After a split or a drop, the caller's next attempt finds the damage where it is now.
-    return segment.cuts === cuts && place.index >= log.base.index ? this.add(stretch) : stretch;
+  /** As `SegmentedLog.placeBehind`. Rejects with `repairing` inside a hole. */
+  async placeBehind(index: number): Promise<ScanPlace> {
+    const hole = this.at(index);
+    if (hole?.after.index === index) hole.segment.addPoint(hole.after);
+    else this.intactAround(index);
+    return this.parts.log.placeBehind(index);
   }
 
-  /** As `verifyFrames`, but damage becomes a hole where it can. */
-  async verify(segment: Segment, start: ScanPlace, pace: Pace): Promise<boolean> {
+  /** Waits briefly for the repair of the first hole among these records. Resolves with whether it has ended. */
+  async awaitRepair(indexes: readonly number[]): Promise<boolean> {
+    const hole = this.at(indexes.find((index) => this.at(index) !== undefined) ?? 0);
+    if (hole === undefined) return true;
+    const { repairWaitMs } = this.parts;
+    if (repairWaitMs === 0) return false;
+    hole.waiting ??= new Promise((resolve) => {
+      const timer = setTimeout(resolve, repairWaitMs);
+      hole.wake = () => resolve(clearTimeout(timer));
+    });
+    await hole.waiting;
+    return !this.open.includes(hole);
+  }
+
+  /**
+   * Reads the segment in which a frame was damaged a second time, and makes holes of what that confirms.
+   * Rejects with any other error, and with damage that needs a reopen.
+   */
+  async isolate(error: unknown): Promise<void> {
+    const { log, openSegments } = this.parts;
+    if (!(error instanceof DamagedFrame)) throw error;
+    const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
+    if (segment === undefined) return;
     const { cuts } = segment;
-    for (let from = start; segment.cuts === cuts; ) {
+    const done = this.isolating.then(() => (segment.cuts === cuts ? this.confirm(segment) : undefined));
+    this.isolating = done.catch(() => undefined);
+    await done;
+  }
+
+  /** As `verifyFrames`, for the segment's records after this one. Damage becomes a hole where it can. */
+  async verify(segment: Segment, index: number, pace: Pace): Promise<boolean> {
+    for (let rereads = 0; ; rereads += 1) {
       try {
-        return await this.parts.log.verify(segment, from, pace);
+        const start = index < segment.firstIndex ? segment.placeBefore(index) : await this.placeBehind(index);
+        const { cuts } = segment;
+        segment.addPoint(start);
+        for (const part of this.intactParts(segment, start))
+          if (segment.cuts === cuts && !(await this.parts.log.verify(segment, part, pace))) return false;
+        return true;
       } catch (error) {
-        const hole = await this.isolate(error);
-        if (hole === null) throw error;
-        from = hole.after;
+        if (rereads === REREADS_MAX) throw error;
+        await this.isolate(error);
       }
     }
-    return true;
   }
 
-  /** As `LogStore.patch`. No drop or other patch may be under way. */
-  async take(records: readonly LogRecord[]): Promise<void> {
-    const { log, openSegments, indexes, patch, invalidateReads, report } = this.parts;
-    const hole = this.retained.find(({ before, fetched }) => before.index + 1 + fetched.length === records[0]?.index);
-    if (hole === undefined) return;
-    const { before, after } = hole;
-    hole.fetched = hole.fetched.concat(records.filter(({ index }) => index <= after.index));
-    const lacking = after.index - before.index - hole.fetched.length;
-    if (lacking > 1) return;
-    const segment = log.segmentOf(after.index);
-    const { fetched } = hole;
-    hole.fetched = [];
-    const old = await openSegments.withSegment(segment, (file) =>
-      readRange(file, before.offset, after.offset - before.offset),
-    );
-    // The last frame only ends the hole, and this node may have its only intact copy.
-    const kinded = this.withKinds(lacking === 0 ? fetched : fetched.concat(ownLast(hole, old) ?? []));
-    const bytes = rebuilt(hole, kinded, old);
-    if (bytes === null) {
-      if (lacking === 0) hole.mismatches += 1;
-      else hole.fetched = fetched;
-      return;
+  add(found: readonly Stretch[]): void {
+    const { log, outline, report, onFound } = this.parts;
+    if (found.length === 0) return;
+    this.replace([], found);
+    for (const stretch of found) {
+      const [index, { offset }] = [stretch.before.index + 1, stretch.before];
+      const where = `record ${index} (seq ${outline.seqAt(index)}) at byte ${offset} of ${log.segmentOf(index).name}`;
+      report('store.record-damaged', { what: `${this.describe(stretch)}, from ${where}` });
     }
-    await patch(segment, before.offset, bytes);
-    indexes.fill(kinded);
-    this.known = this.known.filter((each) => each !== hole);
+    onFound();
+  }
+
+  replace(old: readonly OpenHole[], stretches: readonly Stretch[]): void {
+    const { log, invalidateReads } = this.parts;
+    const added = stretches.map(({ before, after, header }) => {
+      return { before, after, header, segment: log.segmentOf(after.index), copy: { ...before, records: [] } };
+    });
+    const kept = this.known.filter((hole) => !old.includes(hole));
+    this.known = [...kept, ...added].sort((a, b) => a.before.index - b.before.index);
     invalidateReads();
-    report('store.repaired', { what: this.describe(hole) });
+    for (const { wake } of old) wake?.();
   }
 
-  faultOf(hole: Stretch): StorageError {
-    return repairingFault(`corruption has damaged ${this.describe(hole)}`);
+  at(index: number): OpenHole | undefined {
+    return this.open.find(({ before, after }) => before.index < index && index <= after.index);
   }
 
-  private get retained(): readonly OpenHole[] {
-    const { index } = this.parts.log.base;
-    while ((this.known[0]?.after.index ?? Number.POSITIVE_INFINITY) <= index) this.known.shift();
-    return this.known;
-  }
-
-  /** A read that began inside the damage has found only its end, which the new hole replaces. */
-  private add(stretch: Stretch): Stretch {
-    const { log, outline, invalidateReads, report } = this.parts;
-    const { before, after } = stretch;
-    const segment = log.segmentOf(after.index);
-    // Reads end and begin there.
-    for (const place of [before, after]) segment.addPoint(place);
-    const contains = (a: Stretch, b: Stretch) => a.before.index <= b.before.index && a.after.index >= b.after.index;
-    const known = this.known.find((hole) => contains(hole, stretch));
-    if (known !== undefined) return known;
-    const hole = { ...stretch, fetched: [], mismatches: 0 };
-    this.known = [...this.known.filter((each) => !contains(hole, each)), hole].sort(
-      (a, b) => a.before.index - b.before.index,
-    );
-    invalidateReads();
-    const where = `record ${before.index + 1} (seq ${outline.seqAt(before.index + 1)}) at byte ${before.offset}`;
-    report('store.record-damaged', { what: `${this.describe(hole)}, from ${where} of ${segment.name}` });
-    return hole;
-  }
-
-  private withKinds(records: readonly LogRecord[]): KindedRecords {
-    return { records, kinds: records.map((record) => kindOf(record, this.parts.outline.reignAt(record.index))) };
-  }
-
-  private describe({ before, after }: Stretch): string {
+  describe({ before, after }: Pick<Stretch, 'before' | 'after'>): string {
     const { outline } = this.parts;
     const [first, last] = [outline.seqAt(before.index) + 1, outline.seqAt(after.index)];
-    if (first > last) return `control record ${before.index + 1}`;
+    if (first > last) return `the control record after entry ${last}`;
     return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
   }
-}
 
-/** Null when its bytes are no record. */
-function ownLast({ last }: Stretch, old: Buffer): LogRecord | null {
-  try {
-    return last === null ? null : decodeRecord(last.index, old.subarray(FRAME_HEADER_BYTES - last.size));
-  } catch (error) {
-    if (error instanceof RecordError) return null;
-    throw error;
+  /** A patch changes only known holes, which this leaves out. A truncation, split or drop meanwhile voids it. */
+  private async confirm(segment: Segment): Promise<void> {
+    const { log, openSegments, files, invalidateReads } = this.parts;
+    const { cuts } = segment;
+    const found: Stretch[] = [];
+    const reading = openSegments.withSegment(segment, async (file) => {
+      for (const part of this.intactParts(segment)) found.push(...(await findStretches(file, ...part)));
+    });
+    await Promise.allSettled([reading]);
+    if ((await log.isGone(segment)) || segment.cuts !== cuts) return;
+    await reading;
+    segment.forgetPoints();
+    invalidateReads();
+    const terms = { of: 'records', commit: files.promised.commit, isExplained: true } as const;
+    const isHole = ({ before, after }: Stretch, at: number): boolean => {
+      const extent = { lastIndex: after.index, bytes: after.offset - before.offset, otherHoles: this.open.length + at };
+      return remedyFor({ ...terms, ...extent }) === 'hole';
+    };
+    const other = found.find((stretch, at) => !isHole(stretch, at));
+    this.add(found.filter(isHole));
+    if (other === undefined) return;
+    const hasHeader = other.header?.index === other.before.index + 1;
+    throw new DamagedFrame(openSegments.pathOf(segment), { ...other.before, ...(hasHeader && { fault: BYTES_FAULT }) });
   }
-}
 
-/** The frames of the hole; null unless they fill it exactly and reach its checksum. Intact headers stay. */
-function rebuilt({ before, after }: Stretch, records: KindedRecords, old: Buffer): Buffer | null {
-  const group = encodeGroup([records], before.running);
-  if (group?.lastIndex !== after.index || group.running !== after.running || group.bytes.length !== old.length)
-    return null;
-  const own = new Frame();
-  scanBuffer(group.bytes, before, ({ at, index, running, length }) => {
-    const isIntact =
-      readFrameHeader(old, at, own) && own.index === index && own.running === running && own.length === length;
-    if (isIntact) old.copy(group.bytes, at, at, at + FRAME_HEADER_BYTES);
-    return true;
-  });
-  return group.bytes;
+  /** The synced frames from `start` on that are in no hole. */
+  private intactParts(segment: Segment, start = segment.placeBefore(0)): Between[] {
+    const holes = this.open.filter((hole) => hole.segment === segment && hole.after.index > start.index);
+    const end = segment.knownPlaceBehind(segment.lastIndex) as ScanPlace;
+    return [start, ...holes.map(({ after }) => after)].map((from, at) => [from, holes[at]?.before ?? end]);
+  }
 }

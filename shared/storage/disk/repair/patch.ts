@@ -7,17 +7,15 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { pointOf, readBase } from '../base';
-import { type OpenFile, readRange, withFile } from '../file-system';
+import { type OpenFile, readRange, SECTOR_BYTES, withFile } from '../file-system';
 import { MARKER, readManifest, type StorePlace } from '../files';
 import { type ScanPlace, scanFile } from '../segments/frame-scan';
-import { findStretch } from '../segments/frame-search';
 import { decodeSegmentHeader, encodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
+import { findStretches } from '../segments/stretches';
 import { readSynced } from '../segments/sync-marker';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../small-file';
 
 const JOURNAL = 'patch.json';
-/** A page of the kernel, and the largest common sector. */
-const SECTOR_BYTES = 4096;
 
 /** Logs what a repair has found or done. */
 export type RepairReport = (event: 'store.record-damaged' | 'store.repaired', facts: { readonly what: string }) => void;
@@ -29,17 +27,22 @@ interface Patch {
   readonly bytes: Buffer;
   /** The end of the log. */
   readonly lastIndex: number;
+  /** Where the segment's frames end. Zeros follow. */
+  readonly framesEnd?: number;
 }
 
 /** The content of patch.json. An older release ignores it, so `size` and `lastIndex` tell whether it still applies. */
-interface Journal extends Omit<Patch, 'bytes'> {
+interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
   readonly size: number;
   /** As base64. */
   readonly sectors: string;
 }
 
 /** Nothing else may write to the log meanwhile. Rejects with a `StorageError`; after `full` nothing has changed. */
-export async function patchSegment(place: StorePlace, { name, offset, bytes, lastIndex }: Patch): Promise<void> {
+export async function patchSegment(
+  place: StorePlace,
+  { name, offset, bytes, lastIndex, framesEnd = Number.POSITIVE_INFINITY }: Patch,
+): Promise<void> {
   const { fileSystem, directory } = place;
   const what = `${name} could not be repaired`;
   const file = await fileSystem
@@ -51,6 +54,7 @@ export async function patchSegment(place: StorePlace, { name, offset, bytes, las
     const sectorEnd = Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
     const sectors = await readRange(file, start, Math.max(end, Math.min(sectorEnd, size)) - start);
     sectors.set(bytes, offset - start);
+    sectors.subarray(framesEnd - start).fill(0);
     const journal: Journal = { name, offset: start, size, lastIndex, sectors: sectors.toString('base64') };
     await replaceSmallFile(fileSystem, { directory, name: JOURNAL }, journal);
     try {
@@ -78,8 +82,12 @@ export async function finishPatch(place: StorePlace): Promise<void> {
     const sectors = Buffer.from(journal.sectors, 'base64');
     await withSegment(place, journal.name, 'write', async (file) => {
       const size = await file.size();
-      if (size < journal.size || size > Math.max(journal.size, journal.offset + sectors.length)) return;
+      const end = Math.max(journal.size, journal.offset + sectors.length);
+      // An unreadable last sector is replaced whole, which extends the file for a moment.
+      const isExtended = size > end && size === Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
+      if (size < journal.size || (size > end && !isExtended)) return;
       await file.write(sectors, journal.offset);
+      if (isExtended) await file.truncate(end);
       await file.sync();
     }).catch(nullIfMissing);
   }
@@ -115,7 +123,8 @@ async function follows(file: OpenFile, start: ScanPlace): Promise<boolean> {
   if (size < SEGMENT_HEADER_BYTES) return false;
   const { stop } = await scanFile(file, start, size, () => false);
   if (stop === 'enough' || stop === 'end') return true;
-  return ((await findStretch(file, start, null))?.after.index ?? 0) > start.index + 1;
+  const [first] = await findStretches(file, start, { index: Number.POSITIVE_INFINITY, offset: size });
+  return (first?.header?.index ?? 0) > start.index + 1;
 }
 
 /** Where the frames begin that follow this segment, or the base. Null when that is damaged too. */

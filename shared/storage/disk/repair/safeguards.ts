@@ -3,14 +3,13 @@
  *
  * - The committed control records after the base, in `controls.json`. Without them the log could not be
  *   understood behind a hole, and a repair that sets its end aside would forget a trim.
- * - The places of trimmed entries, in the runs. No node may have those entries any more.
+ * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
-import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
+import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { isPassing, unlessDamaged } from '#storage/storage-fault';
-import type { StoreFiles, StorePlace } from '../files';
+import { readControlCount, type StoreFiles, type StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
-import type { SkippedFrame } from '../segments/frame-search';
 import type { SegmentedLog } from '../segments/segmented-log';
 import { readSmallFile, replaceSmallFile } from '../small-file';
 
@@ -23,25 +22,26 @@ export interface SavedControls extends Pick<OutlineFacts, 'epochs' | 'controls'>
   readonly count: number;
 }
 
-/** Those of this store; none if the file is missing or damaged. */
-export async function readControls({ fileSystem, directory }: StorePlace, storeId: string): Promise<SavedControls> {
-  const saved = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: CONTROLS }))) as SavedControls | null;
-  return saved?.storeId === storeId ? saved : { storeId, count: 0, epochs: [], controls: [] };
+export interface KnownControls extends SavedControls {
+  /** As `readControlCount`. */
+  readonly committedCount: number | undefined;
 }
 
-/** Continues the outline over damaged records, up to this frame. False when the saved controls do not explain it. */
-export function bridge(outline: LogOutline, frame: SkippedFrame, saved: SavedControls): boolean {
-  const controls = new Map(saved.controls.map(({ index, control }) => [index, control]));
-  const epochs = new Map(saved.epochs.map(({ index, epoch }) => [index, epoch]));
-  for (let index = outline.lastIndex + 1; index <= frame.index; index += 1) {
-    const found = controls.get(index);
-    const control = found?.control === undefined ? null : found;
-    const seq = outline.lastSeq + Number(control === null);
-    const record = { index, epoch: epochs.get(index) ?? outline.lastEpoch, seq, control };
-    if (!outline.isFollowedBy(record)) return false;
-    outline.append(record);
-  }
-  return outline.lastSeq === frame.seq && outline.lastEpoch === (frame.epoch ?? outline.lastEpoch);
+/** Those of this store; none if the file is missing or damaged. */
+export async function readControls(place: StorePlace, storeId: string): Promise<KnownControls> {
+  const { fileSystem, directory } = place;
+  const saved = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: CONTROLS }))) as SavedControls | null;
+  const own = saved?.storeId === storeId ? saved : { storeId, count: 0, epochs: [], controls: [] };
+  return { ...own, committedCount: await readControlCount(place) };
+}
+
+export function controlsOf(storeId: string, outline: OutlineView, commit: number, baseIndex: number): SavedControls {
+  const { epochs, controls } = outline.factsUpTo(commit, baseIndex);
+  return { storeId, count: outline.controlCountAt(commit), epochs, controls };
+}
+
+export function writeControls({ fileSystem, directory }: StorePlace, controls: SavedControls): Promise<void> {
+  return replaceSmallFile(fileSystem, { directory, name: CONTROLS }, controls);
 }
 
 /** The last record that the saved hard state calls trimmed; 0: none. */
@@ -56,7 +56,8 @@ interface SafeguardParts {
   readonly outline: OutlineView;
   readonly log: SegmentedLog;
   readonly indexes: StoreIndexes;
-  readonly hasPeers: () => boolean;
+  /** The last record in a hole; 0: none. */
+  readonly damagedIndex: () => number;
   readonly flushableIndex: () => number;
   /** Receives what fails, unless a later attempt can succeed. */
   readonly fail: (error: unknown) => void;
@@ -72,7 +73,7 @@ export class Safeguards {
     private count: number,
   ) {}
 
-  /** The hard state may have changed. */
+  /** The hard state or the holes may have changed. */
   update(): void {
     if (this.isQueued) return;
     this.isQueued = true;
@@ -87,17 +88,17 @@ export class Safeguards {
   }
 
   private async save(): Promise<void> {
-    const { place, files, outline, log, indexes, hasPeers, flushableIndex } = this.parts;
+    const { place, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
     const { promised, storeId } = files;
     this.isQueued = false;
     const commit = Math.min(promised.commit, flushableIndex());
     const trimmed = Math.min(trimmedIndexOf(outline, promised), commit);
     const count = outline.controlCountAt(commit);
-    if (count > Math.max(this.count, outline.controlCountAt(log.base.index)) && (trimmed > 0 || hasPeers())) {
-      const { epochs, controls } = outline.factsUpTo(commit, log.base.index);
-      await replaceSmallFile(place.fileSystem, { ...place, name: CONTROLS }, { storeId, count, epochs, controls });
+    if (count > Math.max(this.count, outline.controlCountAt(log.base.index))) {
+      await writeControls(place, controlsOf(storeId, outline, commit, log.base.index));
       this.count = count;
     }
-    if (trimmed > log.base.index) await indexes.flushTo(trimmed, flushableIndex);
+    const needed = Math.min(Math.max(trimmed, damagedIndex()), commit, indexes.completeTo);
+    if (needed > log.base.index) await indexes.flushTo(needed, flushableIndex);
   }
 }

@@ -55,7 +55,7 @@ export async function scrub(parts: ScrubParts, pace: Pace): Promise<boolean> {
 function scrubSmallFiles({ place, files, outline, log, indexes, keep, report }: ScrubParts): Promise<void> {
   return keep('a damaged file could not be written again', async () => {
     try {
-      const names = await files.rewriteDamaged();
+      const names = await files.rewriteDamaged(place, outline);
       if (log.base.index > 0 && !(await isBaseIntact(place))) {
         await writeBase(place, baseAt(log.base, outline, indexes.ids.salt));
         names.push(BASE);
@@ -84,7 +84,7 @@ async function scrubSegment(parts: ScrubParts, segment: Segment, pace: Pace): Pr
     await patchHeader(segment, header);
     report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
   }
-  if (!(await checkpoints.watch(() => holes.verify(segment, start, pace)))) return false;
+  if (!(await checkpoints.watch(() => holes.verify(segment, firstIndex - 1, pace)))) return false;
   if (segment.cuts === cuts) segment.unread = null;
   return true;
 }

@@ -1,7 +1,7 @@
 /**
- * Finds the intact prefix of a store that cannot be opened: the records up to the first that does not
- * match its checksum or does not follow the log. It changes nothing. A segment's header is not needed,
- * because its name and the records before it say the same. If asked to, it skips holes (holes.ts).
+ * Finds the part of the log that a store keeps when it cannot be opened: the records and holes up to the first
+ * damage that is no hole, without an atomic append that this cuts in two. It changes nothing. A segment's header
+ * is not needed, because its name and the records before it say the same.
  */
 import { join } from 'node:path';
 import { type Identity, isForeign } from '#protocol/identity';
@@ -15,24 +15,23 @@ import { type OpenFile, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import type { Frame } from '../segments/frame';
 import { type ScanEnd, type ScanPlace, scanFile } from '../segments/frame-scan';
-import { findSkippable, frameBefore } from '../segments/frame-search';
 import type { RecoveryProgress } from '../segments/recovery';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from '../segments/segment';
 import type { SyncedUpTo } from '../segments/sync-marker';
 import { judgeTail } from '../segments/tail-verdict';
-import { bridge, type SavedControls } from './safeguards';
+import { HoleFinder } from './hole-finder';
+import type { KnownControls } from './safeguards';
 
 export interface Prefix {
   readonly outline: LogOutline;
-  /** End of its last whole unit; at most the base while it has none. */
-  readonly wholeIndex: number;
   /** Its segments, each with the running CRC before it. */
   readonly segments: readonly { readonly firstIndex: number; readonly running: number }[];
   readonly end: SyncedUpTo;
-  /** Damaged bytes follow it in its last segment. */
+  /** Bytes follow it in its last segment. */
   readonly hasTail: boolean;
-  readonly hasHoles: boolean;
-  /** It has the record that the synced marker names, and nothing but a torn write follows it. */
+  /** No later record is in a hole. */
+  readonly damagedIndex: number;
+  /** It reaches the synced marker and the commit index, and nothing but a torn write follows it. */
   readonly isWhole: boolean;
   /** The records after it are of another log. */
   readonly endsAtForeign: boolean;
@@ -45,8 +44,10 @@ interface SurveyOptions extends StorePlace {
   /** The log that the store belongs to; null: it is not known. */
   readonly log: Identity | null;
   readonly synced: SyncedUpTo;
-  /** Damaged records up to this index are skipped, if the controls explain them. */
-  readonly holes: { readonly upTo: number; readonly controls: SavedControls };
+  readonly commit: number;
+  readonly controls: KnownControls;
+  /** No later record is kept. */
+  readonly keptIndex: number;
   readonly onProgress: (progress: RecoveryProgress) => void;
 }
 
@@ -60,9 +61,9 @@ class Survey {
   private readonly segments: Prefix['segments'][number][] = [];
   private readonly storeIds = new Set<string>();
   private end: SyncedUpTo;
-  private wholeIndex = 0;
-  private hasTail = false;
-  private hasHoles = false;
+  /** Where the last whole unit ends. */
+  private wholeEnd: SyncedUpTo;
+  private readonly finder: HoleFinder;
   private endsAtForeign = false;
   private hasSynced: boolean;
   private bytes = 0;
@@ -71,6 +72,8 @@ class Survey {
   constructor(private readonly options: SurveyOptions) {
     this.outline.restore(options.base.outline);
     this.end = { ...pointOf(options.base), segment: 0, offset: 0 };
+    this.wholeEnd = this.end;
+    this.finder = new HoleFinder({ ...options, outlines: [this.outline] });
     this.hasSynced = options.synced.index <= this.end.index;
   }
 
@@ -85,9 +88,16 @@ class Survey {
       isClean &&= name === segmentName(this.end.index + 1);
       isClean &&= await this.withFile(name, (file) => this.scan(file, names[at + 1]));
     }
-    const { outline, wholeIndex, segments, end, hasTail, hasHoles, endsAtForeign, storeIds } = this;
-    const isWhole = isClean && this.hasSynced;
-    return { outline, wholeIndex, segments, end, hasTail, hasHoles, isWhole, endsAtForeign, storeIds };
+    const { outline, endsAtForeign, storeIds } = this;
+    const isWhole = isClean && this.hasSynced && this.end.index >= this.options.commit;
+    // An elected master would delete the intact beginning of a unit.
+    const end = isWhole ? this.end : this.wholeEnd;
+    outline.truncateAfter(end.index);
+    const segments = this.segments.filter(({ firstIndex }) => isWhole || firstIndex <= end.index);
+    const size = end.segment === 0 ? 0 : await this.withFile(segmentName(end.segment), (file) => file.size());
+    const damagedIndex = Math.min(this.finder.holes.at(-1)?.after.index ?? 0, end.index);
+    const hasTail = !isWhole && size > end.offset;
+    return { outline, segments, end, hasTail, damagedIndex, isWhole, endsAtForeign, storeIds };
   }
 
   /** Resolves with false when the segment is damaged. */
@@ -103,42 +113,28 @@ class Survey {
       this.options.onProgress({ records: this.end.index, bytes: this.bytes + offset, bytesTotal: this.bytesTotal });
     const scanFrom = (place: ScanPlace) => scanFile(file, place, size, (frame) => this.take(frame, index + 1), report);
     let end = await scanFrom(from);
-    while (end.stop === 'bad' && (await this.skipHole(file, end, { segment: index + 1, next })))
-      end = await scanFrom(this.end);
+    while (end.stop === 'bad' && (await this.skipHole(file, end, index + 1, next))) end = await scanFrom(this.end);
     this.bytes += size;
     const isClean = end.stop === 'end' || (next === undefined && (await this.isTorn(file, end, size)));
-    if (!isClean && this.end.index === index) return false;
     this.segments.push({ firstIndex: index + 1, running });
-    this.hasTail = !isClean;
     return isClean;
   }
 
   /** Moves the end behind the damage, if that is a hole. */
-  private async skipHole(
-    file: OpenFile,
-    before: ScanPlace,
-    { segment, next }: { readonly segment: number; readonly next: string | undefined },
-  ): Promise<boolean> {
-    const { outline, options } = this;
-    const { upTo, controls } = options.holes;
-    if (before.index >= upTo) return false;
-    const found = await findSkippable(file, before, next === undefined ? null : await this.withFile(next, frameBefore));
-    if (found === null || found.last.index > upTo) return false;
-    if (!bridge(outline, found.last, controls)) {
-      outline.truncateAfter(before.index);
-      return false;
-    }
-    const { index, offset, running } = found.stretch.after;
-    this.hasHoles = true;
-    this.hasSynced ||= options.synced.index > before.index && options.synced.index <= index;
-    // A commit index lies between units.
-    if (index === upTo) this.wholeIndex = index;
+  private async skipHole(file: OpenFile, before: ScanPlace, segment: number, next?: string): Promise<boolean> {
+    const { synced, commit, keptIndex } = this.options;
+    const hole = await this.finder.skip(file, before, segment, next);
+    if (hole === null || hole.after.index > keptIndex) return false;
+    const { index, offset, running } = hole.after;
+    this.hasSynced ||= synced.index > before.index && synced.index <= index;
     this.end = { index, segment, offset, running };
+    // Both lie between units.
+    if (index === commit || index === keptIndex) this.wholeEnd = this.end;
     return true;
   }
 
   private async isTorn(file: OpenFile, { stop, offset, index }: ScanEnd, size: number): Promise<boolean> {
-    if (stop === 'enough') return false;
+    if (stop === 'enough' || index >= this.options.keptIndex) return false;
     const bytes = Buffer.alloc(size - offset);
     await file.read(bytes, offset);
     return judgeTail({ bytes, offset, index: index + 1, syncedIndex: this.options.synced.index }) !== 'damaged';
@@ -149,15 +145,16 @@ class Survey {
     const { outline, options } = this;
     const { index, running, offset, size } = frame;
     const record = this.decodeOrNull(frame);
-    if (record === null || !outline.isFollowedBy(record)) return false;
+    if (record === null || index > options.keptIndex || !outline.isFollowedBy(record)) return false;
     outline.append(record);
     this.endsAtForeign = isForeign(identityOfRecords(outline), options.log);
     if (this.endsAtForeign) {
       outline.truncateAfter(index - 1);
       return false;
     }
-    this.wholeIndex = wholeIndexAt(record);
+    if (wholeIndexAt(record) === index - 1) this.wholeEnd = this.end;
     this.end = { index, segment, offset: offset + size, running };
+    if (wholeIndexAt(record) === index) this.wholeEnd = this.end;
     if (index === options.synced.index) this.hasSynced = running === options.synced.running;
     return true;
   }

@@ -105,17 +105,14 @@ export async function scanFile(
   }
 }
 
-/** The frame behind `place` is damaged. */
+/** A frame is damaged. */
 export class DamagedFrame extends StorageError {
-  readonly place: ScanPlace;
-
   /** @param end of the scan that met it; a place alone means that the header is damaged */
   constructor(
     readonly path: string,
-    { offset, index, running, stop = 'bad', fault = HEADER_FAULT }: ScanPlace & Partial<ScanEnd>,
+    { offset, index, stop = 'bad', fault = HEADER_FAULT }: ScanPlace & Partial<ScanEnd>,
   ) {
     const what = stop === 'bad' ? fault : 'the file ends inside it';
     super(`${path} at byte ${offset}: record ${index + 1}: ${what}`, { code: 'damaged', fatal: true });
-    this.place = { offset, index, running };
   }
 }

@@ -1,20 +1,15 @@
 /**
  * Finds frames in a segment file without scanning it from its beginning. No record contains the magic
  * of a frame, and each header has its own CRC, its index and the running CRC. So any intact header
- * gives the place behind its frame.
+ * gives the place behind its frame, unless its sector is misplaced (stretches.ts).
  */
-import { type OpenFile, readRange } from '../file-system';
-import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, FrameKind, readFrameHeader } from './frame';
+import type { OpenFile } from '../file-system';
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, readFrameHeader } from './frame';
 import type { ScanPlace } from './frame-scan';
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment, type Span } from './segment';
+import type { Segment, Span } from './segment';
 
 /** An intact header. As a place, it is the one behind its frame. */
 export interface FoundFrame extends ScanPlace, Pick<Frame, 'size' | 'epoch' | 'seq' | 'kind' | 'hasStream'> {}
-
-/** What is known of the last frame of a stretch. Its epoch is null if only the next frame tells of it. */
-export interface SkippedFrame extends Pick<FoundFrame, 'index' | 'seq' | 'kind' | 'hasStream'> {
-  readonly epoch: number | null;
-}
 
 /** Holds the headers of some small records. */
 const WINDOW_BYTES = 2 * 1024;
@@ -92,57 +87,4 @@ function aimAt({ place, end, lastIndex }: Span, index: number, tries: { hits: nu
   const radius = misses === 0 ? 0 : WINDOW_BYTES * 2 ** misses;
   const [low, high] = [Math.max(0, share * bytes - radius), Math.min(bytes, share * bytes + radius)];
   return place.offset + Math.floor(low + ((misses * GOLDEN_RATIO) % 1) * (high - low));
-}
-
-/** Damaged frames, up to and including the first one whose header is intact: that gives the checksum of all. */
-export interface Stretch {
-  readonly before: ScanPlace;
-  readonly after: ScanPlace;
-  /** The header of its last frame; null: the stretch reaches the end of its segment. */
-  readonly last: FoundFrame | null;
-}
-
-/** A repair holds a stretch in memory. It may be two of the largest records. */
-const STRETCH_BYTES_MAX = 32 * 1024 * 1024;
-
-/**
- * The stretch that begins with the damaged frame behind `before`; null when it has no known end within
- * the limit.
- * @param end of the segment; null: it is not known
- */
-export async function findStretch(file: OpenFile, before: ScanPlace, end: ScanPlace | null): Promise<Stretch | null> {
-  const span = {
-    place: before,
-    end: end?.offset ?? (await file.size()) + 1,
-    lastIndex: end?.index ?? Number.POSITIVE_INFINITY,
-  };
-  const [last = null] = await framesFrom(file, span, before.offset, STRETCH_BYTES_MAX);
-  const after = last ?? end;
-  return after === null || after.offset - before.offset > STRETCH_BYTES_MAX ? null : { before, after, last };
-}
-
-/**
- * As `findStretch`, in a closed store, with what is known of the stretch's last frame.
- * @param final `frameBefore` of the next segment; null: there is none
- */
-export async function findSkippable(
-  file: OpenFile,
-  before: ScanPlace,
-  final: Awaited<ReturnType<typeof frameBefore>>,
-): Promise<{ readonly stretch: Stretch; readonly last: SkippedFrame } | null> {
-  const stretch = await findStretch(file, before, final && { ...final, offset: await file.size() });
-  const last = stretch?.last ?? final;
-  return stretch === null || last === null || last.index <= before.index ? null : { stretch, last };
-}
-
-/** What the beginning of a segment tells of the frame before it; null unless both its headers are intact. */
-export async function frameBefore(file: OpenFile): Promise<(SkippedFrame & Pick<ScanPlace, 'running'>) | null> {
-  const bytes = await readRange(file, 0, Math.min(await file.size(), SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES));
-  const start = decodeSegmentHeader(bytes);
-  const next = new Frame();
-  const isWhole = bytes.length === SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
-  if (start === null || !isWhole || !readFrameHeader(bytes, SEGMENT_HEADER_BYTES, next)) return null;
-  const seq = next.seq - Number(next.kind !== FrameKind.control);
-  const { firstIndex, running } = start;
-  return { index: firstIndex - 1, running, seq, epoch: null, kind: FrameKind.namedEntry, hasStream: true };
 }

@@ -19,6 +19,8 @@ import { crcOf, crcOfWords } from './crc';
 
 /** Bytes of a frame's header. */
 export const FRAME_HEADER_BYTES = 40;
+/** Offset of the running CRC, in the header of a frame and in that of a segment. */
+export const RUNNING_AT = 32;
 /** The first four bytes of every frame. */
 export const FRAME_MAGIC = Buffer.from([0xff, 0x52, 0x4c, 0xfe]);
 

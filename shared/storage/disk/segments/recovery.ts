@@ -11,16 +11,15 @@
 import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, RecordError, UnknownControlError } from '#protocol/record';
-import { StorageError } from '#storage/log-store';
 import { damagedFault, laterVersionFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import { type FileSystem, type OpenFile, withFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
 import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
-import { findSkippable, frameBefore, type SkippedFrame, type Stretch } from './frame-search';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
+import type { Stretch } from './stretches';
 import { NOTHING_SYNCED, type SyncedUpTo } from './sync-marker';
 import { hasUnwrittenSector, judgeTail } from './tail-verdict';
 
@@ -37,6 +36,8 @@ interface RecoveryOptions {
   readonly storeId: string;
   /** Where the log begins: what lies before it was dropped. */
   readonly base: LogPoint;
+  /** The saved commit index. No write up to it is torn, even if the marker lags. */
+  readonly commit: number;
   /** Null when the marker is lost. */
   readonly synced: SyncedUpTo | null;
   /** The part of the log that a checkpoint covers; null for none. */
@@ -50,11 +51,8 @@ interface RecoveryOptions {
   readonly outlines: readonly LogOutline[];
   /** Receives the entries, in ascending order. */
   readonly onEntry: (frame: Frame) => void;
-  /**
-   * Continues the outlines over the damaged records from `first` up to this frame. Returns false when
-   * they are not known to be committed, or cannot be skipped.
-   */
-  readonly onHole: (first: number, last: SkippedFrame) => boolean;
+  /** As `HoleFinder.skip`. */
+  readonly skipHole: (file: OpenFile, before: ScanPlace, segment: number, next?: string) => Promise<Stretch | null>;
   /** Awaited between chunks of some MiB. */
   readonly onChunk: () => Promise<void>;
   readonly onProgress: (progress: RecoveryProgress) => void;
@@ -62,16 +60,11 @@ interface RecoveryOptions {
 
 interface RecoveredLog {
   readonly segments: Segment[];
-  /** Ascending, each with the fault that it is for a store which cannot repair it. */
-  readonly holes: readonly (Stretch & { readonly fault: Error })[];
   /** Bytes of the torn tail that was cut; 0 for none. */
   readonly tornBytes: number;
   /** Bytes of the frames that were read; the others are `unread` in their segments. */
   readonly readBytes: number;
 }
-
-/** A frame is damaged, as opposed to a file or a header around the frames. */
-export class DamagedRecord extends StorageError {}
 
 /**
  * Recovers the log in the folder. Rejects with a `StorageError` `damaged` that names file, byte and
@@ -88,7 +81,8 @@ class LogRecovery {
   private readonly synced: SyncedUpTo;
   private lastIndex: number;
   private running: number;
-  private readonly holes: RecoveredLog['holes'][number][] = [];
+  /** Offset behind the last hole of the last segment. */
+  private holesEnd = 0;
   private tornBytes = 0;
   private readBytes = 0;
   private bytesBefore = 0;
@@ -118,7 +112,7 @@ class LogRecovery {
       );
     }
     await this.syncEnd();
-    return { segments: this.segments, holes: this.holes, tornBytes: this.tornBytes, readBytes: this.readBytes };
+    return { segments: this.segments, tornBytes: this.tornBytes, readBytes: this.readBytes };
   }
 
   /**
@@ -189,7 +183,7 @@ class LogRecovery {
     const start = decodeSegmentHeader(header);
     if (start === null) {
       const isUnwritten = header.length < SEGMENT_HEADER_BYTES || hasUnwrittenSector(header, 0);
-      if (isLast && this.synced.index <= this.lastIndex && isUnwritten) return false;
+      if (isLast && Math.max(this.synced.index, this.options.commit) <= this.lastIndex && isUnwritten) return false;
       throw damagedFault(`${this.pathOf(name)}: its header is damaged`);
     }
     const { lastIndex, running } = this;
@@ -218,12 +212,11 @@ class LogRecovery {
       );
     let end = await scanFrom({ offset, index, running });
     while (end.stop === 'bad') {
-      const fault = this.faultAt(name, end);
-      const final = next === undefined ? null : await this.withFile(next, 'read', frameBefore);
-      const found = await findSkippable(file, end, final);
-      if (found === null || !this.options.onHole(end.index + 1, found.last)) break;
-      this.holes.push({ ...found.stretch, fault });
-      end = await scanFrom(found.stretch.after);
+      const hole = await this.options.skipHole(file, end, segment.firstIndex, next);
+      if (hole === null) break;
+      segment.addPoint(hole.after);
+      if (next === undefined) this.holesEnd = hole.after.offset;
+      end = await scanFrom(hole.after);
     }
     if (end.stop !== 'end') await this.cutTorn(file, { name, size, isLast: next === undefined, end });
     segment.endAt(end);
@@ -267,7 +260,7 @@ class LogRecovery {
     await file.read(bytes, end.offset);
     const tail = { bytes, offset: end.offset, index: end.index + 1, syncedIndex: this.synced.index };
     const verdict = isLast ? judgeTail(tail) : 'damaged';
-    if (verdict === 'damaged' || this.options.outlines[0]?.lastIndex !== end.index) throw this.faultAt(name, end);
+    if (verdict === 'damaged' || (verdict === 'torn' && end.index < this.options.commit)) throw this.faultAt(name, end);
     if (verdict === 'torn') this.tornBytes += bytes.length;
     await file.truncate(end.offset);
     await file.sync();
@@ -276,16 +269,15 @@ class LogRecovery {
   private faultAt(name: string, { offset, index, stop, fault }: ScanEnd): Error {
     const seq = (this.options.outlines[0]?.seqAt(index) ?? 0) + 1;
     const what = stop === 'short' ? 'the file ends inside it' : fault;
-    return new DamagedRecord(
+    return damagedFault(
       `${this.pathOf(name)} at byte ${offset}: record ${index + 1} (seq ${seq}, if it is an entry): ${what}`,
-      { code: 'damaged', fatal: true },
     );
   }
 
   private async syncEnd(): Promise<void> {
     const last = this.segments.at(-1);
     if (last === undefined) return;
-    const from = this.synced.segment === last.firstIndex ? this.synced.offset : 0;
+    const from = Math.max(this.synced.segment === last.firstIndex ? this.synced.offset : 0, this.holesEnd);
     await this.withFile(last.name, 'write', async (file) => {
       const bytes = Buffer.alloc(Math.max(last.end - from, 0));
       await file.read(bytes, from);

@@ -104,7 +104,7 @@ export class Segment {
    * when they were verified since. Read points may be far apart there.
    */
   unread: ScanPlace | null = null;
-  /** Number of truncations. While it is the same, each frame keeps its place. */
+  /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its place. */
   cuts = 0;
 
   private readonly points: ReadPoints;
@@ -153,6 +153,13 @@ export class Segment {
   addPoint(place: ScanPlace): void {
     const at = place.offset === this.end ? null : this.slotFor(place.index + 1, place.offset, 1);
     if (at !== null) this.points.insert(at, place);
+  }
+
+  /** Damage was found, so a search may have taken read points from a misplaced sector. */
+  forgetPoints(): void {
+    this.cuts += 1;
+    this.points.cutAfter(0);
+    this.unread = this.knownPlaceBehind(this.lastIndex);
   }
 
   /** Keeps the read points at least this far apart from now on. */

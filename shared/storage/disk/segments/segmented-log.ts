@@ -38,7 +38,7 @@ import { encodeSegmentHeader, Segment } from './segment';
 import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
-import { type Pace, type VerifiedLog, verifyFrames } from './verifier';
+import { type Between, type Pace, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
  * A group is small when it is at most this fraction of what the file is extended by: the zeros are
@@ -208,15 +208,7 @@ export class SegmentedLog {
     return this.reader.copyFrames(segment, rangeOf(segment, from, limits));
   }
 
-  /**
-   * Running CRC-32 of the records up to and including `index`, which must be durable. Rejects with
-   * a `StorageError` `damaged`, or a `TrimmedError`.
-   */
-  async runningAt(index: number): Promise<number> {
-    return index === this.base.index ? this.base.running : (await this.placeBehind(index)).running;
-  }
-
-  /** Rejects like `runningAt`. */
+  /** The record must be durable. Rejects with a `StorageError` `damaged`, or a `TrimmedError`. */
   async placeBehind(index: number): Promise<ScanPlace> {
     return this.reader.placeBehind(this.segmentOf(index), index);
   }
@@ -265,8 +257,8 @@ export class SegmentedLog {
   }
 
   /** As `verifyFrames`. */
-  verify(segment: Segment, from: ScanPlace, pace: Pace): Promise<boolean> {
-    return verifyFrames(this.verified, segment, from, pace);
+  verify(segment: Segment, between: Between, pace: Pace): Promise<boolean> {
+    return verifyFrames(this.verified, segment, between, pace);
   }
 
   /**
@@ -277,7 +269,7 @@ export class SegmentedLog {
   async splitToward(index: number, bytesMax: number, onMoved: () => void): Promise<void> {
     const segment = this.segmentOf(index);
     const isLast = segment === this.segments.at(-1);
-    if (index === segment.lastIndex) return isLast ? void (await this.addSegment()) : undefined;
+    if (index === segment.lastIndex) return this.rollAfter(index);
     const point = segment.placeNearEnd(bytesMax);
     const at = point.index > index ? point : await this.reader.placeBehind(segment, index);
     await splitSegment(this.options, { segment, at }, async (next) => {
@@ -289,6 +281,11 @@ export class SegmentedLog {
       await this.active?.close();
       this.active = null;
     });
+  }
+
+  /** Begins a new segment, if the last one ends with this record. Rejects like `splitToward`. */
+  async rollAfter(index: number): Promise<void> {
+    if (index === this.lastIndex && this.segments.at(-1)?.isEmpty === false) await this.addSegment();
   }
 
   /**

@@ -14,6 +14,8 @@ const CHUNK_BYTES = 256 * 1024;
 /** Awaited after so many bytes were verified. The work ends when it resolves with false. */
 export type Pace = (bytes: number) => Promise<boolean>;
 
+export type Between = readonly [from: ScanPlace, to: ScanPlace];
+
 export interface VerifiedLog {
   has(segment: Segment): boolean;
   pathOf(segment: Segment): string;
@@ -24,11 +26,16 @@ export interface VerifiedLog {
 }
 
 /**
- * Verifies the frames from `from` to the present end. Resolves with false when `pace` has ended it.
+ * Verifies the frames between two places. Resolves with false when `pace` has ended it.
  * Rejects with a `DamagedFrame`, or with another `StorageError`.
  */
-export async function verifyFrames(log: VerifiedLog, segment: Segment, from: ScanPlace, pace: Pace): Promise<boolean> {
-  const { cuts, end: to, lastIndex, running } = segment;
+export async function verifyFrames(
+  log: VerifiedLog,
+  segment: Segment,
+  [from, to]: Between,
+  pace: Pace,
+): Promise<boolean> {
+  const { cuts } = segment;
   let [goesOn, isThere, reached] = [true, true, from.offset];
   const visit: FrameVisitor = (frame) => {
     if (segment.cuts !== cuts || !isThere) return false;
@@ -44,12 +51,12 @@ export async function verifyFrames(log: VerifiedLog, segment: Segment, from: Sca
   };
   let [end, error]: [ScanEnd | null, unknown] = [null, null];
   try {
-    end = await log.withSegment(segment, (file) => scanFile(file, from, to, visit, onChunk, CHUNK_BYTES));
+    end = await log.withSegment(segment, (file) => scanFile(file, from, to.offset, visit, onChunk, CHUNK_BYTES));
   } catch (cause) {
     error = cause;
   }
   if (!goesOn) return false;
-  if (end?.stop === 'end' && end.index === lastIndex && end.running === running) return true;
+  if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
   await log.cutEnds();
   if (segment.cuts !== cuts || !log.has(segment)) return true;
   throw end === null ? error : new DamagedFrame(log.pathOf(segment), end);

@@ -7,12 +7,18 @@
  */
 import type { StorePlace } from '../files';
 import { crcOf } from '../segments/crc';
-import { encodeGroup, FRAME_HEADER_BYTES, FRAME_MAGIC, Frame, FrameKind, readFrameHeader } from '../segments/frame';
+import {
+  encodeGroup,
+  FRAME_HEADER_BYTES,
+  FRAME_MAGIC,
+  Frame,
+  FrameKind,
+  RUNNING_AT,
+  readFrameHeader,
+} from '../segments/frame';
 import { SEGMENT_HEADER_BYTES } from '../segments/segment';
 import { loadSegment, segmentsAmong } from './parts';
 
-/** Offset of the running CRC, in the header of a frame and in that of a segment. */
-const RUNNING_AT = 32;
 /** Entries that are handed over at once. */
 const LINES_MAX = 1024;
 
@@ -32,19 +38,23 @@ export function stubOf({ seq, running }: { readonly seq: number; readonly runnin
 export function* framesIn(bytes: Buffer, before = 0): Generator<Frame> {
   const frame = new Frame();
   let [end, running] = [SEGMENT_HEADER_BYTES, before];
+  /** By its end: the running CRC of each damaged frame, inside which misplaced ones may lie. */
+  const damaged = new Map<number, number>();
   for (let at = end; at >= 0 && at + FRAME_HEADER_BYTES <= bytes.length; ) {
     if (!readFrameHeader(bytes, at, frame)) {
       at = bytes.indexOf(FRAME_MAGIC, at + 1);
       continue;
     }
     frame.offset = at;
-    frame.runningBefore = running;
+    frame.runningBefore = damaged.get(at) ?? running;
     if (at === SEGMENT_HEADER_BYTES && !isIntact(frame)) frame.runningBefore = bytes.readUInt32LE(RUNNING_AT);
-    if (at >= end + FRAME_HEADER_BYTES) bridge(frame, end, running);
+    if (at >= end + FRAME_HEADER_BYTES && !damaged.has(at)) bridge(frame, end, running);
     running = frame.running;
     end = at + frame.size;
+    // The length in a misplaced header may reach over intact frames.
+    at = isIntact(frame) ? end : at + 1;
+    if (at !== end) damaged.set(end, running);
     yield frame;
-    at = end;
   }
 }
 

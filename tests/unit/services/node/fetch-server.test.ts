@@ -47,5 +47,8 @@ test('a store that is closed ends the fetch without a word; what is no fault of 
 
 test('nothing is read for an asker that has it all', async () => {
   const { fetches } = serverOf();
-  expect(await fetches.read({ node: 's1', header: { prevIndex: 3 }, lastIndex: 3, limit: 10 })).toEqual([]);
+  expect(await fetches.read({ node: 's1', header: { prevIndex: 3 }, lastIndex: 3, limit: 10 })).toEqual({
+    prevIndex: 3,
+    records: [],
+  });
 });

@@ -170,17 +170,22 @@ test('whatever byte is flipped, it says damage where an open does, and gives eve
       const flipped = fileSystem.copy();
       flipped.flipBit(path, byte, Math.floor(random() * 8));
       const { found, lines } = await inspected(flipped);
-      const fault = await faultOf(storeOn(flipped.copy()));
-      expect([path, byte, found.damages.length > 0]).toEqual([path, byte, fault !== null]);
+      const said: string[] = [];
+      const fault = await faultOf(storeOn(flipped.copy(), { onRepair: (_, { what }) => said.push(what) }));
+      if (fault !== null) said.push(fault.message);
+      expect([path, byte, found.damages.length > 0]).toEqual([path, byte, said.length > 0]);
       const [damage] = found.damages;
       expect(path.endsWith(damage?.file ?? '-')).toBe(true);
-      if (damage?.offset) expect(fault?.message).toContain(`at byte ${damage.offset}: record ${damage.record} `);
+      if (damage?.offset)
+        for (const part of [`at byte ${damage.offset}`, `record ${damage.record} `]) expect(said[0]).toContain(part);
       expect(lines).toEqual(expected.filter((line) => lines.includes(line)));
       expect(lines.length).toBeGreaterThanOrEqual(expected.length - 1);
       const { opened } = await openOrSalvage(belongingOptions(flipped));
       // A segment's header is derived again.
-      expect(opened.store.opened.lastSeq).toBe(damage?.offset === 0 ? expected.length : found.lastSeq);
-      expect((await inspected(flipped)).lines).toEqual(lines);
+      expect(opened.store.opened.lastSeq).toBe(
+        damage?.offset === 0 || fault === null ? expected.length : found.lastSeq,
+      );
+      expect((await inspected(flipped)).lines).toEqual(opened.store.losses.length === 0 ? expected : lines);
       damaged += 1;
     }
   }

@@ -4,21 +4,27 @@ import type { WireMessage } from '#protocol/wire/messages';
 import { RecordSource } from '#tests/contract/log-records';
 
 const source = new RecordSource();
-const voters = ['a', 'b', 'c'].map((node) => ({ node, store: `store-${node}` }));
+const voters = ['a', 'b'].map((node) => ({ node, store: `store-${node}` }));
 const records = [
   source.epochRecord(),
-  { ...source.membersRecord([]), control: { control: 'members', voters, members: [] } as const },
+  { ...source.membersRecord([]), control: { control: 'members', voters, members: ['b', 'c'] } as const },
   ...source.entries(50),
 ];
-const outline = new LogOutline();
-for (const record of records) outline.append(record);
+
+function outlineOf(count: number): LogOutline {
+  const made = new LogOutline();
+  for (const record of records.slice(0, count)) made.append(record);
+  return made;
+}
+
+const outline = outlineOf(records.length);
 const sender = { epoch: 1, reign: source.reign, log: outline.identity };
 
 const holeAt = (next: number, more: Partial<Hole> = {}): Hole => ({
+  keptIndex: next - 1,
   next,
   last: next,
   isIndexed: true,
-  mismatches: 0,
   ...more,
 });
 const batch = (from: number, count: number): WireMessage => {
@@ -26,81 +32,96 @@ const batch = (from: number, count: number): WireMessage => {
   return { type: 'entries', ...sender, ...header, records: records.slice(from - 1, from - 1 + count) };
 };
 const trimmed = (baseIndex: number): WireMessage => ({ type: 'trimmed', ...sender, baseIndex });
+const abandon = (index: number): WireMessage => ({ type: 'abandon', ...sender, index });
+
+/** A probe ends with a question mark. */
+const shown = (effects: RepairEffect[] | null) =>
+  effects
+    ?.map((each) => (each.do === 'ask' ? `${each.node} ${each.message.from}${each.message.probe ? '?' : ''}` : each.do))
+    .join();
 
 function repairOf(change: Partial<RepairFacts>) {
-  const self = { node: 'a', store: 'store-a' };
-  const facts = {
-    holes: [],
-    lacksIndex: false,
-    self,
-    sender,
-    outline,
-    baseIndex: 0,
-    commit: 50,
-    first: 1,
-    isTakingSnapshot: false,
-    ...change,
-  };
+  const store = { holes: [], lacksIndex: false, baseIndex: 0, commit: 50, isTakingSnapshot: false };
+  const facts = { ...store, node: 'a', sender, outline, first: 1, isSuspect: false, ...change };
   const repair = new Repair();
   let now = 0;
-  const tick = (afterMs = 5_000): RepairEffect[] => {
+  const tick = (afterMs = 2_000): RepairEffect[] => {
     now += afterMs;
     return repair.tick(now, facts);
   };
-  const asked = (afterMs?: number) =>
-    tick(afterMs)
-      .map((effect) => (effect.do === 'ask' ? `${effect.node} ${effect.message.from}` : effect.do))
-      .join();
-  return { tick, asked, receive: (message: WireMessage) => repair.receive(message, 'peer', facts) };
+  const receive = (message: WireMessage) => repair.receive(now, message, 'peer', facts);
+  const asked = (count: number, afterMs?: number) => Array.from({ length: count }, () => shown(tick(afterMs)));
+  return { tick, asked, receive };
 }
 
-test('a fetch asks for exactly the hole, from one store that reaches the commit index', () => {
-  const expects = { store: 'store-b', lastIndex: 50 };
-  expect(repairOf({ holes: [holeAt(10, { last: 12 })] }).tick()).toMatchObject([
-    { node: 'b', message: { from: 10, limit: 3, expects } },
-  ]);
-});
-
-test('silent voters are asked in turn for each hole, for ever, and ever more slowly', () => {
+test('silent voters and members get only probes, in turn and without end', () => {
   const { asked } = repairOf({ holes: [holeAt(10, { isIndexed: false }), holeAt(20)] });
-  expect([0, 499, 1, 500, 500, 500, 500, 500].map((ms) => asked(ms))).toEqual([
-    'b 10',
-    '',
-    'c 10',
-    'b 20',
-    'c 20',
-    'b 10',
-    '',
-    'c 10',
-  ]);
-  expect(Array.from({ length: 100 }, () => asked())).not.toContain('giveUp');
+  expect(asked(6, 500)).toEqual(['b 10?', 'c 10?', '', 'b 10?', '', 'c 10?']);
+  expect(new Set(asked(300))).toEqual(new Set(['b 10?', 'c 10?', '']));
 });
 
-test('the voter that has answered is asked again at once', () => {
-  const { asked, receive } = repairOf({ holes: [holeAt(10)] });
-  expect([asked(), asked()]).toEqual(['b 10', 'c 10']);
-  expect(receive(batch(10, 1))).toEqual([{ do: 'patch', records: records.slice(9, 10) }]);
-  expect(asked(0)).toBe('c 10');
+test('an answered probe is followed by one fetch of the hole, and a late answer counts', () => {
+  const { asked, receive } = repairOf({ holes: [holeAt(10, { last: 12 })] });
+  asked(1);
+  expect(receive(batch(10, 0))).toMatchObject([
+    { node: 'b', message: { from: 10, limit: 3, expects: { store: 'store-b', lastIndex: 10 } } },
+  ]);
+  expect(asked(3)).toEqual(['c 10?', '', 'b 10?']);
+  expect(receive(batch(10, 3))).toEqual([{ do: 'patch', records: records.slice(9, 12) }]);
 });
 
 test.each([
-  [true, false],
-  [false, true],
-])('when every voter lacks a record whose isIndexed is %p, giving up is %p', (isIndexed, givesUp) => {
-  const { asked, receive } = repairOf({ holes: [holeAt(10, { isIndexed })] });
-  for (let turn = 0; turn < 10; turn += 1)
-    expect([asked(), receive(batch(10, 0))]).toEqual([`${'bc'[turn % 2]} 10`, []]);
-  expect(asked() === 'giveUp').toBe(givesUp);
+  ['is damaged too', 0],
+  ['does not fit', 1],
+])('after a copy that %s, the next node is asked at once', (_, count) => {
+  const { asked, receive } = repairOf({ holes: [holeAt(10)] });
+  expect([...asked(1), shown(receive(batch(10, 0)))]).toEqual(['b 10?', 'b 10']);
+  receive(batch(10, count));
+  expect(asked(1, 0)).toEqual(['c 10?']);
 });
 
-test('a node gives up when the copies never match its checksums', () => {
-  expect(repairOf({ holes: [holeAt(10, { mismatches: 5 })] }).asked()).toBe('giveUp');
+describe('an order to abandon a record', () => {
+  test('takes effect after every node was asked once more', () => {
+    const { asked, receive, tick } = repairOf({ holes: [holeAt(10, { keptIndex: 7 })] });
+    asked(2);
+    receive(abandon(10));
+    expect([asked(2), tick()]).toEqual([['b 10?', 'c 10?'], [{ do: 'setAside', keptIndex: 7 }]]);
+  });
+
+  test('waits for records that may be on their way', () => {
+    const { asked, receive } = repairOf({ holes: [holeAt(10)] });
+    receive(abandon(10));
+    asked(1);
+    receive(batch(10, 0));
+    expect([asked(15).includes('setAside'), asked(4).includes('setAside')]).toEqual([false, true]);
+  });
+
+  test.each([
+    ['a record that this node can read', abandon(20)],
+    ['another branch', { ...abandon(10), log: `${sender.log}/other` }],
+  ])('is void for %s', (_, order) => {
+    const { asked, receive } = repairOf({ holes: [holeAt(10)] });
+    receive(order);
+    expect(asked(30)).not.toContain('setAside');
+  });
+});
+
+test.each([
+  ['in another epoch', { sender: { ...sender, epoch: 9 } }, 'serve'],
+  ['whose log ends inside the hole', { outline: outlineOf(10) }, 'serve'],
+  ['that has dropped the record', { baseIndex: 10 }, 'send'],
+  ['that lacks the record', { outline: outlineOf(9) }, ''],
+  ['whose log differs', { isSuspect: true }, ''],
+  ['that was not asked', { node: 'c' }, ''],
+])('the answer of a node %s', (_, facts, effect) => {
+  const [{ message }] = repairOf({ holes: [holeAt(10, { last: 12 })] }).tick() as [{ message: WireMessage }];
+  expect(shown(repairOf({ node: 'b', ...facts }).receive(message))).toBe(effect);
 });
 
 test('a hole in trimmed records is dropped once, unless the indexes lack one', () => {
   const { tick } = repairOf({ holes: [holeAt(10)], first: 20 });
   expect([tick(), tick()]).toEqual([[{ do: 'drop', index: 21, isExact: true, isUrgent: true }], []]);
-  expect(repairOf({ holes: [holeAt(10), holeAt(12, { isIndexed: false })], first: 20 }).asked()).toBe('b 12');
+  expect(repairOf({ holes: [holeAt(10), holeAt(12, { isIndexed: false })], first: 20 }).asked(1)).toEqual(['b 12?']);
 });
 
 test.each([

@@ -8,10 +8,11 @@
  * each unsynced write is there, torn at some byte, there in some of its 512-byte sectors only (the
  * others old, or zeros where the file was extended), or gone; and unsynced names are there or not.
  *
- * It can also run out of room, fail a sync, and flip a bit.
+ * It can also run out of room, fail a sync, and damage bytes. An unreadable sector fails each read, and each
+ * write or truncation that covers only a part of it, as under the kernel's page cache.
  */
 import { dirname, sep } from 'node:path';
-import type { FileSystem, OpenDirectory, OpenFile } from '#storage/disk/file-system';
+import { type FileSystem, type OpenDirectory, type OpenFile, SECTOR_BYTES } from '#storage/disk/file-system';
 
 export type CrashKind = 'kill' | 'power loss';
 
@@ -24,8 +25,16 @@ class Inode {
   content: Buffer = Buffer.alloc(0);
   synced: Buffer = Buffer.alloc(0);
   unsynced: Change[] = [];
+  /** Offsets of sectors. */
+  unreadable: readonly number[] = [];
+
+  checkReadable(start: number, end: number): void {
+    if (this.unreadable.some((at) => at < end && start < at + SECTOR_BYTES)) throw systemError('EIO', 'read');
+  }
 
   apply(change: Change): void {
+    const [start, end] = 'size' in change ? [change.size, Infinity] : [change.at, change.at + change.bytes.length];
+    this.unreadable = this.unreadable.filter((at) => at < start || at + SECTOR_BYTES > end);
     this.content = applied(this.content, change);
     this.unsynced.push(change);
   }
@@ -47,7 +56,7 @@ export class CrashingFileSystem implements FileSystem {
   descriptors = Number.POSITIVE_INFINITY;
   /** The operation that this names fails as a whole. */
   failing: 'sync' | 'read' | 'write' | 'rename' | 'syncDirectory' | null = null;
-  private isCrashed = false;
+  isCrashed = false;
   private torn: { readonly inode: Inode; readonly change: Change } | null = null;
 
   private nameChanges: { readonly directory: string; readonly change: NameChange }[] = [];
@@ -62,11 +71,12 @@ export class CrashingFileSystem implements FileSystem {
   }
 
   /** Files with these contents, all of it synced. */
-  private static holding(contents: readonly (readonly [string, Buffer])[]): CrashingFileSystem {
+  private holding(contents: readonly (readonly [string, Buffer])[]): CrashingFileSystem {
     const inodes = contents.map(([path, content]): [string, Inode] => {
       const inode = new Inode();
       inode.content = Buffer.from(content);
       inode.synced = Buffer.from(content);
+      inode.unreadable = this.names.get(path)?.unreadable ?? [];
       return [path, inode];
     });
     return new CrashingFileSystem(new Map(inodes), new Map(inodes));
@@ -81,7 +91,7 @@ export class CrashingFileSystem implements FileSystem {
     return [...new Set(inside.map((name) => name.slice(path.length + 1).split('/', 1)[0] ?? ''))];
   }
 
-  async open(path: string, mode: 'create' | 'read' | 'write'): Promise<OpenFile> {
+  async open(path: string, mode: Parameters<FileSystem['open']>[1]): Promise<OpenFile> {
     this.takeDescriptor();
     if (mode === 'create') {
       this.step();
@@ -100,6 +110,7 @@ export class CrashingFileSystem implements FileSystem {
 
   async readAll(path: string): Promise<Buffer | null> {
     const inode = this.names.get(keyOf(path));
+    inode?.checkReadable(0, Infinity);
     return inode === undefined ? null : Buffer.from(inode.content);
   }
 
@@ -166,9 +177,17 @@ export class CrashingFileSystem implements FileSystem {
     if (content !== undefined) content[byte] = (content[byte] ?? 0) ^ (1 << bit);
   }
 
+  /** Changes bytes on the disk itself, within the file's size. Null: their sector becomes unreadable. */
+  corrupt(path: string, at: number, bytes: Buffer | null): void {
+    const inode = this.names.get(keyOf(path)) as Inode;
+    if (bytes === null) inode.unreadable = [...inode.unreadable, at];
+    for (const content of [inode.content, inode.synced])
+      if (at < content.length) (bytes ?? Buffer.alloc(SECTOR_BYTES, '?')).copy(content, at);
+  }
+
   /** An independent copy in which everything is synced. */
   copy(): CrashingFileSystem {
-    return CrashingFileSystem.holding([...this.names].map(([path, inode]) => [path, inode.content]));
+    return this.holding([...this.names].map(([path, inode]) => [path, inode.content]));
   }
 
   /**
@@ -178,7 +197,7 @@ export class CrashingFileSystem implements FileSystem {
   afterCrash(kind: CrashKind, random: Random): CrashingFileSystem {
     if (kind === 'kill') return this.afterKill(random);
     const names = [...this.namesAfterPowerLoss(random)];
-    return CrashingFileSystem.holding(names.map(([path, inode]) => [path, this.contentAfter(inode, random)]));
+    return this.holding(names.map(([path, inode]) => [path, this.contentAfter(inode, random)]));
   }
 
   private afterKill(random: Random): CrashingFileSystem {
@@ -220,6 +239,7 @@ export class CrashingFileSystem implements FileSystem {
 
   private fileOf(inode: Inode): OpenFile {
     const read = (into: Uint8Array, position: number): number => {
+      inode.checkReadable(position, position + into.length);
       const part = inode.content.subarray(position, position + into.length);
       into.set(part);
       return part.length;
@@ -227,6 +247,7 @@ export class CrashingFileSystem implements FileSystem {
     return {
       write: async (bytes, at) => {
         const change = { at, bytes: Buffer.from(bytes) };
+        for (const edge of bytes.length === 0 ? [] : [at, at + bytes.length]) inode.checkReadable(edge, edge);
         this.step('write', () => {
           this.torn = { inode, change };
         });
@@ -250,6 +271,7 @@ export class CrashingFileSystem implements FileSystem {
         inode.unsynced = [];
       },
       truncate: async (size) => {
+        inode.checkReadable(size, size);
         this.step();
         this.room += Math.max(inode.content.length - size, 0);
         inode.apply({ size });

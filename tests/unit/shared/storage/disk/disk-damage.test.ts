@@ -6,7 +6,7 @@ import { CrashingFileSystem } from './crashing-file-system';
 import { DIRECTORY, randomOf, storeOn } from './disk-harness';
 
 const LOG = '0000000000000001';
-const PROMISED = { ...NO_PROMISE, epoch: 3, reign: 'r', votedFor: 'b/s', identity: LOG, commit: 20 };
+const PROMISED = { ...NO_PROMISE, epoch: 3, reign: 'r', votedFor: 'b/s', identity: LOG, commit: 0 };
 const LAST_SEGMENT = /\.log$/;
 
 /** A closed store of several segments and runs, and what is in it. */

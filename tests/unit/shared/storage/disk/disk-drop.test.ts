@@ -218,9 +218,10 @@ describe('a store with a base that is damaged', () => {
       const path = logFiles(fileSystem).at(-1) ?? '';
       fileSystem.flipBit(path, fileSystem.sizeOf(path) - 3, 1);
     });
-    expect(replaced).toMatchObject({ why: 'damaged', keptIndex: records.length - 1 });
-    expect([store.baseIndex, store.promised.commit]).toEqual([baseIndex, records.length - 1]);
-    expect(plain(await readAll(store, baseIndex + 1))).toEqual(plain(records.slice(baseIndex, -1)));
+    expect(replaced).toBeNull();
+    expect([store.baseIndex, store.damage.holes.length]).toEqual([baseIndex, 1]);
+    await store.patch(records.slice(-1));
+    expect(plain(await readAll(store, baseIndex + 1))).toEqual(plain(records.slice(baseIndex)));
     expect([store.seqOfId('id-0-1'), store.hadText('id-0-1', { message: '0' })]).toEqual([2, true]);
   });
 });

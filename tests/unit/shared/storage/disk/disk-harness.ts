@@ -20,6 +20,7 @@ export interface SmallSizes {
   readonly pieceBytes?: number;
   readonly splitBytes?: number;
   readonly room?: Room;
+  readonly onRepair?: DiskOptions['onRepair'];
 }
 
 /** A node's options that fit every store of this harness. */

@@ -134,7 +134,7 @@ test('a damaged record is not copied as a good one', async () => {
   const { fileSystem, store } = await written({ segmentBytes: 2 ** 20 }, 10);
   const path = fileSystem.paths().find((name) => name.endsWith('.log')) ?? '';
   fileSystem.flipBit(path, fileSystem.sizeOf(path) - 3, 1);
-  await expect(store.dropUpTo(20, true)).rejects.toMatchObject({ code: 'damaged' });
+  await expect(store.dropUpTo(20, true)).rejects.toMatchObject({ code: 'repairing' });
   expect(seqsOn(fileSystem)).toEqual(seqsFrom(1));
 });
 

@@ -53,12 +53,12 @@ function open(segmentBytes?: number) {
 }
 
 /** A closed store of 100 records; its id. */
-async function make(segmentBytes?: number): Promise<string> {
+async function make(segmentBytes?: number, commit = PROMISED.commit): Promise<string> {
   const { store } = await open(segmentBytes);
   for (let group = 0; group < GROUPS; group += 1) {
     await store.append(Array.from({ length: GROUP_RECORDS }, (_, at) => record(group * GROUP_RECORDS + at + 1)));
   }
-  await store.savePromise(PROMISED);
+  await store.savePromise({ ...PROMISED, commit });
   await store.close();
   return store.storeId;
 }
@@ -80,8 +80,8 @@ test.each([
   ['a middle entry', 42, undefined],
   ['a middle entry of many segments', 42, 1_000],
   ['the last entry', 99, undefined],
-])('%s damaged: the good prefix begins a new store', async (_, seq, segmentBytes) => {
-  const former = await make(segmentBytes);
+])('%s damaged above the commit index: the good prefix begins a new store', async (_, seq, segmentBytes) => {
+  const former = await make(segmentBytes, Math.min(70, seq));
   await flip(`"message":"m${seq}"`);
 
   const { store, report } = await open(segmentBytes);
@@ -223,18 +223,19 @@ describe('a log that a checkpoint covers', () => {
   });
 });
 
-test('damage inside a unit lowers the commit to before it, and the store reports the incomplete unit', async () => {
+test('damage inside an uncommitted unit sets aside the whole unit', async () => {
   const { store: former } = await open();
   const format = controlRecord({ index: 2, epoch: 3, seq: 0 }, { control: 'format', format: 3 });
   const unit = [1, 2, 3].map((seq) =>
     entryRecord(seq + 2, { seq, epoch: 3, id: `id-${seq}`, ts: '', part: [seq, 3], message: `m${seq}` }),
   );
   await former.append([record(1), format, ...unit]);
-  await former.savePromise({ ...PROMISED, commit: 5 });
+  await former.savePromise({ ...PROMISED, commit: 2 });
   await former.close();
   await flip('"message":"m3"');
 
   const { store } = await open();
   closing.push(store);
-  expect([store.durableIndex, store.promised.commit, store.openedPart]).toEqual([4, 2, [2, 3]]);
+  expect([store.durableIndex, store.promised.commit, store.openedPart]).toEqual([2, 2, undefined]);
+  expect(store.losses).toEqual([expect.stringContaining('entries 1 to 3')]);
 });

@@ -6,6 +6,7 @@ import { plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from '../crashing-file-system';
 import { DIRECTORY, storeOn } from '../disk-harness';
 import {
+  abandonEntry,
   CONTROLS,
   crashesOf,
   ENTRIES,
@@ -24,7 +25,7 @@ const KINDS = ['kill', 'power loss'] as const;
 
 test.each([1, 2, 20, ENTRIES])('a nearly full disk is enough to repair entry %d', async (seq) => {
   const { fileSystem, records, storeId } = await written(LARGE);
-  flipEntry(fileSystem, seq);
+  await abandonEntry(fileSystem, seq);
   fileSystem.room = ROOM;
   const store = await repaired(fileSystem);
   expect(store.storeId).not.toBe(storeId);
@@ -36,7 +37,7 @@ test.each([1, 2, 20, ENTRIES])('a nearly full disk is enough to repair entry %d'
 
 test('a full disk is repaired with the room of the ballast', async () => {
   const { fileSystem } = await written(LARGE);
-  flipEntry(fileSystem, 20);
+  await abandonEntry(fileSystem, 20);
   fileSystem.room = 0;
   const spend = <T>(work: () => Promise<T>): Promise<T> =>
     work().catch(() => {
@@ -48,7 +49,7 @@ test('a full disk is repaired with the room of the ballast', async () => {
 
 test.each(KINDS)('a crash at any step (%s) loses no intact entry and no trimmed key', async (kind) => {
   const { fileSystem, storeId } = await written({ segmentBytes: 10_000, padding: 600, trimmed: 10 });
-  flipEntry(fileSystem, 15);
+  await abandonEntry(fileSystem, 15);
   fileSystem.room = ROOM;
   for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
     const store = await repaired(left);
@@ -120,7 +121,7 @@ test.each(KINDS)('the partial copy with which release 0.3 filled the disk is und
   fileSystem.room = 0;
   for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
     const store = await repaired(left);
-    expect([store.storeId === storeId, store.opened.lastSeq, store.promised]).toEqual([false, 29, promised]);
+    expect([store.storeId === storeId, store.opened.lastSeq, store.promised]).toEqual([false, 40, promised]);
     expect(await readableSeqs(left)).toEqual(seqsFrom(1, 30));
   }
 });

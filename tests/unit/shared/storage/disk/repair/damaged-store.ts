@@ -73,6 +73,14 @@ export function flipEntry(fileSystem: CrashingFileSystem, seq: number, headerByt
   fileSystem.flipBit(path, headerByte === undefined ? at + textOf(seq).length : frameAt + headerByte, 1);
 }
 
+/** Damages an entry, and makes the next open set aside the log from there, as a force does. */
+export async function abandonEntry(fileSystem: CrashingFileSystem, seq: number, headerByte?: number): Promise<void> {
+  const store = await repaired(fileSystem);
+  await store.renew({ keptIndex: CONTROLS + seq - 1, damage: `record ${CONTROLS + seq} is damaged` });
+  await store.close();
+  flipEntry(fileSystem, seq, headerByte);
+}
+
 export async function repaired(
   fileSystem: CrashingFileSystem,
   more: Partial<BelongingOptions> = {},

@@ -5,7 +5,7 @@ import { NO_LIMITS } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import { countReads, DIRECTORY } from '../disk-harness';
-import { CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, textOf, written } from './damaged-store';
+import { abandonEntry, CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, textOf, written } from './damaged-store';
 
 const VOTERS = ['a', 'b', 'c'];
 const END = Number.MAX_SAFE_INTEGER;
@@ -44,8 +44,7 @@ describe.each(WAYS)('damage that %s finds', (_, shape) => {
   test('any flipped bit of a segment is repaired, with the same id and the same records', async () => {
     const { fileSystem, records, storeId } = await written({ voters: VOTERS, segmentBytes: 2 ** 20, ...shape });
     const [path = ''] = segmentsOf(fileSystem);
-    // The header of the last record has no intact frame behind it.
-    const end = fileSystem.sizeOf(path) - (records.at(-1)?.bytes.length ?? 0) - 40;
+    const end = fileSystem.sizeOf(path);
     for (let byte = 0; byte < end; byte += byte < 700 ? 3 : 41) {
       const flipped = fileSystem.copy();
       flipped.flipBit(path, byte, byte % 8);
@@ -83,7 +82,7 @@ describe.each(WAYS)('damage that %s finds', (_, shape) => {
 
   test('every crash of a patch leaves the records, repaired or still to be', async () => {
     const { fileSystem, records, storeId } = await written({ voters: VOTERS, ...shape });
-    flipEntry(fileSystem, 20, 9);
+    for (const byte of [9, 33, 60]) flipEntry(fileSystem, 20, byte);
     const work = async (copy: CrashingFileSystem) => patchAll(await scrubbed(copy), records);
     for await (const { left } of crashesOf(fileSystem, 'power loss', work)) {
       const store = await scrubbed(left);
@@ -120,7 +119,9 @@ test('a read finds the damage, and the checkpoint stays', async () => {
   flipEntry(fileSystem, 20);
   const store = await repaired(fileSystem);
   await expect(readAll(store)).rejects.toEqual(REPAIRING);
-  expect(store.damage.holes).toEqual([{ next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: true, mismatches: 0 }]);
+  expect(store.damage.holes).toEqual([
+    { keptIndex: CONTROLS + 19, next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: true },
+  ]);
   expect(fileSystem.paths()).toContain(`${DIRECTORY}/checkpoint.json`);
 });
 
@@ -138,7 +139,7 @@ test('a copy that does not match the checksums is not written', async () => {
     message: '<text 99>',
   };
   await store.patch([entryRecord(CONTROLS + 20, other)]);
-  expect([store.damage.holes[0]?.mismatches, contentOf(fileSystem).equals(damaged)]).toEqual([1, true]);
+  expect([store.damage.holes[0]?.next, contentOf(fileSystem).equals(damaged)]).toEqual([CONTROLS + 20, true]);
 });
 
 test('while the indexes lack a record, no lookup that it could change is answered, and nothing is flushed past it', async () => {
@@ -174,11 +175,10 @@ test('a purge waits for a hole among the records that it has to move, and not fo
   expect([store.losses, (await store.read(CONTROLS + 11, NO_LIMITS)).length]).toEqual([[], 30]);
 });
 
-test.each([
-  ['is not known to be committed', VOTERS, CONTROLS + 19],
-  ['has no other voter', ['a'], CONTROLS + ENTRIES],
-])('a store keeps only its prefix, under a new id, if the record %s', async (_, voters, commit) => {
-  const { fileSystem, storeId } = await written({ voters });
+test('damage above the saved commit index is set aside under a new id, and an earlier hole stays', async () => {
+  const { fileSystem, storeId } = await written();
+  flipEntry(fileSystem, 10);
+  const commit = CONTROLS + 19;
   const before = await repaired(fileSystem);
   await before.savePromise({ ...before.promised, commit });
   await before.close();
@@ -187,11 +187,11 @@ test.each([
   expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([false, 19]);
 });
 
-test('a store that gives up on a hole keeps its prefix, under a new id', async () => {
+test('a store that abandons a hole keeps its prefix, under a new id', async () => {
   const { fileSystem, storeId } = await written({ voters: VOTERS });
   flipEntry(fileSystem, 20);
   const before = await repaired(fileSystem);
-  await before.renew('no other voter has it');
+  await before.renew({ keptIndex: CONTROLS + 19, damage: 'no other node has it' });
   await before.close();
   const store = await repaired(fileSystem);
   expect([store.storeId === storeId, store.opened.lastSeq, store.damage.holes]).toEqual([false, 19, []]);
@@ -218,7 +218,7 @@ describe('a sole voter that has trimmed to entry 31 without dropping it', () => 
 
   test('drops the trimmed entries when its trim record is set aside', async () => {
     const { fileSystem } = await trimmed();
-    flipEntry(fileSystem, 35);
+    await abandonEntry(fileSystem, 35);
     const store = await repaired(fileSystem);
     expect([store.baseIndex, store.opened.lastSeq]).toEqual([CONTROLS + 30, 34]);
   });
@@ -256,13 +256,13 @@ test('the scrub finds a damaged block of an index', async () => {
   await expect(scrubbed(fileSystem)).rejects.toMatchObject({ code: 'damaged' });
 });
 
-test.each([19, 20])('a hole that grows by the header of entry %i indexes each record once', async (seq) => {
+test.each([19, 20])('a hole beside the damaged header of entry %i indexes each record once', async (seq) => {
   const { fileSystem, records } = await written({ voters: VOTERS, segmentBytes: 2 ** 20 });
   flipEntry(fileSystem, 20);
   const store = await repaired(fileSystem);
   flipEntry(fileSystem, seq, 9);
   await store.verify(TURN);
-  expect(store.damage.holes).toMatchObject([{ next: CONTROLS + seq, last: CONTROLS + seq + 1, isIndexed: false }]);
+  expect(store.damage.holes).toMatchObject([{ next: CONTROLS + 20, last: CONTROLS + 20, isIndexed: false }]);
   await patchAll(store, records);
   const places = store.streamPlaces('busy', { from: 1, to: END, limit: 99, order: 'asc' });
   expect(places.map(({ version }) => version)).toEqual(Array.from({ length: 35 }, (_, at) => at + 1));
@@ -285,7 +285,7 @@ test('an expired id is not called unused while a hole may have used it again', a
 });
 
 test("the open repairs the header of each segment's last record, by the beginning of the next one", async () => {
-  const { fileSystem, records, storeId } = await written({ voters: VOTERS });
+  const { fileSystem, storeId } = await written();
   const lasts = segmentsOf(fileSystem)
     .slice(1)
     .map((path) => Number.parseInt(path.slice(`${DIRECTORY}/`.length), 10) - 1 - CONTROLS);
@@ -293,8 +293,7 @@ test("the open repairs the header of each segment's last record, by the beginnin
   const intact = contentOf(fileSystem);
   for (const seq of lasts) flipEntry(fileSystem, seq, 9);
   const store = await repaired(fileSystem);
-  expect([store.storeId, store.damage.holes.length]).toEqual([storeId, lasts.length]);
-  await patchAll(store, records);
+  expect([store.storeId, store.damage.holes.length]).toEqual([storeId, 0]);
   expect(contentOf(fileSystem).equals(intact)).toBe(true);
   expect(lasts.map((seq) => store.seqOfId(`id-${seq}`))).toEqual(lasts);
 });
@@ -347,10 +346,10 @@ describe.each([
     }
   });
 
-  test('a sole voter keeps its prefix, under a new id', async () => {
+  test('a sole voter keeps its id and its later records', async () => {
     const { fileSystem, storeId } = await damaged(['a'], 20);
     const store = await repaired(fileSystem);
-    expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([false, 19]);
+    expect([store.storeId === storeId, store.opened.lastSeq]).toEqual([true, ENTRIES]);
   });
 });
 
@@ -375,4 +374,39 @@ test('a drop that waits for a record which the indexes lack frees the segments b
   await patchAll(store, records);
   await store.dropUpTo(CONTROLS + ENTRIES, true);
   expect([store.seqOfId('id-5'), store.seqOfId('id-30')]).toEqual([5, 30]);
+});
+
+test('a read waits for the repair, for a limited time', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS });
+  flipEntry(fileSystem, 20);
+  const at = CONTROLS + 20;
+  const brief = await repaired(fileSystem.copy(), { repairWaitMs: 1 });
+  await expect(brief.read(at, NO_LIMITS)).rejects.toEqual(REPAIRING);
+  const store = await repaired(fileSystem, { repairWaitMs: 60_000 });
+  const reads = [store.read(at, { ...NO_LIMITS, to: at }), store.readAt([at - 1, at], 1e6)];
+  await expect(store.read(at, { ...NO_LIMITS, isImmediate: true })).rejects.toEqual(REPAIRING);
+  await patchAll(store, records);
+  expect((await Promise.all(reads)).map((read) => read.map(({ seq }) => seq))).toEqual([[20], [19, 20]]);
+});
+
+test('a hole that a running node finds stays indexed after a crash', async () => {
+  const { fileSystem } = await written();
+  const before = await repaired(fileSystem);
+  flipEntry(fileSystem, 20);
+  await before.verify(TURN);
+  const store = await repaired(fileSystem.copy());
+  expect([store.seqOfId('id-20'), store.seqOfId('new')]).toEqual([20, null]);
+  expect(store.losses).toEqual([expect.stringContaining('rlog trim 21')]);
+});
+
+test('behind a hole that the indexes lack, appends are refused once their places fill the memory', async () => {
+  const { fileSystem, source, records } = await written();
+  flipEntry(fileSystem, 20);
+  const store = await repaired(fileSystem, { runIds: 16_384 });
+  const entries = source.entries(66_000, (at) => ({ stream: 'busy', version: 36 + at, position: at }));
+  await store.append(entries.slice(0, 65_000));
+  await expect(store.append(entries.slice(65_000))).rejects.toThrow('cannot be saved beyond entry 20');
+  await patchAll(store, records);
+  await store.append(entries.slice(65_000));
+  expect(store.streamAt('busy', END)?.version).toBe(66_035);
 });

@@ -14,7 +14,7 @@ function verified(cutEnds: (segment: Segment) => void): Promise<boolean> {
     withSegment: (_, read) => read(CUT_FILE),
     cutEnds: async () => cutEnds(segment),
   };
-  return verifyFrames(log, segment, segment.placeBefore(1), async () => true);
+  return verifyFrames(log, segment, [segment.placeBefore(1), { index: 3, offset: 500, running: 9 }], async () => true);
 }
 
 test('a file that a truncation under way has cut already is judged after the truncation', async () => {

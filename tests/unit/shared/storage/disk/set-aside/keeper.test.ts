@@ -10,6 +10,7 @@ import type { SnapshotPiece } from '#storage/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import { DIRECTORY } from '../disk-harness';
 import {
+  abandonEntry,
   CONTROLS,
   crashesOf,
   ENTRIES,
@@ -50,7 +51,8 @@ describe('a purge', () => {
     'erases up to any seq without room, around damage at byte %p of a header',
     async (byte) => {
       const { fileSystem } = await written();
-      for (const seq of [8, 20]) flipEntry(fileSystem, seq, byte);
+      await abandonEntry(fileSystem, 8, byte);
+      flipEntry(fileSystem, 20, byte);
       await (await repaired(fileSystem)).close();
       const stepwise = fileSystem.copy();
       for (const seq of seqsFrom(7).slice(0, -1)) {
@@ -81,7 +83,7 @@ describe('a purge', () => {
 
   test.each(['kill', 'power loss'] as const)('survives a crash at any step (%s)', async (kind) => {
     const { fileSystem } = await written({ segmentBytes: 10_000, padding: 600 });
-    flipEntry(fileSystem, 3);
+    await abandonEntry(fileSystem, 3);
     fileSystem.room = 7_000;
     await (await repaired(fileSystem)).close();
     for (const seq of [9, 20]) {
@@ -107,7 +109,7 @@ describe('a purge', () => {
 test('of the folders that the store holds again, two stay while there is room', async () => {
   const { fileSystem, records } = await written();
   for (let time = 0; time < 3; time += 1) {
-    flipEntry(fileSystem, 20);
+    await abandonEntry(fileSystem, 20);
     const store = await repaired(fileSystem);
     await catchUp(store, records);
     await store.tendSetAside(null);
@@ -121,7 +123,7 @@ test('of the folders that the store holds again, two stay while there is room', 
 
 test('the only copy outlives a force, later repairs and a full disk, until an operator removes it', async () => {
   const { fileSystem, source, records } = await written();
-  flipEntry(fileSystem, 20);
+  await abandonEntry(fileSystem, 20);
   let store = await repaired(fileSystem, SHORT);
   source.backTo(records[store.durableIndex - 1] ?? null);
   await store.append([source.epochRecord(), source.forcedRecord([]), ...source.entries(50)]);
@@ -141,7 +143,7 @@ test('the only copy outlives a force, later repairs and a full disk, until an op
 
 test('what a force has abandoned goes with the first purge of a later entry, whatever its seqs', async () => {
   const { fileSystem, source, records } = await written();
-  flipEntry(fileSystem, 20);
+  await abandonEntry(fileSystem, 20);
   const store = await repaired(fileSystem);
   source.backTo(records[store.durableIndex - 1] ?? null);
   await store.append([source.epochRecord(), source.forcedRecord([]), ...source.entries(2)]);
@@ -154,7 +156,7 @@ test('what a force has abandoned goes with the first purge of a later entry, wha
 
 test('a node that needs room frees exactly what its peer holds', async () => {
   const { fileSystem } = await written({ segmentBytes: 1e6, padding: 1_000 });
-  flipEntry(fileSystem, 2);
+  await abandonEntry(fileSystem, 2);
   const peer = { log: LOG, epoch: 1, lastSeq: 37 };
   const roomy = await repaired(fileSystem);
   await roomy.tendSetAside(peer);

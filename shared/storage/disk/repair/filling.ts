@@ -1,0 +1,152 @@
+/**
+ * Fills holes. A copy replaces the damaged bytes once it fits the outline, and leads from the checksum before
+ * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a cache
+ * may have the records, and a damaged header leaves its record intact.
+ *
+ * No drop, split or other filling may be under way.
+ */
+
+import type { OutlineView } from '#protocol/log/outline';
+import { wholeIndexAt } from '#protocol/log/units';
+import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
+import type { Abandonment } from '#storage/log-store';
+import { kindOf } from '#storage/record-kind';
+import { readRange } from '../file-system';
+import type { StoreIndexes } from '../indexes';
+import { encodeGroup, FRAME_HEADER_BYTES, Frame, readFrameHeader } from '../segments/frame';
+import { type ScanPlace, scanBuffer } from '../segments/frame-scan';
+import type { OpenSegments } from '../segments/open-segments';
+import type { Segment } from '../segments/segment';
+import type { TailCache } from '../tail-cache';
+import type { Holes, OpenHole } from './holes';
+import type { RepairReport } from './patch';
+
+interface FillingParts {
+  readonly holes: Holes;
+  readonly openSegments: OpenSegments;
+  readonly outline: OutlineView;
+  readonly indexes: StoreIndexes;
+  readonly cache: TailCache;
+  /** Undefined when it is damaged or dropped. */
+  readonly recordAt: (index: number) => Promise<LogRecord | undefined>;
+  /** As `patchSegment`, between two groups. */
+  readonly patch: (segment: Segment, offset: number, bytes: Buffer) => Promise<void>;
+  /** Begins a new segment, if the log ends with this record. */
+  readonly rollAfter: (index: number) => Promise<void>;
+  /** As `LogStore.renew`; then rejects with `damaged`. */
+  readonly setAside: (abandonment: Abandonment) => Promise<void>;
+  readonly report: RepairReport;
+}
+
+export class Filling {
+  constructor(private readonly parts: FillingParts) {}
+
+  /** Fills what this node can by itself, and prepares the other holes to last. */
+  async mend(): Promise<void> {
+    const { holes, cache, recordAt, rollAfter } = this.parts;
+    for (const hole of holes.open) {
+      const { before, after } = hole;
+      if (holes.at(after.index) !== hole) continue;
+      const records = recordsIn(await this.bytesOf(hole), before);
+      for (let index = before.index + 1 + records.length; index >= cache.firstIndex && index <= after.index; index += 1)
+        records.push(cache.at(index));
+      if (await this.fill(hole, { ...before, records })) continue;
+      hole.keptIndex ??= wholeIndexAt((await recordAt(before.index)) ?? before);
+      // Only the synced marker has this checksum, until the next append. A segment's header keeps it.
+      if (hole.header === null) await rollAfter(after.index);
+    }
+  }
+
+  /** As `LogStore.patch`. */
+  async take(arrived: readonly LogRecord[], prevChecksum?: number): Promise<void> {
+    const { holes, outline } = this.parts;
+    const index = (arrived[0]?.index ?? 0) - 1;
+    const hole = holes.at(index + 1);
+    if (hole === undefined) return;
+    const { before, after } = hole;
+    const isInside = prevChecksum !== undefined && index > before.index;
+    const begun = isInside ? { index, running: prevChecksum, records: [] } : hole.copy;
+    const wanted = arrived.filter((record) => record.index <= after.index);
+    const fits = (record: LogRecord): boolean =>
+      record.epoch === outline.epochAt(record.index) && record.seq === outline.seqAt(record.index);
+    if (begun.index + begun.records.length !== index || !wanted.every(fits)) return;
+    const copy = { ...begun, records: [...begun.records, ...wanted] };
+    // A complete copy that is not written makes way for that of the next node.
+    hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
+    await this.fill(hole, copy);
+  }
+
+  /** Resolves with false, and changes nothing, unless the copy reaches the checksum behind the hole. */
+  private async fill(hole: OpenHole, copy: OpenHole['copy']): Promise<boolean> {
+    const { holes, outline, indexes, patch, report } = this.parts;
+    const { before, after, segment } = hole;
+    const lacking = after.index - copy.index - copy.records.length;
+    if (lacking > 1) return false;
+    const old = await this.bytesOf(hole);
+    const records = copy.records.concat(lacking === 0 ? [] : ownLast(hole, copy, old));
+    const kinded = { records, kinds: records.map((record) => kindOf(record, outline.reignAt(record.index))) };
+    const group = encodeGroup([kinded], copy.running);
+    if (group?.lastIndex !== after.index || group.running !== after.running) return false;
+    const start = { index: copy.index, running: copy.running, offset: after.offset - group.bytes.length };
+    const isWhole = copy.index === before.index;
+    if (isWhole ? start.offset !== before.offset : start.offset <= before.offset)
+      return this.widen(hole, copy, records);
+    keepHeaders(group.bytes, old.subarray(start.offset - before.offset), start);
+    await patch(segment, start.offset, group.bytes);
+    indexes.fill(kinded);
+    holes.replace([hole], isWhole ? [] : [{ before, after: start, header: null }]);
+    report('store.repaired', { what: holes.describe({ before: start, after }) });
+    return true;
+  }
+
+  /** The right records have another size than the hole, so the frames up to a neighbour are misplaced, or a file is lost. */
+  private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
+    const { holes } = this.parts;
+    const { segment, before, after } = hole;
+    const own = holes.open.filter((each) => each.segment === segment);
+    const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
+    if (own.length === 1) await this.parts.setAside({ keptIndex: hole.keptIndex ?? before.index, damage });
+    const next = own[own.indexOf(hole) + 1];
+    if (next === undefined) return false;
+    const between = recordsIn(await this.bytesOf({ segment, before: after, after: next.before }), after);
+    segment.forgetPoints();
+    holes.replace([hole, next], [{ ...next, before }]);
+    await this.take([...records, ...between], copy.running);
+    return true;
+  }
+
+  private bytesOf({ segment, before, after }: Pick<OpenHole, 'segment' | 'before' | 'after'>): Promise<Buffer> {
+    const length = after.offset - before.offset;
+    return this.parts.openSegments.withSegment(segment, (file) => readRange(file, before.offset, length));
+  }
+}
+
+/** Those before the first damage. */
+function recordsIn(bytes: Buffer, start: ScanPlace): LogRecord[] {
+  const records: LogRecord[] = [];
+  scanBuffer(bytes, start, (frame) => records.push(decodeRecord(frame.index, frame.bytes)) > 0);
+  return records;
+}
+
+/** The hole's last record may lack only a checksum, and be the only intact copy. Empty when it is no record. */
+function ownLast({ after, header }: OpenHole, copy: OpenHole['copy'], old: Buffer): LogRecord[] {
+  const copied = copy.records.reduce((sum, { bytes }) => sum + FRAME_HEADER_BYTES + bytes.length, 0);
+  const at = header?.index === after.index ? old.length - header.size : copied;
+  try {
+    return [decodeRecord(after.index, old.subarray(at + FRAME_HEADER_BYTES))];
+  } catch (error) {
+    if (error instanceof RecordError) return [];
+    throw error;
+  }
+}
+
+/** An intact header stays, because only it knows the frame's position in its group. */
+function keepHeaders(frames: Buffer, old: Buffer, start: ScanPlace): void {
+  const own = new Frame();
+  scanBuffer(frames, start, ({ at, index, running, length }) => {
+    const isIntact =
+      readFrameHeader(old, at, own) && own.index === index && own.running === running && own.length === length;
+    if (isIntact) old.copy(frames, at, at, at + FRAME_HEADER_BYTES);
+    return true;
+  });
+}
