@@ -1,0 +1,107 @@
+/** Compares what the stores answer, and what their disks hold, with the oracle. */
+import assert from 'node:assert/strict';
+import type { LogRecord } from '#protocol/record';
+import { isLost, isRepairing } from '#storage/storage-fault';
+import { NO_LIMITS } from '#tests/contract/log-records';
+import { damagedRuns, hasStrayCopy, segmentsOf } from './oracle';
+import type { StoreNode, World } from './store-node';
+
+/** No read is false or silently short, and only a damaged record fails one. */
+export function checkReads(node: StoreNode, { log, first, random }: World): Promise<void> {
+  return node.attempt(async ({ store }) => {
+    const { name, acked, disk } = node;
+    const held = log.slice(0, acked);
+    assert.ok((log[store.baseIndex - 1]?.seq ?? 0) < first, `dropped: ${name} begins after ${store.baseIndex}`);
+    for (const path of segmentsOf(disk))
+      assert.ok(!disk.contentOf(path).includes('"message":"!'), `false copy: ${name}`);
+    const intact = new Set(node.copies.filter(({ isIntact }) => isIntact).map(({ record }) => record.index));
+    const expectRead = async (indexes: readonly number[], reading: Promise<readonly LogRecord[]>, needed = indexes) => {
+      const read = await orRefused(() => reading);
+      if (read === REFUSED) {
+        assert.ok(
+          !needed.every((index) => intact.has(index)) || isAmbiguous(node),
+          `refused: ${name} cannot read ${needed.join()}: ${JSON.stringify(store.damage.holes)}`,
+        );
+        return 1;
+      }
+      assert.ok(read.length > 0, `short: ${name} reads nothing at ${indexes[0]}`);
+      for (const [at, { bytes }] of read.entries())
+        assert.ok(
+          Buffer.compare(bytes, (log[(indexes[at] as number) - 1] as LogRecord).bytes) === 0,
+          `false: ${name} at ${indexes[at]}`,
+        );
+      return read.length;
+    };
+    const stored = held.slice(store.baseIndex).map(({ index }) => index);
+    for (const index of stored.filter(() => random() < 0.1).reverse())
+      await expectRead([index], store.readAt([index], 1e9));
+    for (let rest = stored; rest.length > 0; )
+      rest = rest.slice(await expectRead(rest, store.read(rest[0] as number, NO_LIMITS), rest.slice(0, 1)));
+    const expectFound = async (what: string, look: () => unknown, expected: unknown) => {
+      const found = await orRefused(look);
+      if (found === REFUSED) assert.ok(store.losses.length > 0, `refused: ${name} names no loss for ${what}`);
+      else assert.equal(found, expected, `false: ${name} has ${String(found)} for ${what}`);
+    };
+    for (const { id, seq } of held) if (id !== null) await expectFound(id, () => store.seqOfId(id), seq);
+    await expectFound('a new id', () => store.seqOfId('new'), null);
+    for (const stream of new Set(held.flatMap((record) => record.stream ?? []))) {
+      const own = held.filter((record) => record.stream === stream);
+      const range = { from: store.baseIndex + 1, to: acked, limit: acked, order: 'asc' } as const;
+      const indexes = own.map(({ index }) => index).filter((index) => index >= range.from);
+      await expectFound(stream, () => store.streamAt(stream, acked)?.version, own.length);
+      await expectFound(
+        stream,
+        () =>
+          store
+            .streamPlaces(stream, range)
+            .map(({ index }) => index)
+            .join(),
+        indexes.join(),
+      );
+      if (indexes.length > 0) await expectRead(indexes, store.readAt(indexes, 1e9));
+    }
+  });
+}
+
+/** Damage stays only around a record that is intact nowhere. Once all is trimmed, one intact node heals the others. */
+export function checkHealed(nodes: readonly StoreNode[], { log, first }: World): void {
+  const start = first === 1 ? 1 : (log.find(({ seq }) => seq === first)?.index ?? Infinity);
+  const copies = nodes.map((node) => node.copies.filter(({ record }) => record.index >= start));
+  const intact = new Set(
+    copies
+      .filter((_, at) => !isAmbiguous(nodes[at] as StoreNode))
+      .flat()
+      .flatMap(({ record, isIntact }) => (isIntact ? record.index : [])),
+  );
+  const hasIntactNode = nodes.some(({ process }) => process?.store.losses.length === 0);
+  for (const [at, { name, process, excuses }] of nodes.entries()) {
+    const losses = process?.store.losses ?? [];
+    const own = copies[at]?.filter(({ record, hasFrame }) => record.index > start || !hasFrame) ?? [];
+    for (const run of damagedRuns(own)) {
+      const isExcused =
+        excuses.lostFrom < Infinity ||
+        (isAmbiguous(nodes[at] as StoreNode) && !own.every(({ record }) => intact.has(record.index)));
+      assert.ok(isExcused || !run.every((index) => intact.has(index)), `not healed: ${name} lacks ${run.join()}`);
+      assert.ok(losses.length > 0, `unreported: ${name} lacks ${run.join()}`);
+    }
+    if (start === Infinity && hasIntactNode)
+      for (const loss of losses)
+        assert.match(loss, /^this node lost (entries|the records)/, `not healed: ${name}: ${loss}`);
+  }
+}
+
+/** Until a copy settles it, the store cannot know where its holes end. */
+function isAmbiguous({ disk, copies, excuses }: StoreNode): boolean {
+  return excuses.lostFrom < Infinity || hasStrayCopy(disk, copies);
+}
+
+const REFUSED = Symbol('refused');
+
+async function orRefused<T>(look: () => T | Promise<T>): Promise<T | typeof REFUSED> {
+  try {
+    return await look();
+  } catch (error) {
+    if (isRepairing(error) || isLost(error)) return REFUSED;
+    throw error;
+  }
+}

@@ -1,0 +1,204 @@
+/** One seeded history of damage, crashes, trims and wipes on one, three or five stores. */
+import assert from 'node:assert/strict';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { controlRecord, type LogRecord } from '#protocol/record';
+import type { WireMessage } from '#protocol/wire/messages';
+import { RecordSource } from '#tests/contract/log-records';
+import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
+import { checkHealed, checkReads } from './checks';
+import { damage, KINDS, loseFile, pick } from './faults';
+import { SENDER, StoreNode, type World } from './store-node';
+
+const STEPS = 30;
+const TICK_MS = 500;
+
+export class History implements World {
+  readonly log: LogRecord[] = [];
+  readonly steps: string[] = [];
+  readonly random;
+  readonly sizes;
+  readonly nodes: StoreNode[];
+  first = 1;
+  now = 0;
+  private readonly source = new RecordSource();
+  private readonly messages: { from: string; to: string; message: WireMessage }[] = [];
+  /** Messages are lost, repeated, delayed and falsified. */
+  private isHostile = true;
+
+  constructor(seed: number) {
+    this.random = randomOf(seed);
+    this.sizes = {
+      segmentBytes: this.pick([3_000, 12_000, 60_000]),
+      aheadBytes: this.pick([0, 0, 8_000]),
+      checkpointBytes: this.pick([4_000, Infinity]),
+      runIds: this.pick([30, 1_000]),
+      splitBytes: 5_000,
+    };
+    this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, this.pick([1, 3, 3, 5])).map((name) => new StoreNode(name, this));
+  }
+
+  send(from: string, to: string, message: WireMessage): void {
+    this.messages.push({ from, to, message });
+  }
+
+  async run(): Promise<void> {
+    const { source, nodes } = this;
+    // No store id is that of a voter, and the last node has no vote.
+    const names = nodes.map(({ name }) => name);
+    const voters = names.slice(0, Math.max(1, names.length - 1)).map((node) => ({ node, store: 'former' }));
+    this.log.push(source.epochRecord(), source.formatRecord());
+    this.log.push(controlRecord(source.membersRecord([]), { control: 'members', voters, members: names.slice(1) }));
+    for (const node of nodes) await node.start();
+    await this.append(12);
+    for (let step = 0; step < STEPS; step += 1) await this.step(this.pick(nodes));
+    this.isHostile = false;
+    await this.settle();
+    this.steps.push('trim all');
+    this.trim(source.seq + 1);
+    await this.settle();
+  }
+
+  private async step(node: StoreNode): Promise<void> {
+    const { random, nodes } = this;
+    const actions: Record<string, readonly [weight: number, act: () => unknown]> = {
+      append: [4, () => this.append(3)],
+      'damage a record': [7, () => this.damageRecord(nodes.filter((each) => each === node || random() < 0.35))],
+      'damage a file': [3, () => this.damageFile(node)],
+      trim: [1, () => this.trim(this.first + this.below((this.source.seq - this.first) / 2))],
+      drop: [2, () => this.drop(node)],
+      stop: [1, () => node.stop()],
+      crash: [2, () => node.crash(this.pick(['kill', 'power loss'] as const))],
+      'crash soon': [2, () => Object.assign(node.disk, { crashAt: node.disk.operations + 1 + this.below(25) })],
+      start: [5, () => this.startAll()],
+      wipe: [1, () => random() < 0.4 && nodes.splice(nodes.indexOf(node), 1, new StoreNode(node.name, this))],
+      abandon: [1, () => this.abandon(node)],
+      scrub: [3, () => this.scrub(node)],
+      read: [3, () => checkReads(node, this)],
+    };
+    const name = this.pick(Object.entries(actions).flatMap(([each, [weight]]) => Array<string>(weight).fill(each)));
+    this.steps.push(`${name} ${node.name}`);
+    await actions[name]?.[1]();
+    await this.pass(this.below(4));
+  }
+
+  private async append(units: number): Promise<void> {
+    const { source, log, random } = this;
+    if (random() < 0.3) log.push(source.epochRecord());
+    for (let unit = 0; unit < units; unit += 1) {
+      const [stream, count] = [`s-${Math.floor(source.seq / 20) + this.below(2)}`, this.pick([1, 1, 4, 12])];
+      const head = log.findLast((record) => record.stream === stream)?.version ?? 0;
+      const entryAt = (at: number) => ({
+        ...{ id: `id-${source.seq + 1}`, stream, version: head + at + 1 },
+        ...(count > 1 && { part: [at + 1, count] as const }),
+        message: 'x'.repeat(1 + this.below(random() < 0.1 ? 3_000 : 100)),
+      });
+      log.push(...source.entries(count, entryAt));
+    }
+    for (const node of this.nodes) if (random() < 0.9) await node.catchUp(random() < 0.9);
+  }
+
+  private trim(first: number): void {
+    if (first <= this.first) return;
+    this.first = first;
+    this.log.push(this.source.trimRecord(first));
+  }
+
+  private async drop(node: StoreNode): Promise<void> {
+    await node.catchUp(true);
+    const index = (this.log.find(({ seq }) => seq === this.first) as LogRecord).index - 1;
+    if (node.process !== null && this.first > 1 && index <= node.commit)
+      node.process.drop ??= { index, isExact: this.random() < 0.7 };
+  }
+
+  /** Often the first retained record, or the last one. */
+  private damageRecord(nodes: readonly StoreNode[]): void {
+    const { log } = this;
+    const edges = [log.length, log.findIndex(({ seq }) => seq === this.first)];
+    const index = this.random() < 0.25 ? this.pick(edges) : 1 + this.below(log.length);
+    for (const node of nodes) {
+      const copy = node.copies.find(({ record }) => record.index === index);
+      if (copy !== undefined) this.damage(node, copy.path, copy.end - 1 - this.below(40 + copy.record.bytes.length));
+    }
+  }
+
+  private async damageFile(node: StoreNode): Promise<void> {
+    const path = this.pick(node.disk.paths().filter((each) => !/damaged-|replaced-/.test(each)));
+    if (path === undefined) return;
+    if (this.random() < 0.85) return this.damage(node, path, this.below(node.disk.sizeOf(path)));
+    this.steps.push(`  lose ${path}`);
+    await node.stop();
+    if (node.disk.paths().includes(path)) await loseFile(node, path);
+  }
+
+  private damage(node: StoreNode, path: string, byte: number): void {
+    const kind = this.pick(KINDS);
+    this.steps.push(`  ${kind} on ${node.name} at ${byte} of ${path}`);
+    if (byte < node.disk.sizeOf(path)) damage(node, kind, path, byte, this.random);
+  }
+
+  private async abandon(node: StoreNode): Promise<void> {
+    const index = node.process?.repairer.unrepaired?.index;
+    if (index === undefined) return;
+    node.excuses.from = Math.min(node.excuses.from, index);
+    await node.receive({ type: 'abandon', ...SENDER, index }, 'operator');
+  }
+
+  private async startAll(): Promise<void> {
+    for (const node of this.nodes) if (node.process === null) await node.start();
+  }
+
+  private scrub(node: StoreNode): Promise<void> {
+    return node.attempt(({ store }) => store.verify(async () => undefined));
+  }
+
+  /** Without further faults, until no store reopens any more. */
+  private async settle(): Promise<void> {
+    const { nodes } = this;
+    this.steps.push('settle');
+    await this.pass(1);
+    for (const node of nodes) node.disk.crashAt = 0;
+    for (let round = 0, before: unknown[] = []; nodes.some(({ process }, at) => process !== before[at]); round += 1) {
+      assert.ok(round < 12, 'a store reopens again and again');
+      await this.startAll();
+      before = nodes.map(({ process }) => process);
+      for (const node of nodes) await node.catchUp(true).then(() => this.scrub(node));
+      const isDamaged = ({ process }: StoreNode) => process?.store.damage.lacksIndex || process?.store.damage.holes[0];
+      for (let ticks = 0; ticks < 200 && nodes.some(isDamaged); ticks += 1) await this.pass(1);
+    }
+    for (const node of nodes) await checkReads(node, this);
+    checkHealed(nodes, this);
+  }
+
+  private async pass(ticks: number): Promise<void> {
+    const { random, messages, nodes, isHostile } = this;
+    for (let tick = 0; tick < ticks; tick += 1) {
+      this.now += TICK_MS;
+      for (const node of nodes) await node.tick();
+      for (await nextTurn(); messages.length > 0 && !(isHostile && random() < 0.1); await nextTurn())
+        for (const sent of messages.splice(0)) {
+          const fate = isHostile ? random() : 1;
+          if (fate < 0.05) continue;
+          if (fate < 0.1) messages.push(sent);
+          const message = fate < 0.4 ? falsified(sent.message) : sent.message;
+          await nodes.find(({ name }) => name === sent.to)?.receive(message, sent.from);
+        }
+    }
+    await nextTurn();
+    for (const node of nodes) await node.attempt(() => undefined);
+  }
+
+  private pick<T>(items: readonly T[]): T {
+    return pick(this.random, items);
+  }
+
+  private below(limit: number): number {
+    return Math.floor(this.random() * limit);
+  }
+}
+
+/** As from a node whose log differs, and does not know it yet. */
+function falsified(message: WireMessage): WireMessage {
+  if (message.type !== 'entries') return message;
+  const other = (bytes: Uint8Array) => Buffer.from(Buffer.from(bytes).toString().replace('"x', '"!'));
+  return { ...message, records: message.records.map((record) => ({ ...record, bytes: other(record.bytes) })) };
+}

@@ -1,0 +1,103 @@
+/** Knows what was written, and judges a disk by its bytes. It shares no code with the store. */
+import { crc32 } from 'node:zlib';
+import type { LogRecord } from '#protocol/record';
+import type { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
+
+const HEADER = 40;
+
+export interface Copy {
+  readonly record: LogRecord;
+  readonly path: string;
+  readonly end: number;
+  readonly hasHeader: boolean;
+  readonly hasFrame: boolean;
+  /** Its frame is unchanged, and so is the checksum before it. */
+  readonly isIntact: boolean;
+  /** It ends its segment, and the next segment's header is `intact`, `damaged` or `absent`. */
+  readonly nextHeader: string | null;
+}
+
+export function segmentsOf(disk: CrashingFileSystem): string[] {
+  return disk.paths().filter((path) => /^\/log\/\d+\.log$/.test(path));
+}
+
+export const firstIndexOf = (path: string) => Number(/\d+/.exec(path)?.[0]);
+
+/** The records up to `lastIndex` that the segments should have, ascending. */
+export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], lastIndex: number): Copy[] {
+  const paths = segmentsOf(disk);
+  return paths.flatMap((path, at) => {
+    const [bytes, first, next] = [disk.contentOf(path), firstIndexOf(path), paths[at + 1]];
+    const last = Math.min(lastIndex, next === undefined ? Infinity : firstIndexOf(next) - 1);
+    const ofNext = next === undefined ? 'absent' : isHeader(disk.contentOf(next), 24, last + 1) ? 'intact' : 'damaged';
+    let [end, hasHeader] = [HEADER, isHeader(bytes, 24, first)];
+    return log.slice(first - 1, last).map((record) => {
+      const [frame, hasChecksum] = [bytes.subarray(end, end + HEADER + record.bytes.length), hasHeader];
+      end += HEADER + record.bytes.length;
+      hasHeader = isHeader(frame, 8, record.index);
+      const hasFrame = hasHeader && frame.subarray(HEADER).equals(record.bytes);
+      return {
+        record,
+        path,
+        end,
+        hasHeader,
+        hasFrame,
+        isIntact: hasFrame && hasChecksum,
+        nextHeader: record.index === last ? ofNext : null,
+      };
+    });
+  });
+}
+
+function isHeader(bytes: Buffer, indexAt: number, index: number): boolean {
+  if (bytes.length < HEADER) return false;
+  return crc32(bytes.subarray(0, 36)) === bytes.readUInt32LE(36) && bytes.readUIntLE(indexAt, 6) === index;
+}
+
+/** What a history has done to a disk beside its records. */
+export interface Excuses {
+  /** The log may end before this record: a file is lost, its tail was hit, or an operator has abandoned it. */
+  from: number;
+  /** controls.json is known to have the control records up to here. */
+  explainedTo: number;
+  isMarkerExact: boolean;
+  /** First record of a deleted segment, until the store has noticed. */
+  lostFrom: number;
+}
+
+/** The first record that the store may set aside; infinite if it has to keep all, and its id. */
+export function firstExcused(copies: readonly Copy[], commit: number, excuses: Excuses): number {
+  const isExcused = ({ record, isIntact, hasHeader, nextHeader }: Copy) => {
+    if (isIntact) return false;
+    if (record.index > commit || (record.control !== null && record.index > excuses.explainedTo)) return true;
+    // No frame tells what the hole's last seq and checksum are.
+    const isEnd = nextHeader !== null || !excuses.isMarkerExact;
+    if (hasHeader || !isEnd) return false;
+    return (
+      excuses.explainedTo < commit || nextHeader === 'damaged' || (nextHeader === 'absent' && !excuses.isMarkerExact)
+    );
+  };
+  const index = Math.min(excuses.from, excuses.lostFrom, copies.find(isExcused)?.record.index ?? Infinity);
+  if (index === Infinity) return index;
+  const endsUnit = ({ part }: LogRecord) => part === undefined || part[0] === part[1];
+  const kept = copies.findLast(({ record, isIntact }) => record.index < index && isIntact && endsUnit(record));
+  return (kept?.record.index ?? 0) + 1;
+}
+
+/** Whether a damaged record survives in a misplaced sector. The store may then take that for the right one. */
+export function hasStrayCopy(disk: CrashingFileSystem, copies: readonly Copy[]): boolean {
+  return copies.some(({ record: { bytes }, path, end, hasFrame }) => {
+    const content = hasFrame ? Buffer.alloc(0) : disk.contentOf(path);
+    return [content.indexOf(bytes), content.lastIndexOf(bytes)].some((at) => at >= 0 && at !== end - bytes.length);
+  });
+}
+
+/** The runs of consecutive damaged records. */
+export function damagedRuns(copies: readonly Copy[]): number[][] {
+  const runs: number[][] = [];
+  for (const { record } of copies.filter(({ isIntact }) => !isIntact)) {
+    if (runs.at(-1)?.at(-1) !== record.index - 1) runs.push([]);
+    runs.at(-1)?.push(record.index);
+  }
+  return runs;
+}
