@@ -153,6 +153,7 @@ export interface NodeSettings {
   readonly diskFreeBytesMin: number;
   /** 0: no scrub. */
   readonly scrubBytesPerSecond: number;
+  readonly scrubIntervalMs: number;
   readonly heartbeatIntervalMs: number;
   readonly gapTimeoutMs: number;
   readonly watchedConsumers: readonly WatchedConsumer[];
@@ -207,6 +208,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     DATA_DIR: pathField(),
     DISK_FREE_MIN: wholeNumberField({ unit: 'bytes', min: 0, max: Number.MAX_SAFE_INTEGER, fallback: GIBIBYTE / 4 }),
     SCRUB_BYTES: wholeNumberField({ unit: 'bytes', min: 0, max: Number.MAX_SAFE_INTEGER, fallback: GIBIBYTE / 256 }),
+    SCRUB_INTERVAL_MS: wholeNumberField({ unit: 'ms', min: 0, max: 2 ** 31 - 1, fallback: 3_600_000 }),
     HEARTBEAT_INTERVAL_MS: wholeNumberField({ unit: 'ms', min: TICK_MS, max: DURATION_MS_MAX, fallback: HEARTBEAT_MS }),
     GAP_TIMEOUT_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: 200 }),
     WATCHED_CONSUMERS: consumersField(),
@@ -285,6 +287,7 @@ export function nodeSettings(
     store: Object.freeze({ kind: values.LOG_STORE, directory: values.DATA_DIR }),
     diskFreeBytesMin: values.DISK_FREE_MIN,
     scrubBytesPerSecond: values.SCRUB_BYTES,
+    scrubIntervalMs: values.SCRUB_INTERVAL_MS,
     heartbeatIntervalMs: values.HEARTBEAT_INTERVAL_MS,
     gapTimeoutMs: values.GAP_TIMEOUT_MS,
     watchedConsumers: Object.freeze(values.WATCHED_CONSUMERS.map(watchedConsumer)),

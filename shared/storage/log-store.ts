@@ -64,6 +64,9 @@ export interface Shortage {
   readonly freeBytesMin: number;
 }
 
+/** `page-cache`: the platform has no direct reads, so the scrub misses damage under cached pages. */
+export type ScrubSource = 'disk' | 'page-cache';
+
 /** A record after which the log could begin, so that the files before it are freed. */
 export interface DropPoint {
   readonly index: number;
@@ -134,6 +137,8 @@ export interface LogStore extends StreamLookups {
   readonly damage: Damage;
   /** When the last complete scrub since the open ended, in milliseconds since 1970; null: none has. */
   readonly scrubbedAt: number | null;
+  /** Of that scrub. */
+  readonly scrubSource?: ScrubSource;
   /** Sees every appended record, like the stream lookups. */
   readonly consumers: ConsumerNames;
   /** Highest index that is durable here. */

@@ -44,6 +44,8 @@ interface LogStoreOptions {
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /** Rate of the scrub. Left out or 0: there is none. */
   readonly scrubBytesPerSecond?: number;
+  /** Pause between two passes. Left out: as after one that found no room. */
+  readonly scrubIntervalMs?: number;
   /** Called when the first pass of the scrub is complete. */
   readonly onVerified?: (facts: { readonly bytes: number; readonly elapsedMs: number }) => void;
   /** Called when the scrub cannot read a file, and when background work meets corruption that needs a reopen. */
@@ -123,8 +125,8 @@ const REPAIR_WAIT_MS = 2_000;
 
 /** The scrub begins when the node has had time to join the others. */
 const SCRUB_AFTER_MS = 2_000;
-/** Between two passes, and after one that found no free descriptor. */
-const SCRUB_PAUSE_MS = 10_000;
+/** After a pass that found no room, or no free descriptor. */
+const SCRUB_RETRY_MS = 10_000;
 
 const REPLACED_BECAUSE = {
   damaged: 'store.damaged',
@@ -236,14 +238,15 @@ async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, option
     try {
       if (!(await store.verify(pause))) return;
       if (isFirst) options.onVerified?.({ bytes, elapsedMs: Math.round(performance.now() - start) });
+      await idle(options.scrubIntervalMs ?? SCRUB_RETRY_MS, store.closed);
     } catch (error) {
       if (!isPassing(error)) return options.onDamage?.(error);
+      await idle(SCRUB_RETRY_MS);
     }
-    await idle(SCRUB_PAUSE_MS);
   }
 }
 
-/** Waits without keeping the process alive. */
-async function idle(ms: number): Promise<void> {
-  await delay(ms, undefined, { ref: false });
+/** Waits without keeping the process alive, or until the signal. */
+async function idle(ms: number, signal?: AbortSignal): Promise<void> {
+  await delay(ms, undefined, { ref: false, signal }).catch(() => undefined);
 }

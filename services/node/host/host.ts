@@ -151,7 +151,6 @@ export class NodeHost<T extends Tenure> {
     setMaxListeners(0, ending.signal);
     const fail = (error: unknown) => this.handle.fail(error);
     const restart = (error: unknown) => void this.repair(plan, ending.signal, error).catch(fail);
-    // Reopening does not repair an unreadable sector.
     const store = await this.stores.open(logger, (error) => (isDamage(error) ? restart(error) : this.exit(error)));
     const tenure = plan.create({ store, logger, brokers, metrics, fail, restart }, ending.signal);
     this.current = { tenure, ending, since: performance.now() };

@@ -15,7 +15,7 @@ import { type LogStore, ONE_RECORD } from '#storage/log-store';
 import { closedFault } from '#storage/storage-fault';
 
 type Operation = {
-  [Name in keyof LogStore]: LogStore[Name] extends (...args: never[]) => Promise<unknown> ? Name : never;
+  [Name in keyof LogStore]-?: LogStore[Name] extends (...args: never[]) => Promise<unknown> ? Name : never;
 }[keyof LogStore];
 
 /**

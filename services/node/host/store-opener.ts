@@ -93,6 +93,7 @@ export class StoreOpener {
       onDamage: (error) => user().onDamage(error),
       onRepair: (event, facts) => logEvent(user().logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
       scrubBytesPerSecond: settings.scrubBytesPerSecond,
+      scrubIntervalMs: settings.scrubIntervalMs,
       freeBytesMin: settings.diskFreeBytesMin,
       onShortage: (shortage) =>
         shortage === null

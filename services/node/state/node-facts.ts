@@ -59,7 +59,12 @@ export function managementOf({
   return { url: origin + pathname.replace(/\/$/, ''), vhost: decode(new URL(amqpUrl).pathname.slice(1)) || '/' };
 }
 
-/** The member `scrubbedAt` of `/health`. */
-export function scrubOf({ scrubbedAt }: Pick<LogStore, 'scrubbedAt'>): { readonly scrubbedAt?: string } {
-  return scrubbedAt === null ? {} : { scrubbedAt: new Date(scrubbedAt).toISOString() };
+/** The members of `/health` about the scrub. */
+export function scrubOf({
+  scrubbedAt,
+  scrubSource,
+}: LogStore): Pick<LogStore, 'scrubSource'> & { readonly scrubbedAt?: string } {
+  return scrubbedAt === null || scrubSource === undefined
+    ? {}
+    : { scrubbedAt: new Date(scrubbedAt).toISOString(), scrubSource };
 }

@@ -74,6 +74,7 @@ const HEALTH = z
       .describe('Progress while it catches up.'),
     losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
     scrubbedAt: z.string().exactOptional().describe('When the last complete scrub of the store ended, in ISO 8601.'),
+    scrubSource: z.enum(['disk', 'page-cache']).exactOptional().describe('`page-cache`: it could not read past that.'),
     warning: z.string().exactOptional(),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<SecondaryHealth>;

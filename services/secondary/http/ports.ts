@@ -72,6 +72,8 @@ export interface SecondaryHealth {
   readonly losses?: readonly string[];
   /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
   readonly scrubbedAt?: string;
+  /** `page-cache`: that scrub could not read past it. */
+  readonly scrubSource?: 'disk' | 'page-cache';
 }
 
 export interface SecondaryPort {

@@ -104,6 +104,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     does: 'Bytes per second that the node reads to find corruption. 0 disables the scrub.',
     unit: 'bytes',
   },
+  SCRUB_INTERVAL_MS: { does: 'Pause between two passes of the scrub. The first one follows the start.', unit: 'ms' },
   HEARTBEAT_INTERVAL_MS: {
     does: 'Interval between heartbeats. Must be the same on all nodes. The election timeout is twice this, and at least 1 s.',
     unit: 'ms',

@@ -2,7 +2,16 @@
  * Turns an unreadable sector into ordinary damage: it reads as filler, which fails every checksum. On btrfs and
  * ZFS each flipped bit is such a sector. Any other failed write, and every failed sync, stays an error.
  */
-import { errorCode, type FileSystem, type OpenFile, readWhole, SECTOR_BYTES, withOperations } from './file-system';
+import { nullIfMissing } from '#process/system-error';
+import {
+  errorCode,
+  type FileSystem,
+  isSameFile,
+  type OpenFile,
+  readWhole,
+  SECTOR_BYTES,
+  withOperations,
+} from './file-system';
 
 /** Not zero, which would pass for a write that never finished. */
 const FILLER = 0xee;
@@ -10,23 +19,37 @@ const FILLER = 0xee;
 const UNREADABLE: ReadonlySet<string> = new Set(['EIO', 'ENODATA', 'EILSEQ']);
 
 export function toleratingBadSectors(fileSystem: FileSystem): FileSystem {
-  const open: FileSystem['open'] = (path, mode) => fileSystem.open(path, mode).then(tolerant);
+  const open: FileSystem['open'] = (path, mode) =>
+    fileSystem.open(path, mode).then((file) => tolerant(file, () => fileSystem.open(path, 'direct')));
   const readAll: FileSystem['readAll'] = (path) =>
     fileSystem.readAll(path).catch((error: unknown) => ifUnreadable(error, () => readWhole(open(path, 'read'))));
   return withOperations(fileSystem, { open, readAll });
 }
 
-function tolerant(file: OpenFile): OpenFile {
-  /** The kernel reads a sector to change a part of it. */
-  const retried = (change: () => Promise<void>, start: number, end = start): Promise<void> =>
-    change().catch(async (error: unknown) => {
-      if (!(await ifUnreadable(error, () => replaceBadSectors(file, [start, end])))) throw error;
-      await change();
-    });
+function tolerant(file: OpenFile, openDirect: () => Promise<OpenFile>): OpenFile {
+  /** The page cache fails a whole folio, of up to 2 MiB, for one bad sector. */
+  const reread = async (into: Uint8Array, at: number): Promise<number> => {
+    const direct = await openDirect().catch(nullIfMissing);
+    return readSectors(direct !== null && isSameFile(direct, file) ? direct : file, into, at).finally(() =>
+      direct?.close(),
+    );
+  };
+  /** The kernel reads a sector to change a part of it. If that has failed, whole sectors are written. */
+  const rewrite = async (error: unknown, bytes: Uint8Array, at: number): Promise<void> => {
+    const [start, end] = [at - (at % SECTOR_BYTES), at + bytes.length];
+    const sectors = ifUnreadable(error, () => Buffer.alloc(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES - start));
+    const isAligned = sectors.length === bytes.length;
+    if (isAligned || (await file.read(sectors, start).catch(() => null)) !== null) throw error;
+    const size = Math.max(await file.size(), end);
+    await reread(sectors, start);
+    sectors.set(bytes, at - start);
+    await file.write(sectors, start);
+    if (start + sectors.length > size) await file.truncate(size);
+  };
   return {
     descriptor: file.descriptor,
-    read: (into, at) =>
-      file.read(into, at).catch((error: unknown) => ifUnreadable(error, () => readSectors(file, into, at))),
+    isDirect: file.isDirect,
+    read: (into, at) => file.read(into, at).catch((error: unknown) => ifUnreadable(error, () => reread(into, at))),
     readSync(into, at) {
       try {
         return file.readSync(into, at);
@@ -34,8 +57,11 @@ function tolerant(file: OpenFile): OpenFile {
         return ifUnreadable(error, () => into.fill(FILLER).length);
       }
     },
-    write: (bytes, at) => retried(() => file.write(bytes, at), at, at + bytes.length),
-    truncate: (size) => retried(() => file.truncate(size), size),
+    write: (bytes, at) => file.write(bytes, at).catch((error: unknown) => rewrite(error, bytes, at)),
+    truncate: (size) =>
+      file
+        .truncate(size)
+        .catch((error: unknown) => rewrite(error, Buffer.alloc(0), size).then(() => file.truncate(size))),
     sync: () => file.sync(),
     size: () => file.size(),
     close: () => file.close(),
@@ -50,20 +76,6 @@ async function readSectors(file: OpenFile, into: Uint8Array, position: number): 
     at += part.length;
   }
   return count;
-}
-
-/** Overwrites the unreadable sectors that these offsets lie inside. Resolves with whether there was one. */
-async function replaceBadSectors(file: OpenFile, offsets: readonly number[]): Promise<boolean> {
-  const size = await file.size();
-  let isReplaced = false;
-  for (const offset of offsets) {
-    const start = offset - (offset % SECTOR_BYTES);
-    if (start === offset || (await file.read(Buffer.alloc(SECTOR_BYTES), start).catch(() => null)) !== null) continue;
-    await file.write(Buffer.alloc(SECTOR_BYTES, FILLER), start);
-    if (start + SECTOR_BYTES > size) await file.truncate(size);
-    isReplaced = true;
-  }
-  return isReplaced;
 }
 
 function ifUnreadable<T>(error: unknown, instead: () => T): T {

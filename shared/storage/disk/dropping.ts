@@ -78,7 +78,7 @@ export class Dropping {
     await this.replaceCheckpoint();
   }
 
-  private async replaceCheckpoint(): Promise<void> {
+  async replaceCheckpoint(): Promise<void> {
     const { log, checkpoints, makeCheckpoint } = this.parts;
     await checkpoints.dropAbove(-1);
     checkpoints.note(log.bytes);

@@ -7,10 +7,12 @@
  * bytes or rejects, possibly with a part of them written; the caller knows its last good end and
  * truncates back to it. Every operation rejects with the system error of the operating system.
  */
+
 import fs from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
+import { openDirect, readDirect } from './direct-read';
 
 /** A page of the kernel, and the largest common sector. */
 export const SECTOR_BYTES = 4096;
@@ -19,6 +21,8 @@ export const SECTOR_BYTES = 4096;
 export interface OpenFile {
   /** The system's descriptor, which another thread can read; absent in a test double. */
   readonly descriptor?: number | undefined;
+  /** `read` passes the page cache. */
+  readonly isDirect?: boolean | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /** Fills `into` as far as the file goes; resolves with the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
@@ -51,9 +55,9 @@ export interface FileSystem {
   list(path: string): Promise<readonly string[]>;
   /**
    * `create` truncates a file that exists; `read` and `write` reject with ENOENT when there is
-   * none.
+   * none. `direct` is `read` past the page cache, where the platform allows that.
    */
-  open(path: string, mode: 'create' | 'read' | 'write'): Promise<OpenFile>;
+  open(path: string, mode: 'create' | 'read' | 'direct' | 'write'): Promise<OpenFile>;
   /** The content of the whole file; null when it does not exist. */
   readAll(path: string): Promise<Buffer | null>;
   rename(from: string, to: string): Promise<void>;
@@ -147,6 +151,14 @@ class ReadFile extends NodeFile {
   }
 }
 
+class DirectFile extends ReadFile {
+  readonly isDirect = true;
+
+  override read(into: Uint8Array, position: number): Promise<number> {
+    return readDirect(this.fd, into, position);
+  }
+}
+
 /**
  * Codes with which fsync(2) of a folder, or its opening, is refused by file systems that know no
  * such thing: CIFS, some FUSE and shared folders, NetBSD. PostgreSQL (fd.c) passes over four of
@@ -204,7 +216,9 @@ export const nodeFileSystem: FileSystem = {
   list: (path) => fs.promises.readdir(path),
 
   async open(path, mode) {
-    if (mode === 'read') return new ReadFile(fs.openSync(path, FLAGS.read));
+    const direct = mode === 'direct' ? await openDirect(path) : null;
+    if (direct !== null) return new DirectFile(direct);
+    if (mode === 'read' || mode === 'direct') return new ReadFile(fs.openSync(path, FLAGS.read));
     return new NodeFile(await call<number>((cb) => fs.open(path, FLAGS[mode], 0o640, cb)));
   },
 
@@ -264,6 +278,12 @@ export function withOperations(fileSystem: FileSystem, replaced: Partial<FileSys
     syncDirectory: (path) => fileSystem.syncDirectory(path),
     ...replaced,
   };
+}
+
+/** False when a name has come to mean another file since the first one was opened. */
+export function isSameFile(a: OpenFile, b: OpenFile): boolean {
+  const inodeOf = ({ descriptor }: OpenFile) => descriptor && fs.fstatSync(descriptor, { bigint: true }).ino;
+  return inodeOf(a) === inodeOf(b);
 }
 
 /** Closes the file after `use`. */

@@ -51,6 +51,7 @@ import {
   ONE_RECORD,
   type PeerLog,
   type ReadLimits,
+  type ScrubSource,
   type Shortage,
   type SnapshotPiece,
   type SnapshotProgress,
@@ -81,7 +82,7 @@ import { Filling } from './repair/filling';
 import { Holes } from './repair/holes';
 import { patchSegment, type RepairReport } from './repair/patch';
 import { Safeguards } from './repair/safeguards';
-import { scrub } from './repair/scrub';
+import { Scrub } from './repair/scrub';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
 import type { OpenSegments } from './segments/open-segments';
@@ -135,6 +136,7 @@ export class DiskLogStore implements LogStore {
   readonly consumers: ConsumerNames;
   mayBegin: boolean;
   scrubbedAt: number | null = null;
+  scrubSource?: ScrubSource;
 
   private readonly outline: LogOutline;
   private readonly cache: TailCache;
@@ -148,6 +150,9 @@ export class DiskLogStore implements LogStore {
   private readonly safeguards: Safeguards;
   /** The last write of a small file; they are written one after the other. */
   private keeping: Promise<void> = Promise.resolve();
+  private readonly ending = new AbortController();
+  /** Aborts when `close` is called. */
+  readonly closed = this.ending.signal;
   private closing: Promise<void> | null = null;
   /** Everything that was asked for before `close` is done. */
   private isClosed = false;
@@ -174,9 +179,9 @@ export class DiskLogStore implements LogStore {
       holes,
       cache: this.cache,
       recordAt: async (to) => (await this.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
-      patch: (segment, offset, bytes) => this.patchSegment(segment, offset, bytes),
+      patch: this.patchSegment,
       setAside: (lost) => this.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
-      rollAfter: (index) => this.writer.inTurn(() => parts.log.rollAfter(index)),
+      rollAfter: (index) => this.inTurn(() => parts.log.rollAfter(index)),
     });
     const fail = (error: unknown): void => this.failBeside('a derived file could not be written', error);
     const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
@@ -200,10 +205,7 @@ export class DiskLogStore implements LogStore {
       flushableIndex,
       makeCheckpoint: () => this.makeCheckpoint(),
       keep: (fails, change) => this.keep(fails, change),
-      inTurn: async (work) => {
-        this.checkWritable();
-        return this.writer.inTurn(work);
-      },
+      inTurn: this.inTurn,
       invalidateReads,
     });
     holes.add(parts.found.holes);
@@ -432,12 +434,12 @@ export class DiskLogStore implements LogStore {
       await pause(bytes);
       return this.closing === null;
     };
-    const patchHeader = (segment: Segment, header: Buffer): Promise<void> =>
-      this.dropping.between(() => this.patchSegment(segment, 0, header));
+    const { holes, dropping, safeguards, keepIfRoom: keep, inTurn, patchSegment: patch } = this;
     this.mend();
     try {
-      const parts = { ...this.parts, holes: this.holes, keep: this.keepIfRoom, patchHeader };
-      if (!(await scrub(parts, pace))) return false;
+      const source = await new Scrub({ ...this.parts, holes, dropping, safeguards, keep, inTurn, patch }, pace).run();
+      if (source === null) return false;
+      this.scrubSource = source;
     } catch (cause) {
       if (this.closing === null && this.failure === null) throw storageFault('the store could not be scrubbed', cause);
       return false;
@@ -491,6 +493,7 @@ export class DiskLogStore implements LogStore {
 
   close(): Promise<void> {
     this.closing ??= this.closeAll();
+    this.ending.abort();
     return this.closing;
   }
 
@@ -547,17 +550,21 @@ export class DiskLogStore implements LogStore {
       });
   }
 
-  /** Does nothing to a segment that a drop or a truncation has removed. */
-  private async patchSegment(segment: Segment, offset: number, bytes: Buffer): Promise<void> {
-    const { place, log, room } = this.parts;
+  private readonly inTurn = async (work: () => Promise<void>): Promise<void> => {
     this.checkWritable();
-    await this.writer.inTurn(async () => {
+    return this.writer.inTurn(work);
+  };
+
+  /** Does nothing to a segment that a drop or a truncation has removed. */
+  private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
+    const { place, log, room } = this.parts;
+    await this.inTurn(async () => {
       if (await log.isGone(segment)) return;
       await room.spend(() =>
         patchSegment(place, { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end }),
       );
     });
-  }
+  };
 
   /** Null while a truncation waits, or the indexes lack a record. */
   private makeCheckpoint(): Checkpoint | null {

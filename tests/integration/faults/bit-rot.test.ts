@@ -74,7 +74,7 @@ describe.each([
 ])('with %s', (_, env) => {
   it(
     'running nodes repair what a read or the scrub finds, without an election',
-    onCluster({ env }, async (cluster) => {
+    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000' } }, async (cluster) => {
       await cluster.start();
       await cluster.untilAllVote();
       // More than the cache holds.

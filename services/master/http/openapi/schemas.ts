@@ -121,6 +121,7 @@ export const MASTER_HEALTH = z
     forcedEpoch: WHOLE.exactOptional().describe('The epoch in which an operator last forced the log.'),
     losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
     scrubbedAt: z.string().exactOptional().describe('When the last complete scrub of the store ended, in ISO 8601.'),
+    scrubSource: z.enum(['disk', 'page-cache']).exactOptional().describe('`page-cache`: it could not read past that.'),
     warning: z.string().exactOptional().describe('Conditions that weaken the guarantees of the log.'),
   })
   .meta({ id: 'Health' }) satisfies z.ZodType<MasterHealth>;

@@ -317,6 +317,11 @@ export class PlaceIndex {
     return reading;
   }
 
+  /** Runs `work` while no run is renamed or merged, unless this one is gone. */
+  whileUnchanged(run: Run, work: () => Promise<void>): Promise<void> {
+    return this.enqueue(async () => (this.runs.includes(run) && !this.isClosing ? work() : undefined));
+  }
+
   /** Closes the files. A run of which a damaged block was read is marked, so that the next open knows. */
   async close(): Promise<void> {
     this.isClosing = true;

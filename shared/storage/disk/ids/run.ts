@@ -49,6 +49,7 @@ const NAME = /^([0-9]{16})-([0-9]{16})\.ids$/;
  */
 const FILTER_IDS_MAX = 12_000_000;
 
+const VERIFIED_BLOCKS = 64;
 const FILTER_CHUNK_BYTES = 1024 * 1024;
 /** A filter is loaded when look-ups without it have read this fraction of its size. */
 const UNFILTERED_SHARE = 4;
@@ -157,7 +158,7 @@ export class Run {
   private unfilteredLookups = 0;
 
   constructor(
-    private readonly file: OpenFile,
+    readonly file: OpenFile,
     readonly trailer: RunTrailer,
     /** First hash's high half of each block. */
     private readonly fences: Float64Array,
@@ -265,6 +266,18 @@ export class Run {
     return entries;
   }
 
+  /** Reads all of a file that should be this run. Resolves with false when `pace` has ended it. Rejects with `damaged`. */
+  async verify(file: OpenFile, pace: (bytes: number) => Promise<boolean>): Promise<boolean> {
+    const found = await Run.check(file, this.name, this.trailer.storeId);
+    if (found === null || !(await found.readFilter(false))) throw this.damagedFences();
+    const buffer = Buffer.allocUnsafe(Math.min(VERIFIED_BLOCKS, this.blockCount) * BLOCK_BYTES);
+    for (let at = 0; at < this.blockCount; at += VERIFIED_BLOCKS) {
+      await (file === this.file ? this : found).readBlocks(at, buffer);
+      if (!(await pace(buffer.length))) return false;
+    }
+    return true;
+  }
+
   /** A misplaced block matches its CRC, but not its fence. */
   isBlock(bytes: Buffer, at: number): boolean {
     return isBlockIntact(bytes) && highAt(bytes, 0) === this.fences[at];
@@ -286,10 +299,9 @@ export class Run {
   }
 
   /** Resolves with false unless the fences and the filter match their CRC. */
-  private async readFilter(): Promise<boolean> {
+  private async readFilter(isKept = this.trailer.count <= FILTER_IDS_MAX): Promise<boolean> {
     const { file, blockCount, trailer } = this;
-    const isKept = trailer.count <= FILTER_IDS_MAX;
-    const bytes = Buffer.alloc(isKept ? trailer.filterBytes : FILTER_CHUNK_BYTES);
+    const bytes = Buffer.alloc(isKept ? trailer.filterBytes : Math.min(trailer.filterBytes, FILTER_CHUNK_BYTES));
     let crc = crc32(encodeFences(this.fences));
     for (let at = 0; at < trailer.filterBytes; at += FILTER_CHUNK_BYTES) {
       const chunk = bytes.subarray(isKept ? at : 0).subarray(0, Math.min(FILTER_CHUNK_BYTES, trailer.filterBytes - at));

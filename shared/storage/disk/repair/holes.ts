@@ -4,11 +4,13 @@
  *
  * Holes are known only in memory: the next open, read or scrub finds them again.
  */
+
 import type { OutlineView } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
+import type { OpenFile } from '../file-system';
 import type { StoreFiles } from '../files';
 import type { StoreIndexes } from '../indexes';
 import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
@@ -16,7 +18,7 @@ import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
 import type { SegmentedLog } from '../segments/segmented-log';
 import { findStretches, type Stretch } from '../segments/stretches';
-import type { Between, Pace } from '../segments/verifier';
+import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { RepairReport } from './patch';
 import { remedyFor } from './remedy';
 import { trimmedIndexOf } from './safeguards';
@@ -136,32 +138,44 @@ export class Holes {
    * Reads the segment in which a frame was damaged a second time, and makes holes of what that confirms.
    * Rejects with any other error, and with damage that needs a reopen.
    */
-  async isolate(error: unknown): Promise<void> {
+  async isolate(error: unknown, source: SegmentFiles = this.parts.openSegments): Promise<void> {
     const { log, openSegments } = this.parts;
     if (!(error instanceof DamagedFrame)) throw error;
     const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
     if (segment === undefined) return;
     const { cuts } = segment;
-    const done = this.isolating.then(() => (segment.cuts === cuts ? this.confirm(segment) : undefined));
+    const done = this.isolating.then(() => (segment.cuts === cuts ? this.confirm(segment, source) : undefined));
     this.isolating = done.catch(() => undefined);
     await done;
   }
 
   /** As `verifyFrames`, for the segment's records after this one. Damage becomes a hole where it can. */
-  async verify(segment: Segment, index: number, pace: Pace): Promise<boolean> {
+  async verify(
+    segment: Segment,
+    index: number,
+    pace: Pace,
+    source: SegmentFiles = this.parts.openSegments,
+  ): Promise<boolean> {
     for (let rereads = 0; ; rereads += 1) {
       try {
         const start = index < segment.firstIndex ? segment.placeBefore(index) : await this.placeBehind(index);
         const { cuts } = segment;
         segment.addPoint(start);
         for (const part of this.intactParts(segment, start))
-          if (segment.cuts === cuts && !(await this.parts.log.verify(segment, part, pace))) return false;
+          if (segment.cuts === cuts && !(await this.parts.log.verify(segment, part, pace, source))) return false;
         return true;
       } catch (error) {
         if (rereads === REREADS_MAX) throw error;
-        await this.isolate(error);
+        await this.isolate(error, source);
       }
     }
+  }
+
+  /** The damage in this file of the segment, beside the known holes. */
+  async newIn(segment: Segment, file: OpenFile): Promise<Stretch[]> {
+    const found: Stretch[] = [];
+    for (const part of this.intactParts(segment)) found.push(...(await findStretches(file, ...part)));
+    return found;
   }
 
   add(found: readonly Stretch[]): void {
@@ -199,16 +213,13 @@ export class Holes {
   }
 
   /** A patch changes only known holes, which this leaves out. A truncation, split or drop meanwhile voids it. */
-  private async confirm(segment: Segment): Promise<void> {
+  private async confirm(segment: Segment, source: SegmentFiles): Promise<void> {
     const { log, openSegments, files, invalidateReads } = this.parts;
     const { cuts } = segment;
-    const found: Stretch[] = [];
-    const reading = openSegments.withSegment(segment, async (file) => {
-      for (const part of this.intactParts(segment)) found.push(...(await findStretches(file, ...part)));
-    });
+    const reading = source.withSegment(segment, (file) => this.newIn(segment, file));
     await Promise.allSettled([reading]);
     if ((await log.isGone(segment)) || segment.cuts !== cuts) return;
-    await reading;
+    const found = await reading;
     segment.forgetPoints();
     invalidateReads();
     const terms = { of: 'records', commit: files.promised.commit, isExplained: true } as const;

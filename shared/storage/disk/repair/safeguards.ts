@@ -7,7 +7,7 @@
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
-import { isPassing, unlessDamaged } from '#storage/storage-fault';
+import { isOutOfRoom, isPassing, unlessDamaged } from '#storage/storage-fault';
 import { readControlCount, type StoreFiles, type StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
 import type { SegmentedLog } from '../segments/segmented-log';
@@ -73,13 +73,16 @@ export class Safeguards {
     private count: number,
   ) {}
 
-  /** The hard state or the holes may have changed. */
-  update(): void {
-    if (this.isQueued) return;
+  /**
+   * The hard state or the holes may have changed.
+   * @param disk given: controls.json is read from there first
+   */
+  update(disk?: StorePlace): void {
+    if (this.isQueued && disk === undefined) return;
     this.isQueued = true;
     this.last = this.last
-      .then(() => this.save())
-      .catch((error) => (isPassing(error) ? undefined : this.parts.fail(error)));
+      .then(() => this.save(disk))
+      .catch((error) => (isPassing(error) || isOutOfRoom(error) ? undefined : this.parts.fail(error)));
   }
 
   /** Never rejects. */
@@ -87,10 +90,11 @@ export class Safeguards {
     return this.last;
   }
 
-  private async save(): Promise<void> {
+  private async save(disk?: StorePlace): Promise<void> {
     const { place, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
-    const { promised, storeId } = files;
     this.isQueued = false;
+    if (disk !== undefined) this.count = (await readControls(disk, files.storeId)).count;
+    const { promised, storeId } = files;
     const commit = Math.min(promised.commit, flushableIndex());
     const trimmed = Math.min(trimmedIndexOf(outline, promised), commit);
     const count = outline.controlCountAt(commit);

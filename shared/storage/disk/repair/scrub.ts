@@ -1,102 +1,203 @@
 /**
- * Reads everything that a store needs and verifies it, so that damage is repaired before the other copies
- * are damaged too. What memory still knows is written again, and damaged records become holes.
+ * Verifies what the next start will read: each file by its name, past the page cache. Damage is thus repaired
+ * before the other copies are damaged too. Damaged records become holes. Anything else is written again if this
+ * process still has it, in memory, in the page cache or through an open descriptor: a reopen would lose that
+ * copy, or be misled by it.
  */
 import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
 import type { OutlineView } from '#protocol/log/outline';
-import { storageFault } from '#storage/storage-fault';
+import type { ScrubSource } from '#storage/log-store';
+import { damagedFault, fatalFault, isDamage, isFailedSync, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../base';
-import type { CheckpointKeeper } from '../checkpoint';
-import { readRange } from '../file-system';
-import { BASE, type StoreFiles, type StorePlace } from '../files';
-import type { PlaceIndex } from '../ids/place-index';
-import { BLOCK_BYTES, type Run } from '../ids/run';
+import { CHECKPOINT, type CheckpointKeeper } from '../checkpoint';
+import type { Dropping } from '../dropping';
+import {
+  type FileSystem,
+  isSameFile,
+  type OpenFile,
+  readRange,
+  readWhole,
+  withFile,
+  withOperations,
+} from '../file-system';
+import { BASE, MANIFEST, type StoreFiles, type StorePlace } from '../files';
+import type { Run } from '../ids/run';
+import { IDS, STREAMS } from '../ids/runs';
 import type { StoreIndexes } from '../indexes';
-import type { OpenSegments } from '../segments/open-segments';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
 import type { SegmentedLog } from '../segments/segmented-log';
-import type { Pace } from '../segments/verifier';
+import { COPY } from '../segments/split';
+import type { Pace, SegmentFiles } from '../segments/verifier';
+import { placeOf } from '../set-aside/folder';
+import { readSmallFile } from '../small-file';
 import type { Holes } from './holes';
 import type { RepairReport } from './patch';
+import type { Safeguards } from './safeguards';
 
-const CHUNK_BLOCKS = 64;
+const COPY_BYTES = 1024 * 1024;
+/** A segment that changes under so many attempts is left to the next pass. */
+const ATTEMPTS_MAX = 3;
 
 interface ScrubParts {
   readonly place: StorePlace;
   readonly files: StoreFiles;
   readonly outline: OutlineView;
   readonly log: SegmentedLog;
-  readonly openSegments: OpenSegments;
   readonly indexes: StoreIndexes;
   readonly checkpoints: CheckpointKeeper;
   readonly holes: Holes;
+  readonly dropping: Dropping;
+  readonly safeguards: Safeguards;
   /** Changes small files after the changes before it. */
   readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
-  /** Writes a segment's header, unless the segment has been dropped. */
-  readonly patchHeader: (segment: Segment, header: Buffer) => Promise<void>;
+  /** Changes segments between two groups. */
+  readonly inTurn: (work: () => Promise<void>) => Promise<void>;
+  readonly patch: (segment: Segment, offset: number, bytes: Buffer) => Promise<void>;
   readonly report: RepairReport;
 }
 
-/**
- * Makes one pass. It begins at a random file, so that frequent restarts leave none out. Resolves with false
- * when `pace` has ended it. Rejects with a `StorageError`: `damaged` if the store has to be reopened.
- */
-export async function scrub(parts: ScrubParts, pace: Pace): Promise<boolean> {
-  const { log, indexes } = parts;
-  await scrubSmallFiles(parts);
-  const jobs = log.all.map((segment) => () => scrubSegment(parts, segment, pace));
-  for (const index of [indexes.ids, indexes.streams])
-    for (const run of await index.withRuns(async (runs) => runs)) jobs.push(() => scrubRun(index, run, pace));
-  jobs.push(...jobs.splice(0, Math.floor(Math.random() * jobs.length)));
-  for (const job of jobs) if (!(await job())) return false;
-  return true;
-}
+/** One pass. */
+export class Scrub {
+  /** The store's folder, read past the page cache. */
+  private readonly disk: StorePlace;
+  private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withName(name, read) };
 
-function scrubSmallFiles({ place, files, outline, log, indexes, keep, report }: ScrubParts): Promise<void> {
-  return keep('a damaged file could not be written again', async () => {
-    try {
-      const names = await files.rewriteDamaged(place, outline);
-      if (log.base.index > 0 && !(await isBaseIntact(place))) {
-        await writeBase(place, baseAt(log.base, outline, indexes.ids.salt));
-        names.push(BASE);
-      }
-      await keepSpare(place);
-      for (const name of names) report('store.repaired', { what: join(place.directory, name) });
-    } catch (cause) {
-      throw storageFault('the small files could not be verified', cause);
+  constructor(
+    private readonly parts: ScrubParts,
+    private readonly pace: Pace,
+  ) {
+    const { fileSystem, directory } = parts.place;
+    const readAll: FileSystem['readAll'] = (path) => readWhole(fileSystem.open(path, 'direct'));
+    this.disk = { directory, fileSystem: withOperations(fileSystem, { readAll }) };
+  }
+
+  /**
+   * Begins at a random file, so that frequent restarts leave none out. Resolves with what it has read, or with null
+   * when `pace` has ended it. Rejects with a `StorageError`: `damaged` if the store has to be reopened.
+   */
+  async run(): Promise<ScrubSource | null> {
+    const { log, indexes, checkpoints, keep } = this.parts;
+    await keep('a damaged file could not be written again', () =>
+      this.smallFiles().catch((cause) => Promise.reject(storageFault('the small files could not be verified', cause))),
+    );
+    // Writing the marker costs less than checking it.
+    await this.parts.inTurn(async () => log.advanceMarker());
+    const isDirect = await this.withName(MANIFEST, async (file) => file.isDirect === true);
+    const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
+    for (const name of [IDS, STREAMS] as const)
+      for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
+    jobs.push(...jobs.splice(0, Math.floor(Math.random() * jobs.length)));
+    for (const job of jobs) if (!(await job())) return null;
+    return isDirect ? 'disk' : 'page-cache';
+  }
+
+  private async smallFiles(): Promise<void> {
+    const { files, outline, log, indexes, dropping, safeguards, report } = this.parts;
+    const { disk } = this;
+    const { fileSystem, directory } = disk;
+    const names = await files.rewriteDamaged(disk, outline);
+    if (log.base.index > 0 && !(await isBaseIntact(disk))) {
+      await writeBase(disk, baseAt(log.base, outline, indexes.ids.salt));
+      names.push(BASE);
     }
-  });
-}
+    await keepSpare(disk);
+    safeguards.update(disk);
+    const checking = readSmallFile(fileSystem, { directory, name: CHECKPOINT }).then(() => true);
+    if ((await unlessDamaged(checking)) === null) await dropping.replaceCheckpoint();
+    for (const name of names) report('store.repaired', { what: join(directory, name) });
+  }
 
-async function scrubSegment(parts: ScrubParts, segment: Segment, pace: Pace): Promise<boolean> {
-  const { log, files, openSegments, checkpoints, holes, patchHeader, report } = parts;
-  const { cuts, firstIndex } = segment;
-  const start = segment.placeBefore(firstIndex);
-  const header = encodeSegmentHeader({ storeId: files.storeId, firstIndex, running: start.running });
-  const found = await openSegments
-    .withSegment(segment, (file) => readRange(file, 0, SEGMENT_HEADER_BYTES))
-    .catch(async (error: unknown) => {
-      if (await log.isGone(segment)) return null;
-      throw error;
+  private async segment(segment: Segment): Promise<boolean> {
+    const { log, files, holes, dropping, patch, report } = this.parts;
+    const { firstIndex, name } = segment;
+    const header = encodeSegmentHeader({ storeId: files.storeId, firstIndex, running: segment.placeBefore(0).running });
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
+      const { cuts } = segment;
+      try {
+        const found = await this.withName(name, async (file) => {
+          const isOwn = await log.withOwnFile(segment, async (own) => isSameFile(own, file));
+          if (!isOwn) throw damagedFault(`${name} was replaced by another file`);
+          return readRange(file, 0, SEGMENT_HEADER_BYTES);
+        });
+        if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
+        if (!found.equals(header)) {
+          await dropping.between(() => patch(segment, 0, header));
+          report('store.repaired', { what: `the header of ${join(this.disk.directory, name)}` });
+        }
+        if (segment.cuts !== cuts) continue;
+        segment.unread = null;
+        break;
+      } catch (error) {
+        if (await log.isGone(segment)) break;
+        if (!isDamage(error) || attempt === ATTEMPTS_MAX || !(await this.restore(segment))) throw error;
+      }
+    }
+    return true;
+  }
+
+  /** Resolves with false when this process sees the damage too. */
+  private async restore(segment: Segment): Promise<boolean> {
+    const { place, log, holes, dropping, inTurn } = this.parts;
+    let isRestored = true;
+    const restore = async (): Promise<void> => {
+      if (await log.isGone(segment)) return;
+      isRestored = await log
+        .withOwnFile(segment, async (own) => (await holes.newIn(segment, own)).length === 0)
+        .catch(() => false);
+      if (!isRestored) return;
+      await log.withOwnFile(segment, (own) => this.rewrite(place, [COPY, segment.name], own, segment.end));
+      await log.reopen(segment);
+    };
+    await dropping.between(() => inTurn(restore));
+    return isRestored;
+  }
+
+  /** A run that is merged meanwhile is verified by the merge. */
+  private async indexRun(name: typeof IDS | typeof STREAMS, run: Run): Promise<boolean> {
+    const index = this.parts.indexes[name];
+    await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
+    if (run.isLossy) return true;
+    const goesOn = await unlessDamaged(this.withName(join(name, run.name), (file) => run.verify(file, this.pace)));
+    if (goesOn !== null) return goesOn;
+    await index.whileUnchanged(run, async () => {
+      await run.verify(run.file, async () => true);
+      await this.rewrite(placeOf(this.parts.place, name), ['new.run', run.name], run.file, await run.file.size());
     });
-  if (found === null) return true;
-  if (!found.equals(header)) {
-    await patchHeader(segment, header);
-    report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
+    return true;
   }
-  if (!(await checkpoints.watch(() => holes.verify(segment, firstIndex - 1, pace)))) return false;
-  if (segment.cuts === cuts) segment.unread = null;
-  return true;
-}
 
-/** A run that is merged meanwhile is verified by the merge. */
-async function scrubRun(index: PlaceIndex, run: Run, pace: Pace): Promise<boolean> {
-  const buffer = Buffer.allocUnsafe(Math.min(CHUNK_BLOCKS, run.blockCount) * BLOCK_BYTES);
-  await index.withRuns(async (runs) => (runs.includes(run) ? run.loadFilter() : undefined));
-  for (let at = 0; at < run.blockCount && !run.isLossy; at += CHUNK_BLOCKS) {
-    const places = await index.withRuns(async (runs) => (runs.includes(run) ? run.readBlocks(at, buffer) : 0));
-    if (places === 0) break;
-    if (!(await pace(buffer.length))) return false;
+  /** Replaces a file durably by a copy of `own`. Every open removes the temporary file. */
+  private async rewrite(
+    folder: StorePlace,
+    names: readonly [temporary: string, final: string],
+    own: OpenFile,
+    size: number,
+  ): Promise<void> {
+    const { fileSystem, directory } = folder;
+    const [temporary, path] = [join(directory, names[0]), join(directory, names[1])];
+    const what = `${path} could not be written again`;
+    try {
+      await fileSystem.makeDirectory(directory);
+      await withFile(fileSystem.open(temporary, 'create'), async (copy) => {
+        for (let at = 0; at < size; at += COPY_BYTES) {
+          await copy.write(await readRange(own, at, Math.min(COPY_BYTES, size - at)), at);
+          await copy.sync();
+        }
+      });
+      await fileSystem.rename(temporary, path);
+    } catch (cause) {
+      await fileSystem.remove(temporary).catch(nullIfMissing);
+      throw (isFailedSync(cause) ? fatalFault : storageFault)(what, cause);
+    }
+    await fileSystem.syncDirectory(directory).catch((cause) => Promise.reject(fatalFault(what, cause)));
+    this.parts.report('store.repaired', { what: path });
   }
-  return true;
+
+  private async withName<T>(name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {
+    const path = join(this.disk.directory, name);
+    const file = await this.disk.fileSystem.open(path, 'direct').catch(nullIfMissing);
+    if (file === null) throw damagedFault(`${path} is missing`);
+    return withFile(Promise.resolve(file), read);
+  }
 }

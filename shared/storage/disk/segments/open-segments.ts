@@ -74,6 +74,11 @@ export class OpenSegments {
   /** Closes the file of a segment that is about to be removed, at once or after the reads under way. */
   async forget(segment: Segment): Promise<void> {
     this.removed.add(segment);
+    await this.reopen(segment);
+  }
+
+  /** The next read opens the file by its name. */
+  async reopen(segment: Segment): Promise<void> {
     const lease = this.kept.get(segment);
     if (lease !== undefined) await this.evict(lease);
   }

@@ -38,7 +38,7 @@ import { encodeSegmentHeader, Segment } from './segment';
 import { SegmentReader } from './segment-reader';
 import { splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
-import { type Between, type Pace, type VerifiedLog, verifyFrames } from './verifier';
+import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
 /**
  * A group is small when it is at most this fraction of what the file is extended by: the zeros are
@@ -73,7 +73,7 @@ export class SegmentedLog {
   private readonly scattered: ScatteredReader;
   /** The truncation under way, or the last one. */
   private cutting: Promise<void> = Promise.resolve();
-  private readonly verified: VerifiedLog;
+  private readonly verified: Omit<VerifiedLog, 'withSegment'>;
   /** Where the log begins: every segment is after it. */
   base: LogPoint;
   /** Durations of the syncs of groups, in seconds. */
@@ -90,7 +90,6 @@ export class SegmentedLog {
     this.verified = {
       has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
-      withSegment: (segment, read) => files.withSegment(segment, read),
       cutEnds: () => this.cutting.catch(() => undefined),
     };
     const reader = new SegmentReader(files);
@@ -176,9 +175,8 @@ export class SegmentedLog {
   ): Promise<void> {
     const { kept, place, file, folder } = to;
     await this.options.marker.lower({ index, segment: kept.firstIndex, offset: place.offset, running: place.running });
-    await this.active?.close();
-    this.active = file;
-    await this.removeAfter(kept, folder);
+    await this.closeActive();
+    await this.removeAfter(kept, folder).finally(() => (this.active = file));
     await this.cut(kept, place);
   }
 
@@ -257,8 +255,27 @@ export class SegmentedLog {
   }
 
   /** As `verifyFrames`. */
-  verify(segment: Segment, between: Between, pace: Pace): Promise<boolean> {
-    return verifyFrames(this.verified, segment, between, pace);
+  verify(segment: Segment, between: Between, pace: Pace, files: SegmentFiles): Promise<boolean> {
+    return verifyFrames({ ...this.verified, withSegment: files.withSegment.bind(files) }, segment, between, pace);
+  }
+
+  /** The file that this process writes or reads, which may have lost its name. Only the writer may keep it across a turn. */
+  withOwnFile<T>(segment: Segment, use: (file: OpenFile) => Promise<T>): Promise<T> {
+    return this.active !== null && segment === this.segments.at(-1)
+      ? use(this.active)
+      : this.files.withSegment(segment, use);
+  }
+
+  /** The writer has replaced the segment's file by a copy of its frames. */
+  async reopen(segment: Segment): Promise<void> {
+    await this.files.reopen(segment);
+    if (segment === this.segments.at(-1)) await this.closeActive();
+  }
+
+  private async closeActive(): Promise<void> {
+    const { active } = this;
+    this.active = null;
+    await active?.close();
   }
 
   /**
@@ -278,8 +295,7 @@ export class SegmentedLog {
       onMoved();
       if (!isLast) return;
       this.advanceMarker();
-      await this.active?.close();
-      this.active = null;
+      await this.closeActive();
     });
   }
 
@@ -371,7 +387,7 @@ export class SegmentedLog {
     await this.fatalIfFails('a new segment could not be made durable', async () => {
       await file.sync();
       await folder.sync();
-      await this.active?.close();
+      await this.closeActive();
     });
     this.active = file;
     this.activeBytes = segment.end;
@@ -419,7 +435,7 @@ export class SegmentedLog {
     return fullFault('the log was not extended', cause);
   }
 
-  private advanceMarker(): void {
+  advanceMarker(): void {
     const segment = this.segments.at(-1);
     if (segment === undefined) return;
     const { lastIndex: index, firstIndex, end: offset, running } = segment;

@@ -18,7 +18,8 @@ import { DamagedFrame, type ScanPlace, scanBuffer } from './frame-scan';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment } from './segment';
 
 const NOTE = 'split.json';
-const COPY = 'split.new';
+/** A segment that is being written. */
+export const COPY = 'split.new';
 
 /** The content of split.json. */
 export interface Split {

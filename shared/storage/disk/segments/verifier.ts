@@ -16,6 +16,9 @@ export type Pace = (bytes: number) => Promise<boolean>;
 
 export type Between = readonly [from: ScanPlace, to: ScanPlace];
 
+/** A way to a segment's file. */
+export type SegmentFiles = Pick<VerifiedLog, 'withSegment'>;
+
 export interface VerifiedLog {
   has(segment: Segment): boolean;
   pathOf(segment: Segment): string;

@@ -71,6 +71,7 @@ describe('the settings of a master', () => {
       historyEntries: 10_000,
       retention: null,
       scrubBytesPerSecond: 4 * 2 ** 20,
+      scrubIntervalMs: 3_600_000,
       queueType: 'classic',
       queueBytesMax: 256 * MEBIBYTE,
       appendQueue: false,

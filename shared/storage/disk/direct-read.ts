@@ -1,0 +1,66 @@
+/**
+ * Reads with O_DIRECT, which needs aligned offsets and an aligned buffer. A `WebAssembly.Memory` is the only
+ * aligned memory that Node offers. Each reserves gigabytes of address space, so all reads take turns with one.
+ */
+import fs from 'node:fs';
+import { systemErrorCode } from '#process/system-error';
+
+declare const WebAssembly: { readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer } };
+
+const ALIGNMENT = 4096;
+/** Of 64 KiB: a chunk of the scrub, and its unaligned ends. */
+const MEMORY_PAGES = 5;
+
+let aligned: Uint8Array | null | undefined;
+let turn: Promise<unknown> = Promise.resolve();
+
+/** A descriptor; null where the platform or the file system has no direct reads. Rejects with the system error. */
+export async function openDirect(path: string): Promise<number | null> {
+  const { O_RDONLY, O_DIRECT } = fs.constants;
+  if (aligned === undefined) aligned = O_DIRECT === undefined ? null : allocate();
+  if (aligned === null) return null;
+  let fd: number | null = null;
+  try {
+    fd = fs.openSync(path, O_RDONLY | O_DIRECT);
+    // Some file systems refuse only the read.
+    await readDirect(fd, new Uint8Array(1), 0);
+  } catch (error) {
+    const isRefused = systemErrorCode(error) === 'EINVAL';
+    if (fd === null && !isRefused) throw error;
+    if (fd !== null && isRefused) fs.closeSync(fd);
+    if (isRefused) return null;
+  }
+  return fd;
+}
+
+/** As `OpenFile.read`. */
+export function readDirect(fd: number, into: Uint8Array, position: number): Promise<number> {
+  const reading = turn.then(async () => {
+    const buffer = aligned as Uint8Array;
+    let done = 0;
+    for (let isEnd = false; done < into.length && !isEnd; ) {
+      const skipped = (position + done) % ALIGNMENT;
+      const wanted = Math.min(buffer.length, skipped + into.length - done);
+      const length = Math.ceil(wanted / ALIGNMENT) * ALIGNMENT;
+      const count = await new Promise<number>((resolve, reject) =>
+        fs.read(fd, buffer, 0, length, position + done - skipped, (error, n) => (error ? reject(error) : resolve(n))),
+      );
+      const part = buffer.subarray(skipped, Math.min(count, wanted));
+      into.set(part, done);
+      done += part.length;
+      isEnd = count === 0 || count % ALIGNMENT !== 0;
+    }
+    return done;
+  });
+  turn = reading.catch(() => undefined);
+  return reading;
+}
+
+/** Null under `ulimit -v` or `--jitless`. */
+function allocate(): Uint8Array | null {
+  try {
+    return new Uint8Array(new WebAssembly.Memory({ initial: MEMORY_PAGES }).buffer);
+  } catch {
+    return null;
+  }
+}
