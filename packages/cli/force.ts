@@ -1,7 +1,7 @@
 /**
  * Forces a new configuration after the permanent loss of a majority of the voters.
  *
- *     get the plan ──▶ show and confirm it ──▶ order that plan ──▶ wait until the node leads
+ *     get the plan ──▶ show and confirm it ──▶ order that plan ──▶ wait for a writable log
  *          ▲                                        │
  *          └──── not ready yet, or plan changed ────┘
  *
@@ -15,8 +15,10 @@ import { pause } from '#client/transport/retries';
 import { keptEntries } from '#protocol/entry';
 
 const POLL_MS = 250;
+/** Time that the running members get to follow the forced log. */
+const FOLLOW_MS = 5_000;
 /** Refusals that pass while the master prepares, or while promotable nodes take turns as candidate. */
-const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'standby', 'shutting-down'];
+const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'standby', 'shutting-down', 'not-ready'];
 /** A promotable node that loses the race for the lock is a standby briefly. A real standby stays one. */
 const STANDBY_POLLS_MAX = 12;
 
@@ -67,7 +69,7 @@ interface MasterHealth extends Health {
   readonly forcedEpoch?: number;
   readonly waitingFor?: string;
   readonly voters?: { readonly names: readonly string[] };
-  readonly secondaries?: readonly { readonly id: string; readonly status: string }[];
+  readonly secondaries?: readonly { readonly id: string; readonly status: string; readonly differsAt?: number }[];
 }
 
 /**
@@ -84,6 +86,8 @@ class Force {
   private told = '';
   private waitingSince = performance.now();
   private standbyPolls = 0;
+  /** Nodes were ordered to set aside their logs behind a damaged record. */
+  private hasAbandoned = false;
 
   constructor(
     private readonly order: Order,
@@ -104,7 +108,10 @@ class Force {
         return null;
       });
       if (ordered !== null) return this.untilLeading(ordered.accepted, ordered.before);
-      await this.wait(new RlogError('The master was not ready in that time. Nothing was forced.', false));
+      const state = this.hasAbandoned
+        ? 'Nodes may have set entries aside: run the command again.'
+        : 'Nothing was forced.';
+      await this.wait(new RlogError(`The master was not ready in that time. ${state}`, this.hasAbandoned && 'unknown'));
     }
   }
 
@@ -132,6 +139,7 @@ class Force {
       this.waitingSince = performance.now();
       return this.tryOrder();
     }
+    this.hasAbandoned ||= id.startsWith('damaged:');
     return { accepted: await this.send(log, plan.plan), before };
   }
 
@@ -177,9 +185,13 @@ class Force {
         this.tell(error.message);
         return null;
       });
-      if (health !== null && isLeading(health) && (isNew || hasBranched(health, before)))
-        return { ...accepted, result: resultOf(accepted, health, isNew) };
-      await this.wait(new RlogError('The force was accepted but has not begun yet: see rlog doctor.', 'unknown'));
+      if (health !== null && isLeading(health) && (isNew || hasBranched(health, before))) {
+        const isOver = health.status !== 'read-only' || performance.now() - this.waitingSince > FOLLOW_MS;
+        if (isOver) return { ...accepted, result: resultOf(accepted, health, isNew) };
+        this.tell('The log is forced. Waiting for the members to follow it.');
+        await pause(POLL_MS);
+      } else
+        await this.wait(new RlogError('The force was accepted but has not begun yet: see rlog doctor.', 'unknown'));
     }
   }
 
@@ -220,5 +232,16 @@ function resultOf({ from, lastSeq }: Accepted, health: MasterHealth, isNew: bool
   const outcome = isNew
     ? `A new log has begun in epoch ${epoch}: ${log}.`
     : `The log continues in epoch ${epoch} with ${keptEntries({ first, last: lastSeq })} of ${from}; its branch is ${branch}.`;
-  return `${outcome} ${node} is ${status}.`;
+  const losses = (health.losses ?? []).map((loss) => `${node}: ${loss}.`);
+  return [`${outcome} ${node} is ${status}.`, ...losses, ...nextSteps(health)].join(' ');
+}
+
+/** A force removes no member, so the absent ones still count towards the quorum. */
+function nextSteps({ status, secondaries = [] }: MasterHealth): string[] {
+  const steps = secondaries.flatMap(({ id, status: state, differsAt }) => {
+    if (differsAt !== undefined) return `${id} holds abandoned entries: stop it, move its folder away and start it.`;
+    if (status !== 'read-only' || state === 'Healthy') return [];
+    return `Start ${id}, or run "rlog members remove ${id}" if it is permanently lost.`;
+  });
+  return status === 'read-only' && steps.length === 0 ? ['For the cause, run: rlog doctor'] : steps;
 }

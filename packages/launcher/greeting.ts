@@ -116,7 +116,7 @@ To bootstrap a new log, stop this, delete ${dataDir}, and start again.
   if (notReady === null || health?.waitingFor === undefined || lacksOwnNodes) return note;
   return `${note}The master is recovering: it waits for ${health.waitingFor}
 Recovery then continues automatically. If the loss is permanent, check what a force would discard:
-  ${RLOG} members force ${logName} --url ${plan.url}${token === null ? '' : ` --token "${token}"`}
+  ${RLOG} force ${logName} --url ${plan.url}${token === null ? '' : ` --token "${token}"`}
 
 `;
 }

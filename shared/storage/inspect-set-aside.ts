@@ -1,7 +1,7 @@
 /** Reads for inspect.ts the intact entries that a scan of the log does not reach. */
 import { nullIfMissing } from '#process/system-error';
 import type { StorePlace } from './disk/files';
-import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/folder';
+import { formerLogIn, placeOf, readNote, type SetAsideNote, setAsideAmong } from './disk/set-aside/folder';
 import { readIntactEntries } from './disk/set-aside/frames';
 import { lossOf } from './disk/set-aside/keeper';
 import { type OwnLog, standingOf } from './disk/set-aside/standing';
@@ -36,15 +36,16 @@ export async function inspectUnreached(
   };
   if (isDamaged && takeEntries !== null) await readIntactEntries(place, isNew, takeEntries);
   const losses: string[] = [];
-  const inspectFolder = async (folder: StorePlace): Promise<void> => {
-    const note = await readNote(folder);
+  const inspectFolder = async (folder: StorePlace, note: SetAsideNote | null): Promise<void> => {
     if (note === null && takeEntries === null) return;
     if (standingOf(note ?? (await formerLogIn(folder)), own) !== 'missing') return;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
     if (takeEntries !== null) await readIntactEntries(folder, isNew, takeEntries);
   };
-  // A running node may remove a folder meanwhile.
-  for (const name of setAsideAmong(await place.fileSystem.list(place.directory)))
-    await inspectFolder(placeOf(place, name)).catch(nullIfMissing);
+  const folders = setAsideAmong(await place.fileSystem.list(place.directory)).map((name) => placeOf(place, name));
+  const noted = await Promise.all(folders.map(async (folder) => ({ folder, note: await readNote(folder) })));
+  // In the order of the log. A running node may remove a folder meanwhile.
+  for (const { folder, note } of noted.sort((a, b) => (a.note?.keptIndex ?? 0) - (b.note?.keptIndex ?? 0)))
+    await inspectFolder(folder, note).catch(nullIfMissing);
   return losses;
 }

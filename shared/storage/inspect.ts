@@ -211,7 +211,7 @@ class Inspector {
       bytes: walked.bytes,
       segments: segments.length,
       tornBytes: walked.tornBytes,
-      damages: this.damages,
+      damages: this.damages.map((found) => (found.record === null ? found : { ...found, seq: outline.lastSeq + 1 })),
       checkpoint: storeId === null ? null : ((await readCheckpoint(this.place, storeId))?.outline.lastIndex ?? null),
       salvage: salvage === null ? null : withoutKept(salvage),
       hasBeginPermission: await hasBeginPermission(this.place),

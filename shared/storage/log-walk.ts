@@ -41,6 +41,8 @@ export interface DamageFound {
   readonly offset: number | null;
   /** Index of the record that should be there; null when the fault is not about a record. */
   readonly record: number | null;
+  /** Its seq, if it is an entry. */
+  readonly seq?: number;
   readonly what: string;
 }
 

@@ -9,7 +9,7 @@ const TIMEOUT_S = 60;
 
 export const FORCE = defineCommand(
   defineProgram({
-    does: 'Recovers from the permanent loss of a quorum (unclean leader election).',
+    does: 'Recovers from the permanent loss of a quorum, or of every copy of an entry.',
     synopsis: ['rlog force [LOG_NAME] [options]'],
     options: {
       '--dry-run': flag('print the current plan and change nothing'),
@@ -19,8 +19,9 @@ export const FORCE = defineCommand(
     },
     operands: { min: 0, max: 1, rule: 'one log name at most' },
     notes: `Continues from the most up-to-date surviving node. Entries that only the lost voters held are lost,
-even committed ones. The command shows its plan, asks for the name of the log, and asks again if the
-plan changes. --yes needs LOG_NAME. Exit code 3: the force may still take effect.
+even committed ones. If an entry is damaged on every reachable node, the entries from there on are set
+aside. The command shows its plan, asks for the name of the log, and asks again if the plan changes.
+--yes needs LOG_NAME. Exit code 3: the force may still take effect.
 
 Examples:
   rlog force --dry-run

@@ -114,6 +114,7 @@ function exportedUnitsIn(input: Bytes, values: ImportValues, context: Context): 
 
 function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<ExportedEntry> {
   let isFirst = true;
+  let [lastSeq, hasGap] = [0, false];
   const named = new Set<string>();
   return mapBatches(jsonValuesIn(input), (value) => {
     const exported = exportedEntryIn(value, changes, isFirst);
@@ -124,7 +125,11 @@ function entriesIn(input: Bytes, changes: Changes, { host }: Context): Batches<E
       host.complain(
         `The input begins inside an atomic append, and lacks the first ${part[0] - 1} of its ${part[1]} entries.`,
       );
-    isFirst = false;
+    if (!isFirst && !hasGap && seq > lastSeq + 1) {
+      hasGap = true;
+      host.complain(`The input lacks entry ${lastSeq + 1}. Later entries get other seqs, and may get other versions.`);
+    }
+    [isFirst, lastSeq] = [false, seq];
     for (const member of dropped) {
       const name = inOneLine(quoted([member]));
       if (named.has(name) || named.size > NAMES_MAX) continue;

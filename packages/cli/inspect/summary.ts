@@ -99,7 +99,7 @@ function epochLines({ epochs }: Inspection): string[] {
   });
 }
 
-function damageOf({ file, offset, record, what }: DamageFound): string {
+function damageOf({ file, offset, record, seq, what }: DamageFound): string {
   const at = offset === null ? '' : ` at byte ${offset}`;
-  return `${file}${at}${record === null ? '' : `, record ${record}`}: ${what}`;
+  return `${file}${at}${record === null ? '' : `, record ${record}`}: ${what}${seq === undefined ? '' : ` (seq ${seq}, if it is an entry)`}`;
 }

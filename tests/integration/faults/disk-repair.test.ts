@@ -60,7 +60,7 @@ onSmallDisk.each([
 );
 
 onSmallDisk(
-  'a single node on a full disk serves the prefix, sets the rest aside and names the loss',
+  'a single node on a full disk names a damaged entry, and a force sets the rest aside',
   onCluster({ secondaries: [] }, async (cluster) => {
     const disk = SmallDisk.mount(`${cluster.dataDirOf('master')}-small`, 16 * MIB);
     const env = { DATA_DIR: disk.dataDir, DISK_FREE_MIN: '0' };
@@ -71,12 +71,15 @@ onSmallDisk(
     disk.fill();
     const master = await cluster.startMaster(env);
     await eventually('the loss is named', async () => {
-      expect((await master.get('/messages/50')).status).toBe(404);
-      expect(await master.health()).toMatchObject({ losses: [expect.stringContaining('entries 50 to 100')] });
+      expect((await master.get('/messages/50')).status).toBe(503);
+      expect(await master.health()).toMatchObject({ losses: [expect.stringContaining('entry 50')] });
+    });
+    expect((await master.get('/messages/51')).status).toBe(200);
+    expect(await rlog(cluster, 'force', cluster.log, '--yes')).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('lost entries 50 to 100'),
     });
     expect((await master.get('/messages/49')).status).toBe(200);
-    const stale = await rlog(cluster, 'backup', `${cluster.dataDirOf('master')}.backup`, '--allow-stale');
-    expect(stale.complaints).toContain('lost entries 50 to 100');
     const { out } = await runRlog(['inspect', disk.dataDir, '--entries'], {});
     expect(out.trim().split('\n')).toHaveLength(ENTRIES - 1);
   }),

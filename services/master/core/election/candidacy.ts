@@ -306,4 +306,4 @@ export class Candidacy {
 }
 
 const NOWHERE =
-  'an operator: a log of this name exists or existed, and no reachable node holds it. Restore the disk of a node; or, if the log is lost permanently, bootstrap a new one: rlog members force new';
+  'an operator: a log of this name exists or existed, and no reachable node holds it. Start a node that holds it, or restore a backup; or, if the log is lost permanently, bootstrap a new one: rlog force --new';

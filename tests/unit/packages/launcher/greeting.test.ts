@@ -72,7 +72,7 @@ describe('the greeting says', () => {
     const waiting = { ...master, notReady: 'recovering', health };
     const text = renderGreeting({ ...facts, nodes: [waiting], token: '$API_TOKEN' });
     expect(text).toContain('it waits for 1 more vote from secondary-1, secondary-2\n');
-    expect(text).toContain('npx rlog members force rlog --url http://127.0.0.1:8000 --token "$API_TOKEN"\n');
+    expect(text).toContain('npx rlog force rlog --url http://127.0.0.1:8000 --token "$API_TOKEN"\n');
   });
 
   it('that no folder holds the log that was kept, and the two ways out', () => {
@@ -82,7 +82,7 @@ describe('the greeting says', () => {
     expect(text).toContain('the log 60c249b35917a53d was kept in ./data, and the folder of no node holds any of it.');
     expect(text).toContain('restore the folder of a node');
     expect(text).toContain('delete ./data, and start again');
-    expect(text).not.toContain('members force');
+    expect(text).not.toContain('rlog force');
   });
 
   it('how many entries a node holds of a log that was trimmed', () => {

@@ -250,7 +250,7 @@ describe('what is missing, in words', () => {
   test('when all have answered, and the broker knows of a log, it is an operator', () => {
     const candidate = blank();
     for (const voter of [S1, S2]) candidate.hear(voter, { log: null });
-    expect(candidate.candidacy.waitingFor(NOWHERE)).toMatch(/^an operator: .*rlog members force new$/);
+    expect(candidate.candidacy.waitingFor(NOWHERE)).toMatch(/^an operator: .*rlog force --new$/);
     expect(candidate.candidacy.waitingFor({ ...NOWHERE, freshBroker: true })).toBe('answers from its secondaries');
   });
 
