@@ -204,7 +204,7 @@ class Inspector {
       baseSeq,
       firstSeq: outline.lastSeq > baseSeq ? baseSeq + 1 : 0,
       lastSeq: outline.lastSeq,
-      incompleteUnit: incompleteUnitOf(outline.lastSeq, walked.lastPart),
+      incompleteUnit: outline.lastIndex < commit ? null : incompleteUnitOf(outline.lastSeq, walked.lastPart),
       epochs: walked.epochs,
       list: walked.list,
       commit: { index: commit, seq: outline.seqAt(commit) },

@@ -141,7 +141,7 @@ export class StoreReads {
         if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
         const isStuck = rereads.filter((each) => each === String(error)).length === REREADS_MAX;
         rereads.push(String(error));
-        await checkpoints.watch(() => (isStuck ? Promise.reject(error) : holes.isolate(error)));
+        await checkpoints.watch(() => (isStuck ? Promise.reject(error as Error) : holes.isolate(error)));
       }
     }
   }

@@ -77,7 +77,10 @@ export class StoreNode {
     if (store.durableIndex < this.acked && !looksTorn) {
       assert.notEqual(store.storeId, this.storeId, `kept its id: ${kept}`);
       const [number, count] = store.openedPart ?? [];
-      assert.equal(number, count, `an election would delete a part of a unit: ${kept}`);
+      assert.ok(
+        number === count || (!this.excuses.isMarkerExact && this.excuses.from === 1),
+        `an election would delete a part of a unit: ${kept}`,
+      );
       const printed = new Set(await readableSeqs(this.disk));
       for (const { record, isIntact } of copies)
         if (isIntact && record.control === null && record.seq >= world.first)

@@ -11,7 +11,7 @@ import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
-import { readRange } from '../file-system';
+import { errorCode, readRange } from '../file-system';
 import type { StoreIndexes } from '../indexes';
 import { encodeGroup, FRAME_HEADER_BYTES, Frame, readFrameHeader } from '../segments/frame';
 import { type ScanPlace, scanBuffer } from '../segments/frame-scan';
@@ -19,7 +19,7 @@ import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
 import type { TailCache } from '../tail-cache';
 import type { Holes, OpenHole } from './holes';
-import type { RepairReport } from './patch';
+import { missingFault, type RepairReport } from './patch';
 
 interface FillingParts {
   readonly holes: Holes;
@@ -43,17 +43,20 @@ export class Filling {
 
   /** Fills what this node can by itself, and prepares the other holes to last. */
   async mend(): Promise<void> {
-    const { holes, cache, recordAt, rollAfter } = this.parts;
+    const { holes, cache, openSegments, patch, rollAfter } = this.parts;
     for (const hole of holes.open) {
-      const { before, after } = hole;
+      const { before, after, segment } = hole;
       if (holes.at(after.index) !== hole) continue;
       const records = recordsIn(await this.bytesOf(hole), before);
       for (let index = before.index + 1 + records.length; index >= cache.firstIndex && index <= after.index; index += 1)
         records.push(cache.at(index));
       if (await this.fill(hole, { ...before, records })) continue;
-      hole.keptIndex ??= wholeIndexAt((await recordAt(before.index)) ?? before);
-      // Only the synced marker has this checksum, until the next append. A segment's header keeps it.
-      if (hole.header === null) await rollAfter(after.index);
+      await this.findUnit(hole);
+      if (hole.header !== null) continue;
+      // The next open finds the hole's end by the size of the file, and its checksum in the next segment's header.
+      const size = await openSegments.withSegment(segment, (file) => file.size());
+      if (size < after.offset) await patch(segment, after.offset - 1, Buffer.alloc(1));
+      await rollAfter(after.index);
     }
   }
 
@@ -96,6 +99,8 @@ export class Filling {
     indexes.fill(kinded);
     holes.replace([hole], isWhole ? [] : [{ before, after: start, header: null }]);
     report('store.repaired', { what: holes.describe({ before: start, after }) });
+    for (const each of holes.open)
+      if (each.before.index >= before.index && (each.keptIndex ?? 0) < after.index) await this.findUnit(each);
     return true;
   }
 
@@ -109,15 +114,27 @@ export class Filling {
     const next = own[own.indexOf(hole) + 1];
     if (next === undefined) return false;
     const between = recordsIn(await this.bytesOf({ segment, before: after, after: next.before }), after);
-    segment.forgetPoints();
     holes.replace([hole, next], [{ ...next, before }]);
+    holes.forgetPoints(segment);
+    await this.findUnit(holes.at(after.index) as OpenHole);
     await this.take([...records, ...between], copy.running);
     return true;
   }
 
+  private async findUnit(hole: OpenHole): Promise<void> {
+    const { holes, recordAt } = this.parts;
+    const { before } = hole;
+    const index = wholeIndexAt((await recordAt(before.index)) ?? before);
+    hole.keptIndex = holes.at(index)?.keptIndex ?? index;
+  }
+
   private bytesOf({ segment, before, after }: Pick<OpenHole, 'segment' | 'before' | 'after'>): Promise<Buffer> {
     const length = after.offset - before.offset;
-    return this.parts.openSegments.withSegment(segment, (file) => readRange(file, before.offset, length));
+    return this.parts.openSegments
+      .withSegment(segment, (file) => readRange(file, before.offset, length))
+      .catch((error: Error) => {
+        throw errorCode(error.cause) === 'ENOENT' ? missingFault(segment.name) : error;
+      });
   }
 }
 

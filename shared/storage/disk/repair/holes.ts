@@ -197,8 +197,15 @@ export class Holes {
     });
     const kept = this.known.filter((hole) => !old.includes(hole));
     this.known = [...kept, ...added].sort((a, b) => a.before.index - b.before.index);
+    for (const { segment, after } of added) segment.addPoint(after);
     invalidateReads();
     for (const { wake } of old) wake?.();
+  }
+
+  /** As `Segment.forgetPoints`, but a truncation under way can still begin its scan behind a hole. */
+  forgetPoints(segment: Segment): void {
+    segment.forgetPoints();
+    for (const hole of this.open) if (hole.segment === segment) segment.addPoint(hole.after);
   }
 
   at(index: number): OpenHole | undefined {
@@ -220,7 +227,7 @@ export class Holes {
     await Promise.allSettled([reading]);
     if ((await log.isGone(segment)) || segment.cuts !== cuts) return;
     const found = await reading;
-    segment.forgetPoints();
+    this.forgetPoints(segment);
     invalidateReads();
     const terms = { of: 'records', commit: files.promised.commit, isExplained: true } as const;
     const isHole = ({ before, after }: Stretch, at: number): boolean => {

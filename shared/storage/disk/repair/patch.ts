@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { fatalFault, repairingFault, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { pointOf, readBase } from '../base';
 import { type OpenFile, readRange, SECTOR_BYTES, withFile } from '../file-system';
 import { MARKER, readManifest, type StorePlace } from '../files';
@@ -47,7 +47,9 @@ export async function patchSegment(
   const what = `${name} could not be repaired`;
   const file = await fileSystem
     .open(join(directory, name), 'write')
+    .catch(nullIfMissing)
     .catch((cause) => Promise.reject(storageFault(what, cause)));
+  if (file === null) throw missingFault(name);
   try {
     const size = await file.size();
     const [start, end] = [offset - (offset % SECTOR_BYTES), offset + bytes.length];
@@ -67,6 +69,11 @@ export async function patchSegment(
   } finally {
     await file.close();
   }
+}
+
+/** Not fatal, because the scrub may restore the file from an open descriptor. */
+export function missingFault(name: string): Error {
+  return repairingFault(`${name} is missing`);
 }
 
 /** Repeats a patch that a crash has interrupted. Rejects with the system error. */

@@ -136,14 +136,15 @@ export class Scrub {
     return true;
   }
 
-  /** Resolves with false when this process sees the damage too. */
+  /** Resolves with false unless this process has a better copy than the folder. */
   private async restore(segment: Segment): Promise<boolean> {
     const { place, log, holes, dropping, inTurn } = this.parts;
     let isRestored = true;
     const restore = async (): Promise<void> => {
       if (await log.isGone(segment)) return;
+      const isMissing = !(await place.fileSystem.list(place.directory)).includes(segment.name);
       isRestored = await log
-        .withOwnFile(segment, async (own) => (await holes.newIn(segment, own)).length === 0)
+        .withOwnFile(segment, async (own) => isMissing || (await holes.newIn(segment, own)).length === 0)
         .catch(() => false);
       if (!isRestored) return;
       await log.withOwnFile(segment, (own) => this.rewrite(place, [COPY, segment.name], own, segment.end));

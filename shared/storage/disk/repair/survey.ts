@@ -128,8 +128,8 @@ class Survey {
     const { index, offset, running } = hole.after;
     this.hasSynced ||= synced.index > before.index && synced.index <= index;
     this.end = { index, segment, offset, running };
-    // Both lie between units.
-    if (index === commit || index === keptIndex) this.wholeEnd = this.end;
+    // A commit index lies between units.
+    if (index === commit) this.wholeEnd = this.end;
     return true;
   }
 

@@ -410,3 +410,28 @@ test('behind a hole that the indexes lack, appends are refused once their places
   await store.append(entries.slice(65_000));
   expect(store.streamAt('busy', END)?.version).toBe(66_035);
 });
+
+test('a deleted segment with a damaged record is written again from its open descriptor, and then patched', async () => {
+  const { fileSystem, records } = await written({ segmentBytes: 2 ** 20 });
+  const [store, intact] = [await repaired(fileSystem), contentOf(fileSystem)];
+  flipEntry(fileSystem, 10);
+  await store.verify(TURN);
+  await store.read(1, { ...NO_LIMITS, to: 1 });
+  flipEntry(fileSystem, 20);
+  await fileSystem.remove(segmentsOf(fileSystem)[0] ?? '');
+  await expect(patchAll(store, records)).rejects.toEqual(REPAIRING);
+  await store.verify(TURN);
+  await patchAll(store, records);
+  expect(contentOf(fileSystem).equals(intact)).toBe(true);
+});
+
+test('the end of a segment that is cut under a running store stays a hole after appends and a restart', async () => {
+  const { fileSystem, records, source, storeId } = await written({ segmentBytes: 2 ** 20 });
+  const [before, [path = '']] = [await repaired(fileSystem), segmentsOf(fileSystem)];
+  await (await fileSystem.open(path, 'write')).truncate(fileSystem.sizeOf(path) - 700);
+  await before.verify(TURN);
+  await before.append([source.entry()]);
+  const store = await repaired(fileSystem.copy());
+  await patchAll(store, records);
+  expect([store.storeId, (await readAll(store)).length]).toEqual([storeId, records.length + 1]);
+});
