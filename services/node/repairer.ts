@@ -6,7 +6,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import { Repair, type RepairEffect, type RepairFacts, wantedHoles } from '#protocol/log/repair';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
-import { isPassing } from '#storage/storage-fault';
+import { isPassing, isRepairing } from '#storage/storage-fault';
 import { FetchServer } from './fetch-server';
 import type { SnapshotExchange } from './snapshot-exchange';
 
@@ -151,6 +151,7 @@ export class Repairer {
     this.working += 1;
     const done = operation().catch((error: unknown) => {
       if (!isPassing(error)) throw error;
+      if (!isRepairing(error)) this.repair.expectCopy(this.parts.now());
     });
     this.parts.run(done.finally(() => (this.working -= 1)));
   }

@@ -25,7 +25,13 @@ export function answerRepair(fetch: MessageOf<'fetch'>, to: string | null, facts
   const sender = { epoch, reign, log };
   if (from <= baseIndex) return [{ do: 'send', to, message: { type: 'trimmed', ...sender, baseIndex } }];
   const previous = { prevIndex: from - 1, prevEpoch: fetch.lastEpoch, prevReign: fetch.lastReign };
-  const header = { type: 'entries', ...sender, ...previous, commit: 0 } as const;
+  const header = {
+    type: 'entries',
+    ...sender,
+    ...previous,
+    commit: 0,
+    ...(fetch.probe && { probed: facts.node }),
+  } as const;
   // Beyond the epoch the two logs may part.
   const lastIndex = fetch.probe ? from - 1 : outline.endOfEpoch(expects.lastEpoch).index;
   return [{ do: 'serve', to: fetch.answerTo ?? to, node, header, lastIndex, limit, withChecksum }];

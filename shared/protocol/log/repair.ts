@@ -69,6 +69,8 @@ export type RepairEffect =
 const WAIT_MS = { first: 500, longest: 2_000 };
 /** For so long, the records of an unanswered fetch may still be on their way. */
 const TRANSFER_MS = 30_000;
+/** After an operator's order the rounds continue for so long, which outlasts a lost or late answer. */
+const LAST_CALL_MS = 5_000;
 
 interface Question {
   /** Null: it asks for a node's base, to take its indexes. */
@@ -91,14 +93,14 @@ export class Repair {
   private askedAt = 0;
   private transferEndsAt = 0;
   private droppedTo = 0;
-  /** The record that an operator gives up, unless this round finds it. */
+  /** The record that an operator gives up, unless the last rounds find it. */
   private abandoned: number | null = null;
 
   tick(now: number, facts: RepairFacts): RepairEffect[] {
     const { holes, lacksIndex } = facts;
     if (this.asked !== null && now < this.askedAt + this.waitMs) return [];
     if (this.asked !== null) this.tried.add(this.asked.node);
-    if (this.asked?.isProbe === false) this.transferEndsAt = now + TRANSFER_MS;
+    if (this.asked?.isProbe === false) this.expectCopy(now);
     this.asked = null;
     if (holes.length === 0 && !lacksIndex) {
       this.abandoned = null;
@@ -117,6 +119,11 @@ export class Repair {
     return this.endRound(now, facts);
   }
 
+  /** A copy may still come, or could not be written yet: nothing is abandoned for so long. */
+  expectCopy(now: number, ms = TRANSFER_MS): void {
+    this.transferEndsAt = Math.max(this.transferEndsAt, now + ms);
+  }
+
   /** @returns null when the message is for the core */
   receive(now: number, message: WireMessage, replyTo: string | null, facts: RepairFacts): RepairEffect[] | null {
     const { asked } = this;
@@ -124,7 +131,7 @@ export class Repair {
     if (message.type === 'entries') return this.receiveRecords(now, message, replyTo, facts);
     if (message.log !== facts.sender.log) return null;
     if (message.type === 'abandon' && this.abandoned === null) {
-      // Every node is asked once more.
+      if (peersOf(facts).length > 0) this.expectCopy(now, LAST_CALL_MS);
       [this.abandoned, this.asked] = [message.index, asked?.isProbe === false ? asked : null];
       return this.beginRound(this.waitMs);
     }
@@ -140,17 +147,23 @@ export class Repair {
 
   private receiveRecords(
     now: number,
-    { prevIndex, prevChecksum, records }: MessageOf<'entries'>,
+    { prevIndex, prevChecksum, records, probed }: MessageOf<'entries'>,
     replyTo: string | null,
     facts: RepairFacts,
   ): RepairEffect[] | null {
     const asked = this.asked?.from === prevIndex + 1 ? this.asked : null;
     // A late answer is as good.
-    if (asked === null && !questionsOf(facts).some(({ from }) => from === prevIndex + 1)) return null;
+    const question = asked ?? questionsOf(facts).find(({ from }) => from === prevIndex + 1);
+    if (question === undefined) return probed === undefined ? null : [];
+    if (probed !== undefined && question.hole !== null) {
+      if (this.asked?.isProbe === false || this.tried.has(`${question.from} ${probed} fetch`)) return [];
+      return this.ask(now, { ...question, node: probed, isProbe: false }, facts);
+    }
     if (facts.isSuspect && prevChecksum !== undefined) return null;
     if (asked !== null) this.asked = null;
     if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
     if (records.length > 0) return [{ do: 'patch', records, prevChecksum }];
+    // Releases up to 0.5.0 do not mark their answer to a probe.
     return asked?.isProbe === true ? this.ask(now, { ...asked, isProbe: false }, facts) : [];
   }
 
@@ -174,6 +187,7 @@ export class Repair {
   private ask(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {
     [this.asked, this.askedAt] = [asked, now];
     this.tried.add(`${asked.from} ${asked.node}`);
+    if (!asked.isProbe) this.tried.add(`${asked.from} ${asked.node} fetch`);
     return [{ do: 'ask', node: asked.node, message: fetchOf(asked, facts) }];
   }
 }

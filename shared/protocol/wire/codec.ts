@@ -13,11 +13,13 @@
  * A body that does not parse, or contradicts itself, is a `WireError`: the receiver counts it and
  * drops it.
  */
+
 import { z } from 'zod';
 import { JsonLimitError, parseBoundedJson } from '../bounded-json';
 import { IDENTITY_LENGTH_MAX } from '../identity';
 import { MESSAGE_BYTES_MAX } from '../limits';
 import { decodeRecord, type LogRecord, RecordError } from '../record';
+import { NAME_PATTERN } from '../topology';
 import { type EntriesMessage, type WireMessage, wireSchemas } from './messages';
 
 /** A wire message that this version cannot accept. */
@@ -57,7 +59,8 @@ const entriesHeader = z.object({
   prevEpoch: count,
   prevReign: z.string().max(64),
   commit: count,
-  prevChecksum: count.optional(),
+  prevChecksum: count.exactOptional(),
+  probed: z.string().regex(NAME_PATTERN).exactOptional(),
   records: z.array(z.never()),
 });
 
@@ -108,12 +111,11 @@ function decodeEntries(body: Uint8Array): EntriesMessage {
   const value = parseJson(concatenate([body.subarray(0, headerEnd), CLOSE_EMPTY]));
   const parsed = entriesHeader.safeParse(value);
   if (!parsed.success) throw faultOf(value, parsed.error);
-  const { prevChecksum, ...header } = parsed.data;
+  const header = parsed.data;
   const { prevIndex, prevEpoch } = header;
   const records = decodeLines(body, headerEnd + 1, prevIndex);
   checkSequence({ index: prevIndex, epoch: prevEpoch }, parsed.data.epoch, records);
-  const message = { type: 'entries', ...header, records } as const;
-  return prevChecksum === undefined ? message : { ...message, prevChecksum };
+  return { type: 'entries', ...header, records };
 }
 
 function decodeLines(body: Uint8Array, start: number, prevIndex: number): LogRecord[] {

@@ -281,6 +281,8 @@ export interface EntriesMessage extends Sender {
    * asked for it.
    */
   readonly prevChecksum?: number;
+  /** Only in the answer to the probe of a repair: the node that answers. */
+  readonly probed?: string;
 }
 
 /** Any wire message. */

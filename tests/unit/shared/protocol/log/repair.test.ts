@@ -80,6 +80,13 @@ test.each([
   expect(asked(1, 0)).toEqual(['c 10?']);
 });
 
+test('a late or repeated answer to a probe leads to one fetch, from the node that gave it', () => {
+  const { asked, receive } = repairOf({ holes: [holeAt(10)] });
+  expect(asked(2)).toEqual(['b 10?', 'c 10?']);
+  const answer = { ...batch(10, 0), probed: 'b' };
+  expect([shown(receive(answer)), shown(receive(answer)), ...asked(1, 0)]).toEqual(['b 10', '', '']);
+});
+
 describe('an order to abandon a record', () => {
   test('takes effect after every node was asked once more', () => {
     const { asked, receive, tick } = repairOf({ holes: [holeAt(10, { keptIndex: 7 })] });
