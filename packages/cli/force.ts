@@ -14,6 +14,7 @@ import { RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { keptEntries } from '#protocol/entry';
 
+const HALFWAY = 'Nodes may have set entries aside already. The log then takes no appends until a force completes.';
 const POLL_MS = 250;
 /** Time that the running members get to follow the forced log. */
 const FOLLOW_MS = 5_000;
@@ -43,6 +44,7 @@ interface Plan {
   readonly detail: string;
   readonly problem?: string;
   readonly from?: string | null;
+  readonly lastSeq?: number;
 }
 
 /** The body of `GET /members/force`. */
@@ -86,8 +88,8 @@ class Force {
   private told = '';
   private waitingSince = performance.now();
   private standbyPolls = 0;
-  /** Nodes were ordered to set aside their logs behind a damaged record. */
-  private hasAbandoned = false;
+  /** Nodes were ordered to set aside the entries after this one, because of damage. Null: they were not. */
+  private keptSeq: number | null = null;
 
   constructor(
     private readonly order: Order,
@@ -108,10 +110,10 @@ class Force {
         return null;
       });
       if (ordered !== null) return this.untilLeading(ordered.accepted, ordered.before);
-      const state = this.hasAbandoned
-        ? 'Nodes may have set entries aside: run the command again.'
-        : 'Nothing was forced.';
-      await this.wait(new RlogError(`The master was not ready in that time. ${state}`, this.hasAbandoned && 'unknown'));
+      const state = this.keptSeq !== null ? HALFWAY : 'Nothing was forced.';
+      await this.wait(
+        new RlogError(`The master was not ready in that time. ${state}`, this.keptSeq !== null && 'unknown'),
+      );
     }
   }
 
@@ -124,22 +126,26 @@ class Force {
     }
     const before = await this.client.call<MasterHealth>('GET', '/health');
     if (plan.state === 'listening') {
-      this.tell(plan.detail);
+      this.tell(this.keptSeq === null ? plan.detail : 'Waiting for the nodes to report their logs.');
       const accepted = await this.keepListening(log);
       return accepted === null ? null : { accepted, before };
     }
     const id = plan.plan ?? (plan.state === 'fetching' ? `fetching from ${plan.from}` : plan.detail);
-    const isApproved = id === this.approved;
+    const isApproved = id === this.approved || (this.keptSeq !== null && (plan.lastSeq ?? 0) >= this.keptSeq);
     if (!isApproved) this.tell(this.approved === null ? situationOf(before, log) : 'The plan has changed.');
     if (plan.state === 'fetching' && plan.detail !== this.told) this.waitingSince = performance.now();
     if (!isApproved || plan.state === 'fetching') this.tell(plan.detail);
     this.approved = id;
     if (!isApproved && this.operator.confirm !== null) {
+      if (this.keptSeq !== null) this.tell(HALFWAY);
       await this.operator.confirm(log);
       this.waitingSince = performance.now();
       return this.tryOrder();
     }
-    this.hasAbandoned ||= id.startsWith('damaged:');
+    if (id.startsWith('damaged:')) {
+      this.keptSeq = plan.lastSeq ?? 0;
+      this.tell('The nodes look for an intact copy once more.');
+    }
     return { accepted: await this.send(log, plan.plan), before };
   }
 

@@ -27,6 +27,12 @@ Examples:
   async ({ operands, values }, context) => {
     const { host, log, output } = context;
     const before = seqIn(operands[0]);
+    // They say whether a trim can end the damage. The trim itself reports a node that does not answer.
+    const health = await context
+      .connect(context.urls, 0)
+      .health({ timeoutMs: 1_000 })
+      .catch(() => null);
+    for (const loss of health?.losses ?? []) host.complain(`Warning: ${health?.node}: ${loss}.`);
     if (!values['--yes'])
       await confirmChange(
         `This deletes the entries before ${before} on all nodes. This cannot be undone.`,

@@ -19,7 +19,10 @@ export function summaryOf(found: Inspection): string {
     ...(found.baseIndex === 0 ? [] : [line('trimmed', `up to index ${found.baseIndex} (seq ${found.baseSeq})`)]),
     line('entries', found.lastSeq === 0 ? 'none' : `seq ${found.firstSeq} to ${found.lastSeq}`),
     ...unitLines(found),
-    line('committed', `at least up to index ${found.commit.index} (seq ${found.commit.seq})`),
+    line(
+      'committed',
+      `at least up to index ${found.commit.index} (${found.commit.index > found.lastIndex ? 'beyond the damage' : `seq ${found.commit.seq}`})`,
+    ),
     ...listLines(found),
     ...epochLines(found),
     line('files', `${counted(found.segments, 'segment')}, ${counted(found.bytes, 'byte')}`),

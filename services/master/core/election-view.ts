@@ -109,9 +109,10 @@ export class ElectionView {
       isAmbiguous: heard.isAmbiguous(now, identity),
       foreign: foreigners.all(now),
       missing: voters
-        .filter((voter) => !includesVoter([self, ...all], voter))
-        .map(({ node }) =>
-          node === self.node || all.some((each) => each.node === node) ? `${node}'s former store` : node,
+        // The report of a voter that has just left is still known.
+        .filter((voter) => !includesVoter([self, ...all], voter) || this.votersUp?.includes(voter.node) === false)
+        .map(({ node, store }) =>
+          [self, ...all].some((each) => each.node === node && each.store !== store) ? `${node}'s former store` : node,
         ),
     };
     return begin === 'new' ? planNew(facts) : planForce(facts);

@@ -83,3 +83,20 @@ it('--dry-run changes nothing, even with --yes', async () => {
   const { out } = await runRlog(['force', 'rlog', '--yes', '--dry-run', '--url', service.url], {});
   expect([out, master.forced]).toEqual(['rlog\tIt keeps 7 entries.\n', []]);
 });
+
+it.each([
+  [5, 1],
+  [4, 2],
+])(
+  'after damage was abandoned behind entry 5, a plan that keeps %i entries takes %i confirmations',
+  async (kept, count) => {
+    const order = master.force.bind(master);
+    master.plans.best = { ...keeping(5), plan: 'damaged:5' } as ForcePlan;
+    master.force = async () => {
+      [master.plans.best, master.force] = [keeping(kept), order];
+      return { state: 'listening', from: null, detail: 'Searching.' };
+    };
+    const { code, questions } = await runRlog(['force', '--url', service.url], { answer: 'rlog' });
+    expect([code, questions.length, master.forced]).toEqual([0, count, ['best']]);
+  },
+);
