@@ -153,7 +153,7 @@ it(
     expect([code, out]).toEqual([0, expect.stringContaining('1 to 400')]);
     const commands = [...out.matchAll(/"rlog (.*?)"/g)].map(([, command = '']) => command.split(' '));
     expect(commands.map((command) => command.at(-1))).toEqual(['s1', 's2', 's3']);
-    for (const command of commands) expect(await rlog([master], ...command)).toMatchObject({ code: 0 });
+    for (const command of commands) expect(await rlog([master], ...command, '--yes')).toMatchObject({ code: 0 });
     expect((await master.post({ message: 'after', id: 'after', w: 'all' })).json()).toMatchObject({ seq: 401 });
   }),
 );
