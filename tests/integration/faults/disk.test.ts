@@ -4,6 +4,8 @@
  * are tmpfs mounts; where they are not to be had the tests are skipped, and say why.
  */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expectConverged } from '#tests/support/checks/converged';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
@@ -211,8 +213,12 @@ async function repairWhileRunning(cluster: RealCluster): Promise<void> {
   await Promise.all(Array.from({ length: 100 }, () => master.post({ message: 'x'.repeat(60_000), w: 'all' })));
   for (const node of [cluster.node(SECONDARY), master]) {
     await cluster.untilAllVote();
+    await eventually('the commit is saved', async () => {
+      const [line = ''] = readFileSync(join(cluster.dataDirOf(node.id), 'promise.json'), 'utf8').split('\n');
+      expect(JSON.parse(line).commit).toBeGreaterThan(100);
+    });
     const seq = flipBit(cluster.dataDirOf(node.id), 'middle');
-    expect((await node.get(`/messages/${seq}`)).status).toBeGreaterThanOrEqual(500);
+    expect((await node.get(`/messages/${seq}`)).json()).toMatchObject({ seq, message: 'x'.repeat(60_000) });
     await expectNamed(node, seq);
     await eventually('an append reaches all nodes', async () => {
       const append = { id: `after-${node.id}`, message: 'repaired', w: 'all' };
