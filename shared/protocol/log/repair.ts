@@ -140,9 +140,10 @@ export class Repair {
     if (message.type !== 'trimmed' || asked === null || message.baseIndex < asked.from) return null;
     this.asked = null;
     if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
-    const baseIndex = Math.max(message.baseIndex, asked.hole.last);
-    const isCovered = baseIndex <= Math.max(message.baseIndex, trimmedIndexOf(facts));
-    return isCovered && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
+    // The store indexes the records after the new base from its log, so that base lies behind every trimmed hole.
+    const trimmed = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
+    const baseIndex = Math.max(message.baseIndex, trimmed?.last ?? 0);
+    return asked.hole.last <= baseIndex && !asked.hole.isIndexed ? takeIndexes(replyTo, baseIndex, facts) : [];
   }
 
   private receiveRecords(
