@@ -25,6 +25,16 @@ async function run(seed: number): Promise<void> {
 
 test.each(SEEDS)('seed %i loses no intact record, gives no false answer, and heals', run);
 
+test.each([
+  ['a misplaced sector begins the segment after a hole', [21_448, 23_647]],
+  ['a misplaced frame reaches past the end of the file', [21_992]],
+  ['misplaced frames end exactly with the file', [23_885]],
+  ['misplaced frames follow a trimmed hole', [20_515, 20_534, 23_440, 23_841]],
+  ["a trimmed hole lies behind the other nodes' base", [20_177]],
+])('a store keeps its records and heals when %s', async (_, seeds) => {
+  for (const seed of seeds) await run(seed);
+});
+
 function withEffects(change: (effects: RepairEffect[], facts: RepairFacts) => RepairEffect[]) {
   const { tick } = Repair.prototype;
   return replace(Repair.prototype, 'tick', {

@@ -111,13 +111,16 @@ export class Filling {
     const own = holes.open.filter((each) => each.segment === segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
     if (own.length === 1) await this.parts.setAside({ keptIndex: hole.keptIndex ?? before.index, damage });
-    const next = own[own.indexOf(hole) + 1];
-    if (next === undefined) return false;
-    const between = recordsIn(await this.bytesOf({ segment, before: after, after: next.before }), after);
-    holes.replace([hole, next], [{ ...next, before }]);
+    const at = Math.min(own.indexOf(hole), own.length - 2);
+    const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
+    // The copy for the lower one will settle it, but none is fetched for a trimmed hole.
+    if (hole === upper && lower.after.index > holes.trimmedIndex) return false;
+    const between = recordsIn(await this.bytesOf({ segment, before: lower.after, after: upper.before }), lower.after);
+    holes.replace([lower, upper], [{ ...upper, before: lower.before }]);
     holes.forgetPoints(segment);
     await this.findUnit(holes.at(after.index) as OpenHole);
-    await this.take([...records, ...between], copy.running);
+    if (hole === lower) await this.take([...records, ...between], copy.running);
+    else if (copy.index === before.index) await this.take([...between, ...records], lower.after.running);
     return true;
   }
 

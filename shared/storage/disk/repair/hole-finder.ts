@@ -66,8 +66,8 @@ export class HoleFinder {
     );
     const [index, start, frame] = [(firstIndexOf(next) as number) - 1, decodeSegmentHeader(bytes), new Frame()];
     if (start?.firstIndex !== index + 1) return { index, offset };
-    const seq = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) ? seqBefore(frame) : undefined;
-    return { index, offset, running: start.running, seq };
+    const isInPlace = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) && frame.index === index + 1;
+    return { index, offset, running: start.running, seq: isInPlace ? seqBefore(frame) : undefined };
   }
 }
 

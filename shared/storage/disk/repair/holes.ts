@@ -75,11 +75,15 @@ export class Holes {
     }));
   }
 
+  get trimmedIndex(): number {
+    return trimmedIndexOf(this.parts.outline, this.parts.files.promised);
+  }
+
   /** As `LogStore.losses`. */
   get losses(): readonly string[] {
-    const { outline, files, indexes } = this.parts;
+    const { outline, indexes } = this.parts;
     if (this.open.length === 0) return [];
-    const droppable = Math.min(trimmedIndexOf(outline, files.promised), indexes.completeTo);
+    const droppable = Math.min(this.trimmedIndex, indexes.completeTo);
     const holes = this.open.filter(({ after }) => after.index > droppable);
     const [first, last] = [holes[0], holes.at(-1)?.after.index ?? 0];
     if (first === undefined) return [];

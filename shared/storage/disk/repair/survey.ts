@@ -14,7 +14,7 @@ import { type LogBase, pointOf } from '../base';
 import { type OpenFile, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import type { Frame } from '../segments/frame';
-import { type ScanEnd, type ScanPlace, scanFile } from '../segments/frame-scan';
+import { isAtDamage, type ScanEnd, type ScanPlace, scanFile } from '../segments/frame-scan';
 import type { RecoveryProgress } from '../segments/recovery';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from '../segments/segment';
 import type { SyncedUpTo } from '../segments/sync-marker';
@@ -113,7 +113,7 @@ class Survey {
       this.options.onProgress({ records: this.end.index, bytes: this.bytes + offset, bytesTotal: this.bytesTotal });
     const scanFrom = (place: ScanPlace) => scanFile(file, place, size, (frame) => this.take(frame, index + 1), report);
     let end = await scanFrom(from);
-    while (end.stop === 'bad' && (await this.skipHole(file, end, index + 1, next))) end = await scanFrom(this.end);
+    while (isAtDamage(end) && (await this.skipHole(file, end, index + 1, next))) end = await scanFrom(this.end);
     this.bytes += size;
     const isClean = end.stop === 'end' || (next === undefined && (await this.isTorn(file, end, size)));
     this.segments.push({ firstIndex: index + 1, running });

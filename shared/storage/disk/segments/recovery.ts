@@ -16,7 +16,7 @@ import type { LogPoint } from '../base';
 import { type FileSystem, type OpenFile, withFile } from '../file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type Frame, FrameKind } from './frame';
-import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
+import { isAtDamage, type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import type { Stretch } from './stretches';
@@ -211,7 +211,7 @@ class LogRecovery {
         },
       );
     let end = await scanFrom({ offset, index, running });
-    while (end.stop === 'bad') {
+    while (isAtDamage(end)) {
       const hole = await this.options.skipHole(file, end, segment.firstIndex, next);
       if (hole === null) break;
       segment.addPoint(hole.after);

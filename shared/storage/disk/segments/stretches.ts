@@ -42,7 +42,8 @@ export async function findStretches(file: OpenFile, start: ScanPlace, end: Frame
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
   // Where the next segment is lost, the file ends with an earlier record than expected.
-  const isOpen = !Number.isFinite(end.index) || longest.end.offset === end.offset;
+  const endsFile = longest.end.offset === end.offset && chains.every((each) => each.end.index <= longest.end.index);
+  const isOpen = !Number.isFinite(end.index) || endsFile;
   const whole = chains.find((each) => each.end.offset === end.offset && each.end.running === running);
   const cut = whole !== undefined || isOpen ? null : bestBefore(chains, end);
   let chain = whole ?? cut ?? longest;
