@@ -207,15 +207,15 @@ export class Leading {
     }
     const successor = membership.successor(to);
     if ('detail' in successor) answer({ outcome: 'impossible', detail: successor.detail });
-    else if (!handover.begin(step.now, { request, to: successor }))
+    else if (!handover.begin(step.now, { request, to: successor, round: reigning.reads.comingRound }))
       answer({
         outcome: 'impossible',
         detail: `Leadership is already being transferred to ${handover.successor?.node}.`,
       });
     else {
       step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
-      reigning.awaitOthers(this.state.log.outline.lastIndex);
-      this.checkHandover(reigning, step);
+      reigning.reads.isHearing = true;
+      this.announceToAll(reigning, step);
     }
   }
 
@@ -225,13 +225,16 @@ export class Leading {
     const { successor } = handover;
     if (successor === null) return;
     const { lastIndex } = log.outline;
+    if (handover.takeAnswer(step.now, (to, round) => reign.reads.hasAnswered(to, round))) reign.awaitOthers(lastIndex);
+    const { isHearing } = handover;
     const isCommitted = log.isIdle && log.commitIndex === lastIndex;
     const isReady = this.state.canSend && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
-    const decided = handover.check(step.now, isReady);
+    const decided = handover.check(step.now, isReady && !isHearing);
+    reign.reads.isHearing = handover.isHearing;
     if (decided === null) return;
     const { request, to } = decided;
     if (decided.isReady) this.state.announcer.announceSuccessor(to, reign, step.out);
-    const late = `${to} has not caught up within 5 s: this node remains the master.`;
+    const late = `${to} has not ${isHearing ? 'answered within 2' : 'caught up within 5'} s: this node remains the master.`;
     const transfer: Transfer = decided.isReady ? { outcome: 'ready', to } : { outcome: 'impossible', detail: late };
     step.out.push({ do: 'reply', to: 'transfer', request, reply: transfer });
   }

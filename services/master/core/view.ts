@@ -294,7 +294,8 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get successor(): string | null {
-    return this.state.handover.successor?.node ?? null;
+    const { isHearing, successor } = this.state.handover;
+    return isHearing ? null : (successor?.node ?? null);
   }
 
   /** Whether this node can go on as a master, where another node could lead (succession.ts). */

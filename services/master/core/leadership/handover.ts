@@ -1,7 +1,9 @@
 /**
  * Hands the leadership over to another node without an election timeout (Raft thesis §3.10).
  *
- *     none ──`begin`──▶ closing: appends are refused, those under way go on
+ *     none ──`begin`──▶ hearing: its last position says nothing of whether the successor is still alive
+ *     hearing ──HEARING_MS have passed──▶ none
+ *     hearing ──it answers a round──▶ closing: appends are refused, those under way go on
  *     closing ──the successor holds the whole log, and all of it is committed──▶ over
  *     closing ──CLOSING_MS have passed──▶ none: appends are accepted again
  *
@@ -12,12 +14,15 @@ import type { Voter } from '#protocol/record';
 
 /** Time for the successor to catch up. A node that is further behind is no successor yet. */
 const CLOSING_MS = 5_000;
+const HEARING_MS = 2_000;
 
 interface Order {
   readonly request: number;
   readonly to: Voter;
   /** Time at which the order is void. */
   readonly until: number;
+  /** The round that the successor has to answer; null: it has. */
+  readonly round: number | null;
 }
 
 /** One handover at a time. Times are milliseconds. */
@@ -31,9 +36,22 @@ export class Handover {
   }
 
   /** @returns false when a handover is under way already */
-  begin(now: number, { request, to }: Pick<Order, 'request' | 'to'>): boolean {
+  begin(now: number, order: Omit<Order, 'until'>): boolean {
     if (this.order !== null) return false;
-    this.order = { request, to, until: now + CLOSING_MS };
+    this.order = { ...order, until: now + HEARING_MS };
+    return true;
+  }
+
+  /** Whether the successor has still to answer. Appends continue meanwhile. */
+  get isHearing(): boolean {
+    return this.order !== null && this.order.round !== null;
+  }
+
+  /** @returns true once, when the successor has answered */
+  takeAnswer(now: number, hasAnswered: (to: Voter, round: number) => boolean): boolean {
+    const { order } = this;
+    if (order === null || order.round === null || !hasAnswered(order.to, order.round)) return false;
+    this.order = { ...order, round: null, until: now + CLOSING_MS };
     return true;
   }
 

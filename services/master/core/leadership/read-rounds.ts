@@ -40,6 +40,14 @@ export class ReadRounds {
   /** The last round that each node has answered, and its store. */
   private readonly answers = new Map<string, { readonly store: string; readonly round: number }>();
 
+  /** A handover waits for an answer, so every announcement has a round. */
+  isHearing = false;
+
+  /** No answer to this round can have been sent yet. */
+  get comingRound(): number {
+    return this.announced + 1;
+  }
+
   get isEmpty(): boolean {
     return this.waiting.length === 0 && this.lockRound === null;
   }
@@ -72,7 +80,7 @@ export class ReadRounds {
 
   /** The round of the announcement that is sent now; null: nothing waits. */
   nextRound(): number | null {
-    if (this.isEmpty) return null;
+    if (this.isEmpty && !this.isHearing) return null;
     this.announced += 1;
     return this.announced;
   }
