@@ -1,4 +1,5 @@
 /** Measures rows on a broker of ours, and writes what was measured so far after each of them. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { provideBroker } from '#launcher/broker/provide';
@@ -19,6 +20,7 @@ import {
   singleAppends,
 } from './rows/appends';
 import { backup } from './rows/backup';
+import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
 import { consolePage } from './rows/console';
 import { consoleMessages } from './rows/console-messages';
@@ -57,6 +59,7 @@ const ROWS: readonly Row[] = [
 /** Rows for investigating one subject, which run only when they are named. */
 const NAMED_ROWS: readonly Row[] = [
   slowFailover,
+  badNode,
   budget,
   curves,
   blockedClients,

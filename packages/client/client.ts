@@ -369,8 +369,9 @@ export class RlogClient {
   ): AsyncGenerator<Entry, void> {
     try {
       const read = this.rangeOf(options, required);
-      const gathered = read.canGather ? await read.gather(this.gathered, iteration) : null;
-      for await (const batch of gathered === null ? read.batches(iteration) : [gathered]) {
+      for await (const batch of read.canGather
+        ? await read.gather(this.gathered, iteration)
+        : read.batches(iteration)) {
         for (const entry of batch) {
           if (options.signal?.aborted) throw abortedError(options.signal, false);
           yield entry;

@@ -230,3 +230,14 @@ export class ConsumerError extends RlogError {
 const CLASSES = { RlogError, RefusedError, ConflictError, TimeoutError, UnreachableError, AbortedError, ConsumerError };
 // A minifier renames classes, but not the keys of an object.
 for (const [value, errorClass] of Object.entries(CLASSES)) Object.defineProperty(errorClass, 'name', { value });
+
+const OUTDATED = 'this node is of an earlier release';
+
+/** The refusal of a node that lacks a feature, which another node may have. */
+export function outdatedError({ problem }: RefusedError, lacks: string): RefusedError {
+  return new RefusedError({ ...problem, detail: `${OUTDATED} and does not ${lacks}: upgrade it` });
+}
+
+export function isOutdatedNode(error: RlogError): boolean {
+  return error instanceof RefusedError && error.problem.detail?.startsWith(OUTDATED) === true;
+}

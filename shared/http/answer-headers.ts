@@ -16,7 +16,7 @@ const SECURITY: Headers = ['X-Content-Type-Options', 'nosniff', 'Content-Securit
 
 /** What a page may read, beside what every page may. */
 const EXPOSED =
-  'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Position, Rlog-Next, Rlog-Incomplete, Rlog-Version, Rlog-Stale, Rlog-Role, Rlog-Master, Rlog-Token, Location, Link, Retry-After, X-Request-Id, ETag';
+  'Rlog-Log, Rlog-Head, Rlog-Commit, Rlog-Epoch, Rlog-First, Rlog-Count, Rlog-Filters, Rlog-Position, Rlog-Next, Rlog-Incomplete, Rlog-Version, Rlog-Stale, Rlog-Role, Rlog-Master, Rlog-Token, Location, Link, Retry-After, X-Request-Id, ETag';
 /** What a page may send, beside what every page may. */
 const ALLOWED =
   'Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rlog-Holds, Rlog-Import, Rlog-Order, X-Request-Id, traceparent, tracestate';

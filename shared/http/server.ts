@@ -110,6 +110,8 @@ export class HttpServer {
   private readonly pending = new Map<Duplex, number>();
   /** Connections were refused since there were last few. */
   private isFull = false;
+  /** The names of the open requests, by which a client behind a load balancer learns that its node is alive. */
+  private readonly calls = new Set<string>();
 
   constructor(
     private readonly logger: Logger,
@@ -192,7 +194,14 @@ export class HttpServer {
   private watchAnswer(response: ServerResponse): void {
     const { socket } = response.req;
     this.pending.set(socket, (this.pending.get(socket) ?? 0) + 1);
-    response.on('close', () => this.recordAnswered(socket));
+    const { 'rlog-call': call, 'rlog-roll-call': asked } = response.req.headers;
+    if (typeof call === 'string') this.calls.add(call);
+    const open = typeof asked === 'string' ? asked.split(',').filter((name) => this.calls.has(name)) : null;
+    if (open !== null) response.setHeader('Rlog-Calls', open.join() || 'none');
+    response.on('close', () => {
+      this.calls.delete(call as string);
+      this.recordAnswered(socket);
+    });
     if (response.socket === null) closeWithConnection(response);
   }
 

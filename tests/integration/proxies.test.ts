@@ -159,6 +159,14 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
       expect(await curl(at(SUB_PATHS, next))).toMatchObject([{ seq: 2 }]);
     });
 
+    test('a page with the longest filter has its Link', async () => {
+      const types = Array.from({ length: 32 }, (_, each) => `${each}`.padEnd(128, 't'));
+      const log = new RlogClient({ urls: [below('master')] });
+      await log.appendMany(types.map((type) => ({ type, message: '' })));
+      const page = await fetch(`${below('master')}/messages?limit=1&type=${types.join('&type=')}`);
+      expect([page.status, page.headers.get('Link')]).toEqual([200, expect.stringContaining(String(types[31]))]);
+    });
+
     test('the index and OpenAPI name the path, which also works without the proxy', async () => {
       const { links } = await curl(`${below('master')}/`);
       expect(Object.values(links).filter((link) => !String(link).startsWith('/rlog/master/'))).toEqual([]);

@@ -1,5 +1,5 @@
 /** Validates the filters of reads, tails and consumers, and turns them into a query. */
-import { isRefusal, RefusedError, RlogError } from '../errors';
+import { isRefusal, outdatedError, RlogError } from '../errors';
 import type { Names } from '../options';
 
 /** An entry must match every member that is given. */
@@ -91,8 +91,7 @@ export function explainOldNode(error: unknown): never {
   );
   if (unknown.length === 0) throw error;
   const names = unknown.map(({ path }) => path).filter((path) => path !== 'partial');
-  const detail = `this node is of an earlier release and does not support ${names.join(', ')}: upgrade it`;
-  throw new RefusedError({ ...error.problem, detail });
+  throw outdatedError(error, `support ${names.join(', ')}`);
 }
 
 /** The error for an answer that does not confirm these parameters: release 0.1.0 ignores unknown ones. */

@@ -17,8 +17,8 @@ import type { ReadRouter } from './read-router';
 import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from './stream-pages';
 
 /**
- * After so long each caller of a shared request also asks alone, and takes the first answer. To abort the
- * request instead would cost the callers on a slow link this time.
+ * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
+ * answer has begun, that would only download its entries twice.
  */
 const HEDGE_MS = 1_000;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
@@ -70,7 +70,9 @@ export class GatheredReads {
     const count = new PagesRequest(terms).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
     return new Promise((resolve) => {
+      let isTold = false;
       const tell = (pages: Pages | null): void => {
+        isTold = true;
         resolve(pages);
         clearTimeout(timer);
         unwatch?.();
@@ -82,13 +84,17 @@ export class GatheredReads {
       const caller: Caller = { starts: starts.slice(0, count), sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
-      join(this.sharedFor(caller, terms), caller);
+      const enter = (token?: string): unknown => isTold || join(this.sharedFor(caller, { ...terms, token }), caller);
+      // Here, because the token may depend on the caller's context.
+      const token = this.router.nodes.currentToken();
+      if (token === null) enter();
+      else token.then(enter, () => tell(null));
       iteration?.watch(() => tell(null));
     });
   }
 
   private sharedFor({ starts }: Caller, terms: PageTerms): Shared {
-    const key = `${terms.source} ${terms.at} ${terms.timeoutMs}`;
+    const key = `${terms.source} ${terms.at} ${terms.timeoutMs} ${terms.token}`;
     const last = this.open.get(key);
     if (last?.request.roomFor(starts) === starts.length) return last;
     const shared = newShared(terms);
@@ -115,10 +121,12 @@ export class GatheredReads {
     const { request, callers } = shared;
     const attempt = new Attempt();
     shared.attempt = attempt;
-    const timer = callers.size > 1 ? setTimeout(() => this.hedge(shared), HEDGE_MS) : undefined;
+    let hasBegun = false;
+    const timer = callers.size > 1 ? setTimeout(() => this.hedge(shared, hasBegun), HEDGE_MS) : undefined;
     try {
       const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.terms.timeoutMs);
       const reply = await exchange(request.ask, attempt);
+      hasBegun = true;
       const pages = request.pagesIn(await reply.json());
       shared.attempt = null;
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
@@ -132,8 +140,9 @@ export class GatheredReads {
     }
   }
 
-  private hedge({ request, callers }: Shared): void {
+  private hedge({ request, callers }: Shared, hasBegun: boolean): void {
     this.aloneUntil = performance.now() + REMEMBERED_MS;
+    if (hasBegun) return;
     for (const caller of callers.keys()) void this.send(join(newShared(request.terms), caller));
   }
 }

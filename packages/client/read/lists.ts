@@ -1,6 +1,6 @@
 /** Lists the streams and the consumers of a log whole, or fails: `GET /streams` and `GET /consumers`. */
 import type { ConsumerInfo, StreamInfo } from '../answers';
-import { isRefusal, RefusedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { abortedError, isRefusal, outdatedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { hasIdentity, type Position } from '../position';
 import type { Ask, Exchange, RequestOptions } from '../transport/nodes';
@@ -63,7 +63,10 @@ export async function* streamsOf(
     const exchange = resuming(router, page.reply.headers.get('Rlog-Position'));
     for (;;) {
       const from = numberIn(page.reply, 'Rlog-Next');
-      yield* page.items;
+      for (const item of page.items) {
+        if (signal?.aborted) throw abortedError(signal, false);
+        yield item;
+      }
       left -= page.items.length;
       if (from === 0 || left === 0) return;
       onProgress?.(entriesLeft(page.reply));
@@ -95,6 +98,8 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
         false,
       );
     options.onProgress?.(left);
+    if (performance.now() >= deadline)
+      throw new TimeoutError(`${reply.base} still has to search ${left} entries for consumers`, false, null);
     if (timeoutMs !== undefined) timeoutMs = Math.max(1, Math.ceil(deadline - performance.now()));
   }
 }
@@ -122,18 +127,20 @@ function resuming(router: ReadRouter, token: string | null): Exchange {
     });
 }
 
-async function pageOf<Item>({ nodes }: ReadRouter, ask: Ask, options: RequestOptions): Promise<Page<Item>> {
+async function pageOf<Item>(
+  { nodes }: ReadRouter,
+  ask: Ask,
+  options: RequestOptions & { readonly exchange: Exchange },
+): Promise<Page<Item>> {
   async function* read(reply: Reply): AsyncGenerator<Page<Item>, void> {
     numberIn(reply, 'Rlog-Commit');
     yield { items: await reply.json<Item[]>(), reply };
   }
-  try {
-    for await (const page of nodes.stream(() => ask, read, options)) return page;
-  } catch (error) {
-    if (!isRefusal(error, 'not-found')) throw error;
-    const detail = `this node is of an earlier release and does not list ${ask.path.slice(1)}: upgrade it`;
-    throw new RefusedError({ ...error.problem, detail });
-  }
+  const exchange: Exchange = (...attempt) =>
+    options.exchange(...attempt).catch((error: unknown) => {
+      throw isRefusal(error, 'not-found') ? outdatedError(error, `list ${ask.path.slice(1)}`) : error;
+    });
+  for await (const page of nodes.stream(() => ask, read, { ...options, exchange })) return page;
   throw new Error('an answer has one page');
 }
 

@@ -1,7 +1,7 @@
 /**
  * Keeps reads away from stale nodes: removed, cut off, lagging or catching up. When a node says that it is
- * stale, the others are probed, and reads move to one that is not. If there is none, a stale node
- * serves what it holds.
+ * stale, the others are probed, and reads move to one that is not. If there is none, a new connection
+ * may lead to one, behind a load balancer. Otherwise a stale node serves what it holds.
  */
 import { isRefusal, RefusedError, TimeoutError } from '../errors';
 import { currentNode, DOUBT_MS, type NodeState, stateIn } from '../transport/cluster';
@@ -16,6 +16,9 @@ const OUTAGE_PAUSE_MS = 200;
 /** For so long, a node that has left a probe unanswered holds up a read only briefly. */
 const FAILED_MS = 30_000;
 
+/** A balancer may pick the stale node again. After so many connections in vain, the next ones wait. */
+const RECONNECTS = { count: 3, pauseMs: 900, withinMs: 500 };
+
 interface Leaving {
   readonly signal?: AbortSignal | undefined;
   readonly withinMs?: number;
@@ -24,6 +27,9 @@ interface Leaving {
 }
 
 export class ReadRouter {
+  private reconnecting: Promise<boolean> | null = null;
+  private reconnectsAt = 0;
+
   constructor(readonly nodes: Nodes) {}
 
   /** As `route`, for the first request of a finite read, which also has to show the client's own appends. */
@@ -84,6 +90,21 @@ export class ReadRouter {
     }, signal);
     const better = cluster.pick(search, performance.now());
     if (better !== null) cluster.prefer(better);
-    return better !== null;
+    if (better !== null || signal?.aborted || performance.now() < this.reconnectsAt) return better !== null;
+    this.reconnecting ??= this.reconnect(base, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(
+      () => (this.reconnecting = null),
+    );
+    return this.reconnecting;
+  }
+
+  private async reconnect(base: string, withinMs: number): Promise<boolean> {
+    const endsAt = performance.now() + withinMs;
+    for (let count = 0; count < RECONNECTS.count && performance.now() < endsAt; count += 1) {
+      const state = await this.nodes.reconnect(base, Math.max(1, endsAt - performance.now()));
+      // Releases up to 0.3.0, and proxies, answer without the state.
+      if (state?.stale === null && state.role !== null) return true;
+    }
+    this.reconnectsAt = performance.now() + RECONNECTS.pauseMs;
+    return false;
   }
 }

@@ -124,18 +124,30 @@ export class RangeRead {
     return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
   }
 
-  /**
-   * All entries, from a request that other reads share. Null: `batches` has to read them. It does not
-   * continue a short page, because a trim could take the rest while the caller works on that page.
-   */
-  async gather(reads: GatheredReads, iteration: Iteration): Promise<readonly Entry[] | null> {
+  /** As `batches`, but the first page comes from a request that other reads share. */
+  async gather(
+    reads: GatheredReads,
+    iteration: Iteration,
+  ): Promise<Iterable<readonly Entry[]> | AsyncIterable<readonly Entry[]>> {
     const { stream = '', fromVersion = 1, timeoutMs } = this.options;
     const since = performance.now();
     const answer = await reads.read([{ stream, fromVersion }], { source: 'any', timeoutMs }, this.options, iteration);
     const page = answer?.pages[0];
-    if (page && fromVersion + page.entries.length > page.version) return page.entries;
+    if (page && fromVersion + page.entries.length > page.version) return [page.entries];
     this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
-    return null;
+    if (!page?.token || page.entries.length === 0) return this.batches(iteration);
+    const { version, token, entries } = page;
+    const range = { count: version - fromVersion + 1, from: null, highest: Number.parseInt(token, 10), token };
+    return this.behind(this.takeNext(entries, range), iteration);
+  }
+
+  /** The page waits for the first batch of the rest, because a trim could take that while the caller works. */
+  private async *behind(page: readonly Entry[], iteration: Iteration): AsyncGenerator<readonly Entry[], void> {
+    let waiting = page;
+    for await (const batch of this.batches(iteration)) {
+      yield waiting.concat(batch);
+      waiting = [];
+    }
   }
 
   /** Yields the entries as they arrive, one or more at a time. @throws RlogError */

@@ -24,6 +24,8 @@ export interface PageTerms {
   readonly at?: number | undefined;
   /** Of the reads. It bounds their wait for the client's own write, and their search for a current node. */
   readonly timeoutMs?: number | undefined;
+  /** The bearer token, if a function gives it. */
+  readonly token?: string | undefined;
 }
 
 export interface StreamPage {
@@ -60,12 +62,17 @@ export class PagesRequest {
   }
 
   get ask(): Ask {
-    const { source, at } = this.terms;
+    const { source, at, token } = this.terms;
     const linearizable = source === 'linearizable' || undefined;
     // A node that lacks a token or the commit is not waited for: the confirmed master decides.
     const timeoutMs = source === 'master' ? 0 : undefined;
     const query = { stream: this.starts.map(textOf), committed: true, linearizable, at, holds: this.holds, timeoutMs };
-    return { path: '/stream-pages', query, isForMaster: source !== 'any' };
+    return {
+      path: '/stream-pages',
+      query,
+      ...(token !== undefined && { headers: { Authorization: `Bearer ${token}` } }),
+      isForMaster: source !== 'any',
+    };
   }
 
   /** A page for each start; null where the body has none, or one with a gap. */

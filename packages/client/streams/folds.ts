@@ -151,6 +151,12 @@ export class Folds<State> {
         fold.isUnproven = false;
         fold.token = page.token ?? fold.token;
         await this.foldIn(fold, page.entries, onEntry);
+        for (let { length } = page.entries; length > 0 && fold.version < page.version; ) {
+          const start = { stream: fold.stream, fromVersion: fold.version + 1, holds: holdsOf(fold, held) };
+          const entries = (await this.log.pages([start], terms, this.bounds.request()))?.pages[0]?.entries ?? [];
+          await this.foldIn(fold, entries, onEntry);
+          ({ length } = entries);
+        }
         if (fold.version < page.version)
           await this.readStream(fold, page.token === null ? at : seqOf(page.token), onEntry);
       }

@@ -2,4 +2,6 @@
 export class Attempt extends AbortController {
   /** The nodes that its last request went to: the first, and those that it was redirected to. */
   route: string[] = [];
+  /** Of that request, for a roll call. */
+  name = '';
 }

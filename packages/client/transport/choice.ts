@@ -5,7 +5,7 @@
 import { builtin } from './builtin';
 import { globalDispatch } from './dispatcher';
 import { networkFailureOf } from './network-failure';
-import { nodeTransport } from './node-transport';
+import { closingIfFresh, nodeTransport } from './node-transport';
 import type { Transport } from './transport';
 
 /** The last global `fetch` that was examined. */
@@ -14,7 +14,8 @@ let seen: { readonly fetch?: typeof fetch; readonly isNodes: boolean } = { isNod
 /** @param given the client's option `fetch` */
 export function transportOf(given?: typeof fetch): Transport {
   // Next.js would otherwise answer from its cache.
-  const byFetch: Transport = (url, request) => (given ?? fetch)(url, { ...request, cache: 'no-store' } as RequestInit);
+  const byFetch: Transport = (url, request) =>
+    (given ?? fetch)(url, { ...closingIfFresh(request), cache: 'no-store' } as RequestInit);
   if (given !== undefined || builtin('timers') === undefined) return byFetch;
   const byNode = nodeTransport();
   return (url, request) => {
@@ -22,7 +23,7 @@ export function transportOf(given?: typeof fetch): Transport {
     const dispatch = globalDispatch();
     const { through } = dispatch;
     if (through === 'none') return byNode(url, request);
-    if (through !== 'default') return (through === 'fetch' ? byFetch : through)(url, request);
+    if (through !== 'default') return (through === 'fetch' ? byFetch : through)(url, closingIfFresh(request));
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);
       if (!isUnsent || reason === 'ECONNREFUSED') throw error;

@@ -59,6 +59,9 @@ export class Cluster {
   /** When the first of the probes was sent that a node has left unanswered. */
   private readonly silentSince = new Map<string, number>();
 
+  /** The addresses whose open connections may lead to a bad node. */
+  private readonly suspect = new Set<string>();
+
   constructor(readonly urls: readonly string[]) {
     this.line = urls;
   }
@@ -76,6 +79,8 @@ export class Cluster {
     const state = said?.role === null ? { ...said, role: row.life?.state?.role ?? null } : said;
     this.rows.set(url, row);
     if (state !== null) this.silentSince.delete(url);
+    else if (this.line[0] === url && askedAt >= (row.life?.askedAt ?? askedAt))
+      this.line = [...this.line.slice(1), url];
     const subjects: readonly Subject[] = state?.commit === UNTOLD ? ['life'] : ['life', 'positions'];
     for (const subject of subjects)
       if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
@@ -102,9 +107,15 @@ export class Cluster {
   /** A request has failed at this node, for a cause that may pass. Only a failed probe stays on record. */
   recordFailure(url: string): void {
     const positions = this.rows.get(url)?.positions;
+    if (this.urls.includes(url)) this.suspect.add(url);
     if (positions?.state === null) this.rows.set(url, { positions });
     else this.rows.delete(url);
     this.line = [...this.line.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));
+  }
+
+  /** Whether the next request to the address needs a new connection. True once after each failure. */
+  takeSuspicion(url: string): boolean {
+    return this.suspect.size > 0 && this.suspect.delete(url);
   }
 
   /** Moves a known node to the front of the line. */

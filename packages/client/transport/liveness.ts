@@ -2,10 +2,12 @@
  * Ends the requests that wait at a node which will not answer them, so that they are sent elsewhere. A
  * node that hangs or loses power closes no connection. Waiting alone proves nothing, since an append may
  * wait for a slow member, so the node is probed. The others are probed only while it is in doubt.
+ * An address may be many nodes, so a long silence also starts a roll call.
  */
 import { lostError, type RlogError, UnreachableError } from '../errors';
 import { type Cluster, currentNode, DOUBT_MS } from './cluster';
 import { PROBE_MS_MAX, type Prober } from './prober';
+import { lostAmong, NAMES_MAX, type Named, ROLL_CALL_AFTER_MS, type SendRollCall } from './roll-call';
 
 /** What a request may move to: a new `master`, or from a stale node to a `current` one. */
 export type Mobility = 'master' | 'current' | null;
@@ -17,7 +19,18 @@ const OTHERS_MS = { early: 50, earlyFor: 3_000, late: 500 };
 /** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
 const PROBED_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY : 5;
 
-interface Request {
+/** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
+const UPLOAD_RATE = 100;
+
+/** What a roll call needs to know of a request. An empty name: it has none. */
+export interface Sent {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+interface Request extends Named {
+  /** Negative: a roll call has found it lost. */
+  rollCallAt: number;
   readonly since: number;
   readonly mobility: Mobility;
   readonly onLost: (error: RlogError) => void;
@@ -25,20 +38,50 @@ interface Request {
 
 export class Liveness {
   private readonly nodes = new Map<string, WatchedNode>();
+  /** Roll calls in a row that have ended a request. If every attempt seems lost, the way is just slow. */
+  private losses = { count: 0, at: 0 };
+  private unanswered: { readonly base: string; readonly at: number } | null = null;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly prober: Prober,
+    private readonly senderFor: (base: string) => SendRollCall,
   ) {}
 
+  /**
+   * A caller has stopped waiting for the node. Its silence counts against it, unless it may have been waiting
+   * itself and still answers a probe.
+   * @param isOverdue the node had no reason to take so long
+   */
+  recordUnanswered(base: string, isOverdue: boolean): void {
+    const { cluster, prober } = this;
+    const since = performance.now();
+    if (isOverdue || cluster.silentMs(base, since) >= DOUBT_MS) return cluster.recordFailure(base);
+    const { unanswered: last } = this;
+    this.unanswered = { base, at: since };
+    // One short wait costs no probe.
+    if (last?.base !== base || cluster.stateOf(base, 'life', last.at) !== undefined) return;
+    void prober.until((now) => {
+      if (cluster.stateOf(base, 'life', since) !== undefined) return null;
+      prober.ask(base, 'life', { since, everyMs: OWN_MS.master });
+      if (now - since < OWN_MS.master) return DOUBT_MS;
+      cluster.recordFailure(base);
+      return null;
+    });
+  }
+
   /** Calls `onLost` at most once. @returns a function that ends the watch */
-  watch(base: string, onLost: Request['onLost'], mobility: Mobility): () => void {
-    const node = this.nodes.get(base) ?? new WatchedNode(base, this.cluster, this.prober);
-    const request = { since: performance.now(), mobility, onLost };
+  watch(base: string, onLost: Request['onLost'], mobility: Mobility, { name, bytes }: Sent): () => void {
+    const node = this.nodes.get(base) ?? new WatchedNode(base, this.cluster, this.prober, this.senderFor);
+    const since = performance.now();
+    const patienceMs = (ROLL_CALL_AFTER_MS + bytes / UPLOAD_RATE) * 2 ** Math.max(0, this.losses.count - 2);
+    const request = { since, mobility, onLost, name, isMobile: mobility !== null, rollCallAt: since + patienceMs };
     this.nodes.set(base, node);
     node.requests.add(request);
     return () => {
-      node.requests.delete(request);
+      if (node.requests.delete(request)) this.losses.count = 0;
+      else if (request.rollCallAt < 0 && since >= this.losses.at)
+        this.losses = { count: this.losses.count + 1, at: performance.now() };
       if (node.requests.size === 0 && this.nodes.get(base) === node && this.nodes.delete(base)) node.stop();
     };
   }
@@ -58,6 +101,7 @@ class WatchedNode {
     private readonly base: string,
     private readonly cluster: Cluster,
     private readonly prober: Prober,
+    private readonly senderFor: (base: string) => SendRollCall,
   ) {}
 
   stop(): void {
@@ -85,9 +129,23 @@ class WatchedNode {
       this.end(older(PROBE_MS_MAX), lostError(base, new Error(silence)));
     }
     if (cluster.isReplaced(base, since)) this.move(older(OWN_MS.other), 'is cut off, and another master was elected');
+    this.callRoll(now);
     this.leaveIfStale(now, requests.filter(moves('current')));
     if (forMaster.length > 0) this.findMaster(now, forMaster);
     return forMaster.length > 0 ? DOUBT_MS / 2 : 2 * DOUBT_MS;
+  }
+
+  /** Those that are due soon take part, so that steady traffic does not start one roll call after another. */
+  private callRoll(now: number): void {
+    const dueBy = (time: number) =>
+      [...this.requests].filter(({ name, rollCallAt }) => name !== '' && rollCallAt <= time);
+    if (this.stopped === null || dueBy(now).length === 0) return;
+    const due = dueBy(now + OWN_MS.other).slice(0, NAMES_MAX);
+    for (const request of due) request.rollCallAt = now + ROLL_CALL_AFTER_MS;
+    void lostAmong(due, this.senderFor(this.base), this.stopped.signal).then((lost) => {
+      for (const request of lost) request.rollCallAt = -1;
+      this.move(lost, 'has no current node that works on the request');
+    });
   }
 
   private leaveIfStale(now: number, reads: readonly Request[]): void {

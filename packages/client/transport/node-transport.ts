@@ -37,8 +37,9 @@ class Endpoint {
     this.parts = { host, hostname: hostname.replace(/^\[|\]$/g, ''), port, path: pathname + search };
   }
 
-  send({ method = 'GET', headers: given, body, signal }: TransportRequest): Promise<TransportResponse> {
+  send({ method = 'GET', headers: given, body, signal, isFresh }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
+    if (isFresh) this.closeIdle();
     // An object, not a list: instrumentation that wraps `request` spreads the headers.
     const headers = headersOf(given);
     headers.Host = host;
@@ -61,6 +62,17 @@ class Endpoint {
       outgoing.end(body ?? undefined);
     });
   }
+
+  private closeIdle(): void {
+    const { hostname, port } = this.parts;
+    for (const [name, sockets = []] of Object.entries(this.agent.freeSockets))
+      if (name.startsWith(`${hostname}:${port && `${port}:`}`)) for (const socket of sockets) socket.destroy();
+  }
+}
+
+/** Another pool cannot be emptied. The request closes the connection that it gets, so a later one opens a new one. */
+export function closingIfFresh({ isFresh, ...request }: TransportRequest): TransportRequest {
+  return isFresh ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
 }
 
 /** As `fetch` sends them: trimmed, and with a User-Agent, without which some firewalls refuse a request. */

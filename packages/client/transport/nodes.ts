@@ -4,18 +4,19 @@
  * attempt, and `stream` repeats attempts by the rules of call.ts.
  */
 
-import { lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { isOutdatedNode, lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import { urlOf } from './address';
 import { Attempt } from './attempt';
+import { builtin } from './builtin';
 import { Call, type CallKind, type CallOptions } from './call';
-import { Cluster, type Subject, stateIn } from './cluster';
+import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn } from './cluster';
 import { LastWrite } from './last-write';
 import { Liveness, type Mobility } from './liveness';
 import { Prober } from './prober';
 import { Reply } from './reply';
 import { isPassing, pause, Retries } from './retries';
-import { type TokenSource, withCurrentToken } from './token';
-import type { Transport, TransportResponse } from './transport';
+import { type TokenSource, tokenFrom, withCurrentToken } from './token';
+import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
 
 const REDIRECTS_MAX = 5;
 /** A read without entries, for its headers. */
@@ -66,11 +67,22 @@ export class Nodes {
   readonly cluster: Cluster;
   readonly prober: Prober;
   private readonly liveness: Liveness;
+  /** Of the names of requests. Null in a browser, where a header needs the consent of every release. */
+  private readonly prefix =
+    builtin('timers') === undefined || ('location' in globalThis && 'origin' in globalThis)
+      ? null
+      : Math.random().toString(36).slice(2);
+  private requests = 0;
 
   constructor(private readonly options: NodesOptions) {
     this.cluster = new Cluster(options.urls);
     this.prober = new Prober(this.cluster, (...probe) => this.probe(...probe));
-    this.liveness = new Liveness(this.cluster, this.prober);
+    this.liveness = new Liveness(
+      this.cluster,
+      this.prober,
+      (base) => (names, isFresh, signal) =>
+        this.askLife(base, { headers: { 'Rlog-Roll-Call': names }, isFresh, signal }),
+    );
   }
 
   newCall(kind: CallKind, options: CallOptions): Call {
@@ -90,6 +102,18 @@ export class Nodes {
   /** The attempt has failed for a cause that may pass, so the next one goes to another node. */
   recordFailure({ route }: Attempt): void {
     for (const url of route) this.cluster.recordFailure(url);
+  }
+
+  /** The caller's token, if a function gives it; otherwise null. Rejects with an `RlogError`. */
+  currentToken(): Promise<string> | null {
+    const { token } = this.options;
+    return typeof token === 'function' ? tokenFrom(token, new AbortController().signal) : null;
+  }
+
+  /** The state of the node behind a new connection, which the next request reuses; null: no answer in time. */
+  async reconnect(base: string, withinMs: number): Promise<NodeState | null> {
+    const signal = AbortSignal.timeout(Math.ceil(withinMs));
+    return this.askLife(base, { isFresh: true, signal }).then(stateIn, () => null);
   }
 
   /** Resolves with the JSON body of a 2xx answer. @throws RlogError */
@@ -115,6 +139,7 @@ export class Nodes {
     let ask = nextAsk();
     const effect = effectOf(ask);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
+    let outdated = 0;
     let interruption: RlogError | undefined;
     const throwIfInterrupted = (): void => {
       if (interruption !== undefined) throw interruption;
@@ -154,8 +179,10 @@ export class Nodes {
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
-          if (isPassing(error)) this.recordFailure(hangUp);
-          const pauseMs = isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
+          outdated += Number(isOutdatedNode(error));
+          const triesNext = isOutdatedNode(error) && !ask.isForMaster && outdated < this.options.urls.length;
+          if (isPassing(error) || triesNext) this.recordFailure(hangUp);
+          const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           hangUp = new Attempt();
           await pause(pauseMs, hangUp.signal);
@@ -174,7 +201,7 @@ export class Nodes {
    */
   exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { token, retryMs } = this.options;
-    if (typeof token !== 'function') return this.attempt(ask, hangUp);
+    if (typeof token !== 'function' || ask.headers?.Authorization !== undefined) return this.attempt(ask, hangUp);
     const send = (current: string): Promise<Reply> =>
       this.attempt({ ...ask, headers: { ...ask.headers, Authorization: `Bearer ${current}` } }, hangUp);
     return withCurrentToken(token, send, { retryMs, signal: hangUp.signal });
@@ -182,12 +209,16 @@ export class Nodes {
 
   private async attempt(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
+    // It may have been replaced without knowing, so the next call looks for the master anew.
+    if (ask.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
     // A read that has begun is served whole by its node.
     const mobility = ask.isForMaster ? mobilityOf(ask) : null;
-    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, mobility));
+    const sent = { name: hangUp.name, bytes: 0 };
+    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, mobility, sent));
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
+    checkFilters(ask, reply);
     return reply;
   }
 
@@ -219,12 +250,17 @@ export class Nodes {
 
   private async probe(base: string, subject: Subject, hangUp: Attempt): Promise<unknown> {
     if (subject === 'positions') return (await this.exchange({ ...EMPTY_READ, base }, hangUp)).json();
+    return this.askLife(base, { signal: hangUp.signal });
+  }
+
+  private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {
     // Browsers refuse `fetch` as a method of another object.
     const { fetch } = this.options;
     const askedAt = performance.now();
-    const { headers, body } = await fetch(`${base}/livez`, { signal: hangUp.signal });
+    const { headers, body } = await fetch(`${base}/livez`, request);
     this.cluster.record(base, stateIn(headers), askedAt);
-    return body?.cancel();
+    await body?.cancel();
+    return headers;
   }
 
   /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
@@ -249,11 +285,28 @@ export class Nodes {
     const { method = 'GET', path, body = null } = ask;
     const { token, fetch } = this.options;
     const { signal } = hangUp;
-    const headers = { ...ask.headers, ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }) };
-    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), mobilityOf(ask));
+    const headers: Record<string, string> = {
+      ...ask.headers,
+      ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),
+    };
+    this.requests += 1;
+    if (this.prefix !== null) headers['Rlog-Call'] = hangUp.name = `${this.prefix}.${this.requests}`;
+    const sent = { name: hangUp.name, bytes: body?.length ?? 0 };
+    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), mobilityOf(ask), sent);
+    const sentAt = signal.aborted ? null : performance.now();
     try {
-      return await fetch(`${base}${path}`, { method, headers, redirect, body, signal });
+      return await fetch(`${base}${path}`, {
+        method,
+        headers,
+        redirect,
+        body,
+        signal,
+        isFresh: this.cluster.takeSuspicion(base),
+      });
     } catch (error) {
+      // A lost attempt is recorded by its call, and a probe by the prober.
+      if (sentAt !== null && signal.aborted && !(signal.reason instanceof UnreachableError) && ask.base === undefined)
+        this.liveness.recordUnanswered(base, !mayWait(ask) && performance.now() - sentAt >= DOUBT_MS);
       throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
     } finally {
       unwatch();
@@ -266,9 +319,24 @@ export function withTimeout(ask: Ask, leftMs: number): Ask {
   return leftMs > Number.MAX_SAFE_INTEGER ? ask : { ...ask, query: { ...ask.query, timeoutMs: Math.ceil(leftMs) } };
 }
 
+/** Some gateways keep only one value of a repeated parameter. Releases up to 0.5.0 do not count them. */
+function checkFilters({ query }: Ask, { base, headers }: Reply): void {
+  if (query?.type === undefined && query?.header === undefined) return;
+  const [sent, applied] = [[query.type ?? [], query.header ?? []].flat().length, headers.get('Rlog-Filters')];
+  if (applied !== null && Number(applied) !== sent)
+    throw new RlogError(
+      `${base} received ${applied} of ${sent} types and headers: a proxy must pass on repeated parameters`,
+      false,
+    );
+}
+
 function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): CallKind['effect'] {
   if (method === 'GET') return 'read';
   return isIdempotent ? 'idempotent' : 'once';
+}
+
+function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: Ask): boolean {
+  return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
 function mobilityOf(ask: Ask): Mobility {

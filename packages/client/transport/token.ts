@@ -29,7 +29,7 @@ export async function withCurrentToken<Result>(
 }
 
 /** Stops waiting when the signal aborts; `send` then fails as any aborted request does. */
-async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
+export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
   if (signal.aborted) return '';
   let stop = (): void => undefined;
   const aborted = new Promise<string>((resolve) => {

@@ -7,6 +7,8 @@ export interface TransportRequest {
   readonly redirect?: 'manual' | 'follow';
   readonly body?: string | null;
   readonly signal: AbortSignal;
+  /** Replaces the open connections to the host, because a balancer chooses a node only for a new one. */
+  readonly isFresh?: boolean;
 }
 
 export type ResponseHeaders = Pick<Headers, 'get' | 'has'>;

@@ -20,7 +20,7 @@ export function addHistoryRoute(
     const seq = seqParameter(ctx.params.seq);
     const query = parseQuery(HOLDS_QUERY, ctx.query);
     if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
-    const isStillHeld = await requireHeld(ctx, master, query.data.holds);
+    const isStillHeld = await requireHeld(ctx, master, query.data.holds, seq);
     const position = reader.position();
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
     if (!isStillHeld()) return send(ctx);

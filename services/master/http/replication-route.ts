@@ -41,7 +41,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   const query = parseQuery(REPLICATION_QUERY, ctx.query);
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
   const { w, timeoutMs, holds } = query.data;
-  const isStillHeld = await requireHeld(ctx, master, holds);
+  const isStillHeld = await requireHeld(ctx, master, holds, seq);
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
   const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);

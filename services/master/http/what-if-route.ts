@@ -15,7 +15,10 @@ export const WHAT_IF_QUERY = z.strictObject({
 });
 
 /** Adds the route to `router`, before that of one member. */
-export function addWhatIfRoute(router: Router, master: Pick<MasterPort, 'nodes' | 'whatIf' | 'leaderUrl'>): void {
+export function addWhatIfRoute(
+  router: Router,
+  master: Pick<MasterPort, 'nodes' | 'whatIf' | 'leaderUrl' | 'reader'>,
+): void {
   router.get(
     '/members/what-if',
     readsQuery(

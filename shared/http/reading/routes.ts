@@ -289,7 +289,10 @@ function formatFor(ctx: Context): EntryFormat | 'events' {
 
 function queryOf(ctx: Context): ReadingQuery {
   if (ctx.querystring === '') return EVERYTHING;
-  const read = parseReadingQuery(queryIn(ctx));
+  const given = queryIn(ctx);
+  const { type, header } = given;
+  if ((type ?? header) !== undefined) ctx.set('Rlog-Filters', String([type ?? [], header ?? []].flat().length));
+  const read = parseReadingQuery(given);
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   return read.query;
 }
@@ -306,7 +309,7 @@ export function setPosition(ctx: Context, position: ReaderPosition): void {
   setHeaders(ctx, positionHeaders(position));
 }
 
-function setStaleness(ctx: Context, reader: LogReader): void {
+export function setStaleness(ctx: Context, reader: LogReader): void {
   const stale = reader.staleness();
   if (stale !== null) ctx.set('Rlog-Stale', stale);
 }

@@ -41,6 +41,26 @@ export function startProxies(folder: string, ports: ReadonlyMap<number, number>)
   return () => Promise.all(stops.map((stop) => stop()));
 }
 
+/**
+ * Runs haproxy as a plain TCP balancer with health checks. Like a Kubernetes Service, it never closes a connection
+ * to a node that is down. While the first node is ready, all connections lead to it.
+ */
+export function startTcpBalancer(
+  folder: string,
+  addresses: readonly string[],
+  nodes: readonly string[],
+): () => Promise<unknown> {
+  const lines = [
+    ...['listen nodes', 'mode tcp', 'timeout connect 1s', 'timeout client 1h', 'timeout server 1h', 'timeout check 1s'],
+    ...['option httpchk GET /readyz', 'option allbackups', 'default-server check inter 250ms fall 1 rise 1'],
+    ...addresses.map((url) => `bind ${new URL(url).host}`),
+    ...nodes.map((url, at) => `server n${at} ${new URL(url).host}${at === 0 ? '' : ' backup'}`),
+  ];
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'tcp.cfg'), `${lines.join('\n')}\n`);
+  return start('haproxy', ['-db', '-n', '450', '-f', join(folder, 'tcp.cfg')]);
+}
+
 function start(tool: string, args: readonly string[]): () => Promise<unknown> {
   const child = spawn(tool, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   const output: Buffer[] = [];

@@ -1,4 +1,5 @@
 /** `GET /stream-pages`, and the client's reads that share it. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import Router from '@koa/router';
 import fc from 'fast-check';
 import { RlogClient } from '#client/index';
@@ -116,6 +117,58 @@ describe('concurrent reads', () => {
     };
     const inputs = [fc.array(entry, { minLength: 5 }), fc.array(asked, { minLength: 4 }), fc.nat(4)];
     await fc.assert(fc.asyncProperty(...inputs, property), { numRuns: 15 });
+  });
+
+  test('end as the same reads and updates do alone, whatever token each caller has', async () => {
+    log.append('a', 'b', 'a');
+    const identity = new AsyncLocalStorage<string>();
+    const gateway = async (url, init) => {
+      urls.push(new URL(url));
+      const isKnown = url.endsWith('/livez') || /Bearer (ann|bob)/.test(init.headers.Authorization);
+      return isKnown ? fetch(url, init) : Response.json({ type: '/problems/unauthorized' }, { status: 401 });
+    };
+    const token = async () => identity.getStore() || Promise.reject(new Error('signed out'));
+    const folded = async (stream) => {
+      const seen = [];
+      const decide = (counts) => void seen.push(counts);
+      await client.update({ streams: [stream], initial: () => 0, evolve: (count) => count + 1, decide });
+      return seen.at(-1);
+    };
+    const ending = ([who, run, stream]) => identity.run(who, () => run(stream).catch(({ message }) => message));
+    const call = fc.tuple(
+      fc.constantFrom('ann', 'bob', 'wrong', ''),
+      fc.constantFrom(read, folded),
+      fc.constantFrom('a', 'b'),
+    );
+    const property = async (calls) => {
+      client = new RlogClient({ urls: [service.url], retryMs: 0, fetch: gateway, token });
+      const together = await Promise.all(calls.map(ending));
+      for (const [at, each] of calls.entries()) {
+        expect(together[at]).toEqual(await ending(each));
+        expect(Array.isArray(together[at])).toBe(['ann', 'bob'].includes(each[0]));
+      }
+    };
+    await fc.assert(fc.asyncProperty(fc.array(call, { minLength: 6 }), property), { numRuns: 15 });
+    expect(urls.some(({ searchParams }) => searchParams.getAll('stream').length > 1)).toBe(true);
+  });
+
+  test.each(['read', 'update'])('download no entry twice when the pages of a %s are short', async (kind) => {
+    const names = Array.from({ length: 32 }, (_, at) => `s${at}`);
+    log.append(...names.flatMap((stream) => Array(12).fill({ stream, message: 'x'.repeat(4_000) })));
+    const seqs = [];
+    const counting = async (url, init) => {
+      urls.push(new URL(url));
+      const answer = await fetch(url, init);
+      seqs.push(...Array.from((await answer.clone().text()).matchAll(/\{"seq":(\d+)/g), ([, seq]) => Number(seq)));
+      return answer;
+    };
+    client = new RlogClient({ urls: [service.url], fetch: counting });
+    const fold = { initial: () => 0, evolve: (count) => count + 1, decide: () => undefined };
+    await Promise.all(
+      names.map((name) => (kind === 'read' ? read(name) : client.update({ streams: [name], ...fold }))),
+    );
+    expect(paths().length).toBeGreaterThan(1);
+    expect(seqs.sort((a, b) => a - b)).toEqual(log.entries.map(({ seq }) => seq));
   });
 
   test('share requests, also with signals, and a lone one goes alone', async () => {

@@ -1,0 +1,270 @@
+/** Every kind of call leaves a bad node: with a list of URLs or one TCP balancer, with and without a deadline. */
+import { setTimeout as pause } from 'node:timers/promises';
+import { RlogClient } from '#client/client';
+import { freePortRow } from '#testing/free-port-row';
+import { eventually } from '#tests/support/eventually';
+import { brokerUrl, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { missingTools, startTcpBalancer } from '#tests/support/real/reverse-proxies';
+import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
+import { TcpProxy } from '#tests/support/real/tcp-proxy';
+
+const NODES = ['master', 'secondary-1', 'secondary-2'];
+const LONG = { withinMs: 40_000 };
+const MAJORITY = { w: 'majority' } as const;
+
+const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
+if (missing !== null) process.stderr.write(`tests of bad nodes are skipped: ${missing}\n`);
+
+interface Terms {
+  readonly call: { readonly timeoutMs?: number };
+  /** Has one entry before the fault, and a second one after it. */
+  readonly stream: string;
+  readonly name: string;
+  /** Of its last entry. */
+  seq(): number;
+}
+
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+/** Each resolves with the version of the stream that it has seen; one that sees none, with 2. */
+const CALLS: Record<string, (log: RlogClient, terms: Terms) => Promise<number | undefined>> = {
+  read: async (log, { call, stream }) => (await all(log.read({ stream, ...call }))).length,
+  'read with a signal': async (log, { call, stream }) =>
+    (await all(log.read({ stream, signal: call.timeoutMs ? AbortSignal.timeout(call.timeoutMs) : undefined }))).length,
+  'gathered reads': async (log, { call, stream }) =>
+    (await Promise.all([1, 2].map(() => all(log.read({ stream, ...call })))))[1]?.length,
+  'filtered read': async (log, { call, stream }) => (await all(log.read({ prefix: stream, ...call }))).length,
+  'linearizable read': async (log, { call, stream }) =>
+    (await all(log.read({ stream, linearizable: true, ...call }))).length,
+  'session read': async (log, { call, stream, seq }) =>
+    (await all(log.session().read({ stream, minSeq: seq(), timeoutMs: 30_000, ...call }))).length,
+  get: async (log, { call, seq }) => (await log.get(seq(), call))?.version,
+  streamInfo: async (log, { call, stream }) => (await log.streamInfo(stream, call)).version,
+  streams: async (log, { call, stream }) => (await all(log.streams({ prefix: stream, ...call })))[0]?.version,
+  consumers: (log, { call, seq }) => log.consumers({ minSeq: seq(), ...call }).then(() => 2),
+  health: (log, { call }) => log.health(call).then(() => 2),
+  members: (log, { call }) => log.members(call).then(() => 2),
+  history: (log, { call, seq }) => log.history(seq(), call).then(() => 2),
+  waitFor: (log, { call, seq }) => log.waitFor(seq(), call).then(() => 2),
+  upgrade: (log, { call }) => log.upgrade(call).then(() => 2),
+  append: (log, { call }) => log.append('m', { ...MAJORITY, ...call }).then(() => 2),
+  appendMany: (log, { call }) => log.appendMany(['a', 'b'], { ...MAJORITY, ...call }).then(() => 2),
+  update: (log, { call, name }) =>
+    log
+      .update({
+        streams: [name],
+        initial: () => 0,
+        evolve: (count) => count + 1,
+        decide: () => [{ stream: name, message: 'm' }],
+        ...call,
+      })
+      .then(() => 2),
+};
+
+/** Each reports the versions that it gets, until the signal aborts. */
+const FOLLOWERS: Record<
+  string,
+  (log: RlogClient, terms: Terms, signal: AbortSignal, seen: Set<unknown>) => Promise<void>
+> = {
+  async tail(log, { stream }, signal, seen) {
+    for await (const event of log.tail({ stream, signal })) if (event.type === 'entry') seen.add(event.entry.version);
+  },
+  subscribe: (log, { stream }, signal, seen) =>
+    log.subscribe({ stream, signal }, (entries) => void seen.add(entries.at(-1)?.version)).done,
+  consume: (log, { stream, name }, signal, seen) =>
+    log.consume(name, { stream, signal }, (entries) => void seen.add(entries.at(-1)?.version)).done,
+};
+
+(missing === null ? describe : describe.skip)('three equal nodes that forward to their master', () => {
+  const links = new Map<string, TcpProxy>();
+  const disks = new Map<string, SmallDisk>();
+  let cluster: RealCluster;
+
+  beforeAll(async () => {
+    cluster = new RealCluster({ env: { PROMOTABLE: 'true', FORWARD_TO_MASTER: 'true', DISK_FREE_MIN: '4MiB' } });
+    for (const id of NODES) {
+      links.set(id, await TcpProxy.open(brokerUrl()));
+      disks.set(id, SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 32 * 2 ** 20));
+    }
+    const envOf = (id: string) => ({ AMQP_URL: links.get(id)?.url, DATA_DIR: disks.get(id)?.dataDir });
+    await Promise.all(
+      NODES.map((id) => (id === 'master' ? cluster.startMaster(envOf(id)) : cluster.startSecondary(id, envOf(id)))),
+    );
+  });
+
+  afterAll(async () => {
+    await cluster.end();
+    for (const link of links.values()) await link.close();
+    SmallDisk.unmountAll();
+  });
+
+  /** Each returns what ends the fault. */
+  const FAULTS: Record<string, (node: RealNode) => () => void> = {
+    frozen({ process }) {
+      process.signal('SIGSTOP');
+      return () => process.signal('SIGCONT');
+    },
+    full({ id }) {
+      disks.get(id)?.leave(2 ** 20);
+      return () => disks.get(id)?.makeRoom();
+    },
+    'cut-off'({ id }) {
+      links.get(id)?.partition();
+      return () => [links.get(id)?.cut('RST'), links.get(id)?.heal()];
+    },
+  };
+
+  /** The nodes, with one of this role first, and addresses of a balancer. Each address has its own connections. */
+  async function behindBalancer(role: string) {
+    const nodes = await eventually(
+      'all nodes are well',
+      async () => {
+        const healths = await Promise.all(cluster.nodes.map((node) => node.health()));
+        expect(healths.map(({ status }) => status)).toEqual(['ok', 'ok', 'ok']);
+        const at = healths.findIndex((health) => health.role === role);
+        return [...cluster.nodes.slice(at), ...cluster.nodes.slice(0, at)];
+      },
+      LONG,
+    );
+    const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(1)];
+    const addresses = Array.from({ length: 48 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
+    return {
+      bad: nodes[0] as RealNode,
+      urls,
+      addresses,
+      stop: startTcpBalancer(cluster.dataDirOf('balancer'), addresses, urls),
+    };
+  }
+
+  test.each([
+    ['frozen', 'secondary'],
+    ['frozen', 'master'],
+    ['full', 'secondary'],
+    ['cut-off', 'secondary'],
+    ['cut-off', 'master'],
+  ])(
+    'every call leaves a %s %s',
+    onShared(
+      () => cluster,
+      async (fault: string, role: string) => {
+        const { bad, urls, addresses, stop } = await behindBalancer(role);
+        const [stream, writer, ended] = [
+          `${fault}-${role}`,
+          new RlogClient({ urls: urls.slice(1) }),
+          new AbortController(),
+        ];
+        let last = await writer.append('before', { stream, w: 'all' });
+        const cellsOf = <Run>(kinds: Record<string, Run>, calls: readonly Terms['call'][]) =>
+          Object.entries(kinds).flatMap(([kind, run]) =>
+            calls.flatMap((call) =>
+              ['list', 'balancer'].map((way) => {
+                const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
+                const log = new RlogClient({ urls: way === 'list' ? urls : addresses.splice(0, 1) });
+                return { run, log, seen: new Set<unknown>(), terms: { call, stream, name, seq: () => last.seq } };
+              }),
+            ),
+          );
+        const [callers, followers] = [cellsOf(CALLS, [{}, { timeoutMs: 1_000 }]), cellsOf(FOLLOWERS, [{}])];
+        const failures: string[] = [];
+        const failing =
+          ({ name }: Terms) =>
+          (error: unknown) =>
+            void failures.push(`${name}: ${String(error)}`);
+        const lacking = (cells: typeof callers | typeof followers, version: number) =>
+          cells.filter(({ seen }) => !seen.has(version)).map(({ terms }) => terms.name);
+        const running = followers.map(({ run, log, terms, seen }) =>
+          run(log, terms, ended.signal, seen).catch(failing(terms)),
+        );
+        let heal = (): void => undefined;
+        try {
+          await eventually('the followers run', async () => expect(lacking(followers, 1)).toEqual([]), LONG);
+          await Promise.all(callers.map(({ log }) => log.health()));
+          heal = FAULTS[fault]?.(bad) ?? heal;
+          for (const { run, log, terms, seen } of callers) {
+            const repeat = async () => {
+              // The pause is shorter than the life of an idle connection.
+              for (; !seen.has(2) && !ended.signal.aborted; await pause(500)) {
+                const isAfter = last.version === 2;
+                const version = await run(log, terms).catch(terms.call.timeoutMs ? () => 0 : failing(terms));
+                if (isAfter) seen.add(version);
+              }
+            };
+            running.push(repeat());
+          }
+          if (fault === 'full')
+            await eventually('it is full', async () => expect(await bad.health()).toHaveProperty('storage'));
+          last = await writer.append('after', { stream, ...MAJORITY });
+          await eventually(
+            'all calls see the entry',
+            async () => expect([...lacking(callers, 2), ...lacking(followers, 2)]).toEqual([]),
+            LONG,
+          );
+          expect(failures).toEqual([]);
+        } finally {
+          ended.abort();
+          heal();
+          await Promise.all(running);
+          await stop();
+        }
+      },
+    ),
+  );
+
+  test(
+    'a node that waits for w or minSeq keeps its request, behind a balancer and through fetch',
+    onShared(
+      () => cluster,
+      async () => {
+        const { urls, addresses, stop } = await behindBalancer('master');
+        const [sent, direct] = [[] as string[], new RlogClient({ urls })];
+        await new RlogClient({ urls: addresses.slice(0, 1) }).health();
+        const counting: typeof fetch = (url, request) => {
+          sent.push(
+            new Headers(request?.headers).has('Rlog-Roll-Call') ? 'roll call' : new URL(url as string).pathname,
+          );
+          return fetch(url, request);
+        };
+        const log = new RlogClient({ urls: addresses.slice(0, 1), fetch: counting });
+        const { seq } = await direct.append('m', { w: 'all' });
+        const thaw = FAULTS.frozen?.(cluster.nodes.find(({ url }) => url === urls[1]) as RealNode);
+        const calls = Promise.all([
+          log.append('m', { w: 'all' }),
+          log.streamInfo('s', { minSeq: seq + 2, timeoutMs: 60_000 }),
+        ]);
+        try {
+          await eventually('two roll calls', async () =>
+            expect(sent.filter((each) => each === 'roll call').length).toBeGreaterThan(1),
+          );
+        } finally {
+          thaw?.();
+          await direct.append('m');
+          await calls.finally(stop);
+        }
+        expect(sent.filter((each) => each !== 'roll call' && each !== '/livez').sort()).toEqual([
+          '/messages',
+          '/streams/s',
+        ]);
+      },
+    ),
+  );
+
+  test(
+    'a transfer to a member that has just been killed is refused, and the master stays',
+    onShared(
+      () => cluster,
+      async () => {
+        const { bad: master, urls, stop } = await behindBalancer('master');
+        await stop();
+        const [log, { epoch }] = [new RlogClient({ urls }), await master.health()];
+        const killed = cluster.nodes.find((node) => node !== master) as RealNode;
+        await killed.kill();
+        await expect(log.transfer(killed.id)).rejects.toMatchObject({ status: 409 });
+        expect(await log.append('m', MAJORITY)).toMatchObject({ epoch });
+      },
+    ),
+  );
+});
