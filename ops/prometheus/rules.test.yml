@@ -172,6 +172,46 @@ tests:
               summary: secondary-1 is 5000 entries behind in the log orders.
               runbook: docs/operations/monitoring.md#a-member-lags
 
+  - name: appends that wait page, and a busy log does not
+    interval: 15s
+    input_series:
+      - { series: 'rlog_waiting_clients{log="busy"}', values: 9x20 }
+      - { series: 'rlog_waiting_seconds{log="busy"}', values: 0.01x20 }
+      - { series: 'rlog_appends_total{log="busy", outcome="acknowledged"}', values: 0+100x20 }
+      - { series: 'rlog_waiting_seconds{log="mixed"}', values: 0+15x20 }
+      - { series: 'rlog_appends_total{log="mixed", outcome="acknowledged"}', values: 0+100x20 }
+      - { series: 'rlog_waiting_clients{log="retrying"}', values: 1x20 }
+    alert_rule_test:
+      - { eval_time: 45s, alertname: RlogAppendsWaiting, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RlogAppendsWaiting
+        exp_alerts:
+          - exp_labels: { severity: page, log: mixed }
+            exp_annotations:
+              summary: Appends to the log mixed wait for their write concern.
+              runbook: docs/operations/monitoring.md#appends-wait
+          - exp_labels: { severity: page, log: retrying }
+            exp_annotations:
+              summary: Appends to the log retrying wait for their write concern.
+              runbook: docs/operations/monitoring.md#appends-wait
+
+  - name: a member that is up for 15 s in every four minutes flaps, and one that restarts does not
+    interval: 15s
+    input_series:
+      - series: rlog_member_status{log="orders", member="a", status="Healthy"}
+        values: 1 0x14 1 0x14 1 0x14 1 0x14
+      - series: rlog_member_status{log="orders", member="b", status="Healthy"}
+        values: 1x20 0x2 1x40
+    alert_rule_test:
+      - { eval_time: 7m, alertname: RlogMemberFlapping, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RlogMemberFlapping
+        exp_alerts:
+          - exp_labels: { severity: ticket, log: orders, member: a }
+            exp_annotations:
+              summary: a of the log orders keeps going down.
+              runbook: docs/operations/monitoring.md#a-member-is-down
+
   - name: the states of members
     interval: 15s
     input_series:

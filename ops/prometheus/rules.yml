@@ -56,6 +56,23 @@ groups:
             {{ $value | humanizeDuration }}. A disk failure could lose it.
           runbook: docs/operations/monitoring.md#exposed-entries
 
+      # The second part covers clients that time out and try again, and masters of 0.5.0.
+      - alert: RlogAppendsWaiting
+        expr: max by (log) (rlog_waiting_seconds) > 30 or (max by (log) (rlog_waiting_clients) > 0 unless sum by (log) (increase(rlog_appends_total{outcome="acknowledged"}[1m])) > 0)
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: Appends to the log {{ $labels.log }} wait for their write concern.
+          runbook: docs/operations/monitoring.md#appends-wait
+
+      # Each return restarts the five minutes of RlogMemberDown.
+      - alert: RlogMemberFlapping
+        expr: max by (log, member) (changes(rlog_member_status{status="Healthy"}[30m])) >= 6
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.member }} of the log {{ $labels.log }} keeps going down.'
+          runbook: docs/operations/monitoring.md#a-member-is-down
+
       - alert: RlogMemberLagging
         expr: rlog_member_lag_entries > 1000
         for: 2m

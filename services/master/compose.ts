@@ -121,6 +121,7 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
         exposure: await exposure(),
         retention,
         ...counted,
+        waitingSince: requests.waiting.oldestArrival,
         now: performance.now(),
       });
     },

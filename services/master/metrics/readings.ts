@@ -23,6 +23,8 @@ interface MasterParts {
   /** Left out or null: everything is retained. */
   readonly retention?: { readonly warnings: readonly string[] } | null;
   /** Milliseconds of the core's clock. */
+  /** When the oldest waiting request arrived; left out: none waits. */
+  readonly waitingSince?: number | undefined;
   readonly now: number;
 }
 
@@ -47,6 +49,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
     ...queueReadings(members),
     ...exposureReadings(isStandby ? null : parts.exposure),
     rlog_waiting_clients: view.waiting,
+    rlog_waiting_seconds: (now - (parts.waitingSince ?? now)) / 1000,
     rlog_in_flight_bytes: view.inFlightBytes,
     rlog_batches_total: batches.count,
     rlog_batch_entries: batches,

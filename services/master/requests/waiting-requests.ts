@@ -62,6 +62,11 @@ export class WaitingRequests {
     return this.waiting.get(request)?.startedAt ?? null;
   }
 
+  get oldestArrival(): number | undefined {
+    const [oldest = -1] = this.waiting.keys();
+    return this.arrivedAt(oldest) ?? undefined;
+  }
+
   has(request: number): boolean {
     return this.waiting.has(request);
   }

@@ -79,6 +79,7 @@ export const METRICS = {
     help: 'Age of the oldest input entry that a consumer has not processed; 0 when it has caught up. Needs WATCHED_CONSUMERS.',
   },
   rlog_waiting_clients: { type: 'gauge', help: 'Requests that wait for their write concern.' },
+  rlog_waiting_seconds: { type: 'gauge', help: 'Age of the oldest request that waits for its write concern; 0: none.' },
   rlog_in_flight_bytes: {
     type: 'gauge',
     help: 'Bytes of entries that are not yet durable or not yet confirmed by the broker.',

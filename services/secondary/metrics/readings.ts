@@ -30,6 +30,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     rlog_exposed_entries: [],
     rlog_exposed_seconds: null,
     rlog_waiting_clients: 0,
+    rlog_waiting_seconds: 0,
     rlog_in_flight_bytes: 0,
     rlog_batches_total: batches.count,
     rlog_batch_entries: batches,
