@@ -52,7 +52,7 @@ export interface RlogEventStore extends EventStore<Metadata> {
 
 const METADATA_HEADER = 'emmett-metadata';
 /** The log assigns these. An event that was read has them, and may be appended again. */
-const RECORDED = ['streamName', 'streamPosition', 'globalPosition'];
+const RECORDED = ['streamName', 'streamPosition', 'globalPosition', 'checkpoint'];
 /** The client's default `retryMs`. */
 const TIMEOUT_MS = 30_000;
 
@@ -217,7 +217,11 @@ export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadE
   const { id, seq, stream, version = 0, type, headers, message } = entry;
   const recorded = { streamName: stream, streamPosition: BigInt(version), globalPosition: BigInt(seq) };
   try {
-    const metadata = { messageId: id, ...(JSON.parse(headers?.[METADATA_HEADER] ?? '{}') as object), ...recorded };
+    // Releases up to 0.5.0 stored the checkpoint of another store, by which a reactor would skip events.
+    const { checkpoint: _, ...own } = {
+      ...(JSON.parse(headers?.[METADATA_HEADER] ?? '{}') as { checkpoint?: unknown }),
+    };
+    const metadata = { messageId: id, ...own, ...recorded };
     return { kind: 'Event', type, data: JSON.parse(message) as unknown, metadata } as unknown as ReadEvent<
       Stored,
       Metadata

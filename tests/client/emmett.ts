@@ -135,6 +135,17 @@ export function emmett(target: Target) {
     }
   });
 
+  it('drops the checkpoint of another store, also where an earlier release has stored it', async () => {
+    await store().appendToStream('copied', [{ ...added(1), metadata: { checkpoint: '9', user: 'a' } }]);
+    const headers = { 'emmett-metadata': '{"checkpoint":"3","user":"b"}' };
+    await target.log.append('{}', { stream: 'copied', type: 'Added', headers, w: 'majority' });
+    const { events } = await store().readStream('copied');
+    expect(events.map(({ metadata }) => `${metadata.user} ${metadata.checkpoint}`)).toEqual([
+      'a undefined',
+      'b undefined',
+    ]);
+  });
+
   it('keeps metadata, and casts events down and up', async () => {
     const downcast = ({ type, data }) => ({ type, data: { n: String(data.n) } });
     const upcast = ({ type, data }) => ({ type, data: { n: BigInt(data.n) } });
