@@ -97,10 +97,11 @@ export function deployments(target: Target) {
       return next;
     };
     const first = await turn(old, start(['a', 'b'], allowed), 2);
-    const oldAgain = await turn(first, start(['a']), 3);
+    const oldAgain = await turn(first, start(['a'], { onWarning: allowed.onWarning }), 3);
     await turn(oldAgain, start(['a', 'b'], allowed), 4);
     expect(await stored('kinds-out')).toEqual(['a1', 'b2', 'a2', 'a3', 'b4', 'a4']);
-    expect(warnings).toEqual([old, oldAgain].map(({ position }) => expect.stringContaining(`up to ${position} `)));
+    const stretches = [`up to ${old.position} `, `after ${first.position} `, `up to ${oldAgain.position} `];
+    expect(warnings).toEqual(stretches.map((each) => expect.stringContaining(each)));
   });
 
   it('a wider input is reported also after the fence that displaces a busy instance', async () => {
@@ -126,11 +127,11 @@ export function deployments(target: Target) {
     await wide.caughtUp();
     await wide.stop();
     expect([calls[1], onWarning.mock.calls.length]).toMatchObject([{ types: ['b'], previous: after }, 1]);
-    // The old release continues from the new one's token, and the new one warns again only after that.
+    // The old release continues from the new one's token. Each change of the input warns once.
     for (const [types, warnings] of [
       [undefined, 1],
-      [['a'], 1],
-      [undefined, 2],
+      [['a'], 2],
+      [undefined, 3],
     ]) {
       await write('grows', 'a');
       const options = { stream: 'grows', types, after: calls.at(-1).token, allowWiderInput: !types, onWarning };

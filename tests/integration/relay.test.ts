@@ -40,14 +40,14 @@ async function fill(name, count) {
   return (await Promise.all(Array.from({ length: count }, append))).map(({ seq }) => seq);
 }
 
-async function bind(name, { url = brokerUrl(), exchange = {}, queue: options = {} } = {}) {
+async function bind(name, { url = brokerUrl(), exchange = {}, queue: options = {}, key = '#' } = {}) {
   const connection = await connect(url);
   connection.on('error', () => undefined);
   ends.push(() => connection.close().catch(() => undefined));
   const channel = await connection.createChannel();
   await channel.assertExchange(exchangeOf(name), 'topic', { autoDelete: true, ...exchange });
   const { queue } = await channel.assertQueue('', { exclusive: true, ...options });
-  await channel.bindQueue(queue, exchangeOf(name), '#');
+  await channel.bindQueue(queue, exchangeOf(name), key);
   const messages = [];
   const listen = () => channel.consume(queue, (message) => messages.push(message), { noAck: true });
   /** Until the first deliveries are these entries. */
@@ -161,6 +161,19 @@ it('holds an entry until a queue is bound, and takes another separator and a wid
   expect(await failure(startRelay('held', { more }))).toMatch(/start it with --allow-wider-input/);
   await says(startRelay('held', { more: [...more, '--allow-wider-input'] }), /skips the entries up to \d+/);
   await queue.has([seq, await write('b')]);
+});
+
+it('repeats the published part of a batch after a rewind, while it holds the rest', async () => {
+  const { first } = await log.appendMany(
+    ['a', 'a', 'a', 'b'].map((type) => ({ stream: 'again-1', type, message: '' })),
+    { w: 'all' },
+  );
+  const [queue, seqs] = [await bind('again', { key: '*.a' }), [first, first + 1, first + 2]];
+  await queue.listen();
+  await says(startRelay('again', { more: ['--wait-for-binding'] }), `entry ${first + 3} is unroutable`);
+  const rewound = await runRlog(['consumer', 'rewind', 'again', '--yes', '--url', cluster.master.url], {});
+  expect(rewound).toMatchObject({ code: 0 });
+  await eventually('they arrive again', () => expect(seqsOf(queue.messages)).toEqual([...seqs, ...seqs]));
 });
 
 it('names all entries that it has dropped', async () => {

@@ -47,13 +47,19 @@ export class Publisher {
   /**
    * A refusal comes from a queue, which would refuse a standby too. So this instance stays active and
    * retries.
+   * @param isRewound whether an operator wants an interrupted batch from its beginning
    */
-  async publish(batch: readonly Entry[], link: ExchangeLink, abandoned: AbortSignal): Promise<void> {
+  async publish(
+    batch: readonly Entry[],
+    link: ExchangeLink,
+    abandoned: AbortSignal,
+    isRewound: () => Promise<boolean>,
+  ): Promise<void> {
     const { settings, report } = this;
-    const publishedSeq = batch[0]?.seq === this.unfinished ? (this.last?.seq ?? 0) : 0;
+    const publishedSeq = batch[0]?.seq === this.unfinished && !(await isRewound()) ? (this.last?.seq ?? 0) : 0;
+    if (publishedSeq === 0) this.unfinished = undefined;
     const entries = batch.filter(({ seq }) => seq > publishedSeq);
     const flights: Flight[] = [];
-    let hasDropped = false;
     for (let done = 0, window = settings.inFlight; done < entries.length; ) {
       abandoned.throwIfAborted();
       const end = done + ((entries[done] as Entry).seq > this.suspectSeq ? window : 1);
@@ -62,9 +68,7 @@ export class Publisher {
       const outcome = await this.first(flights);
       if (outcome === 'routed' || (outcome === 'unroutable' && !settings.waitsForBinding)) {
         const { seq, epoch, id } = entry;
-        // A rewind may ask for a dropped entry again.
-        hasDropped ||= outcome === 'unroutable';
-        this.unfinished = hasDropped ? undefined : batch[0]?.seq;
+        this.unfinished = batch[0]?.seq;
         this.last = { seq, epoch, id };
         this.failures = 0;
         done += 1;

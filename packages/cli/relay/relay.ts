@@ -5,9 +5,11 @@
  *     consuming    active or standby; an outage of either → waiting
  *     waiting      has stopped its consumer, so that a healthy standby takes over → connecting
  */
+
 import type { BrokerAddresses } from '#amqp/addresses';
 import type { Authorities } from '#amqp/authorities';
 import { AmqpError, describeUrl } from '#amqp/error';
+import { INSTANCE_ID_PREFIX } from '#client/consume/checkpoint';
 import type { ConsumeOptions } from '#client/consume/consumer';
 import { otherHistory } from '#client/consume/steps';
 import { isRefusal } from '#client/errors';
@@ -35,6 +37,7 @@ export interface RelaySettings extends PublisherSettings {
 }
 
 export class Relay {
+  private checkedVersion = 0;
   private readonly publisher: Publisher;
 
   constructor(
@@ -90,7 +93,7 @@ export class Relay {
       onWarning: (warning: string) => this.report.say(`The ${warning}.`),
     };
     const consumer = connect(urls, bulkRetryMs).consume(name, options, (entries, { signal }) =>
-      this.publisher.publish(entries, link, signal),
+      this.publisher.publish(entries, link, signal, () => this.isRewound(signal)),
     );
     const stop = (): void => void consumer.stop().catch(() => undefined);
     const watches = [this.interrupt, link.broken].map((signal) => whenAborted(signal, stop));
@@ -104,6 +107,23 @@ export class Relay {
       for (const unwatch of watches) unwatch();
       if (performance.now() - startedAt > RETRY_MS.last) this.publisher.failures = 0;
     }
+  }
+
+  /** Whether anything but an instance has stored the position, since it last moved or this was last asked. */
+  private async isRewound(signal: AbortSignal): Promise<boolean> {
+    const { log } = this.context;
+    const stream = this.settings.name;
+    const terms = { linearizable: true, signal };
+    const { version, firstVersion, seq: from, position: now } = await log.streamInfo(stream, terms);
+    const limit = version - Math.max(firstVersion - 1, this.checkedVersion);
+    const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...terms }) : [];
+    let isRewound = false;
+    for await (const { id, position = now } of newestFirst) {
+      isRewound = position === now && !id.startsWith(INSTANCE_ID_PREFIX);
+      if (isRewound || position !== now) break;
+    }
+    this.checkedVersion = version;
+    return isRewound;
   }
 
   /** Waits for a master. A new consumer would accept a log that was replaced during an outage. */

@@ -14,6 +14,8 @@ import { warn } from './run-options';
 import { inspect, readEntry, type StartOptions, type Stored, startOf } from './start';
 import { explained, otherHistory, type Step } from './steps';
 
+/** Of the ids of the position entries that instances write. */
+export const INSTANCE_ID_PREFIX = 'p_';
 const CONFLICTS_BEFORE_FENCE = 3;
 
 /** The entry with which an instance has taken over. */
@@ -30,7 +32,7 @@ export class Checkpoint {
   position: number | null = null;
   private version = 0;
   private writes = 0;
-  private readonly prefix = `p_${randomName()}_`;
+  private readonly prefix = `${INSTANCE_ID_PREFIX}${randomName()}_`;
   /** Names the input, for later instances and for the lag metric. */
   private readonly message: string;
 
@@ -53,13 +55,15 @@ export class Checkpoint {
     const { log, name, input, options, message } = this;
     for (let attempt = 1; ; attempt += 1) {
       const stored = await this.inspect(signal);
-      const { info, token, narrower } = stored;
+      const { info, token, narrower, wider } = stored;
       const { position, isOldest } = await startOf({ log, name, input, options }, stored, signal);
       this.version = info.version;
       try {
         const own = await this.write([], position, signal, token);
         const skipped = `skips the entries up to ${position} that its input ${message} has and ${narrower} had not`;
         if (narrower !== undefined) warn(name, options, skipped);
+        const passed = `skips the entries after ${position} that its former input ${wider} has and ${message} has not`;
+        if (wider !== undefined) warn(name, options, passed);
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {

@@ -32,6 +32,8 @@ export interface Stored {
   readonly isOldest: boolean;
   /** The input of the position, as JSON, if this instance's has more entries. */
   readonly narrower: string | undefined;
+  /** Likewise, if this instance's has fewer. */
+  readonly wider: string | undefined;
 }
 
 /** @throws ConsumerError if the stream holds no position, or not one of this input */
@@ -53,9 +55,12 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
     const detail = `its position is of the input ${message}, so earlier entries of ${JSON.stringify(input)} would be skipped; ${remedy}, or stop all instances and rewind it`;
     throw new ConsumerError(name, 'other-input', detail);
   }
+  // Other text names no input, and neither may a rewind after a trim.
+  const isNamed = entry !== undefined && message === JSON.stringify(stored);
+  const wider = isNamed && !covers(input, stored) ? message : undefined;
   // Nodes of earlier releases cannot tell that a trimmed entry was only this position.
   const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
-  return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower };
+  return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower, wider };
 }
 
 /**

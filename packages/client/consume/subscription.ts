@@ -99,6 +99,8 @@ export class Subscription {
     const { input, options, after } = this;
     const own = digestOf(input);
     const digests = after === point ? [own] : after.slice(point.length + 1).split('_');
+    const passed = `skips the entries after ${Number.parseInt(point, 10)} that the input of its token has and ${JSON.stringify(input)} has not`;
+    if (digests.indexOf(own) > 0) warn('', options, passed);
     if (!digests.includes(own)) {
       const missing = `its token is of another stream, prefix or types, so entries of ${JSON.stringify(input)} up to ${Number.parseInt(point, 10)} may be missing`;
       const remedy =
