@@ -45,6 +45,8 @@ export interface ConsumerInfo {
   readonly lag: number;
   /** False: `lag` is an upper bound, or with `trimmed` an estimate. */
   readonly lagExact: boolean;
+  /** Age of its oldest unhandled entry; 0: there is none. Null: not known. Nodes up to 0.5.0 omit it. */
+  readonly waitingMs?: number | null;
   /** Entries after the position that may have been its input were trimmed. */
   readonly trimmed: boolean;
   /** Whether an instance is running. Null: only a master knows, from 3.5 s after its election. */

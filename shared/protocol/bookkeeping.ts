@@ -7,6 +7,13 @@ import type { EntryContent } from './entry';
 /** The type of the entry that fences a consumer. The client, which imports nothing from here, has a copy. */
 export const FENCE_TYPE = 'rlog.fence';
 
+/** The message of a fence that takes its consumer off the list, for as long as it is the stream's last entry. */
+export const RETIRED = 'retired';
+
+export function isRetirement({ type, message }: Pick<EntryContent, 'type' | 'message'>): boolean {
+  return type === FENCE_TYPE && message === RETIRED;
+}
+
 export function isBookkeeping({ position, type }: Pick<EntryContent, 'position' | 'type'>): boolean {
   return position !== undefined || type === FENCE_TYPE;
 }

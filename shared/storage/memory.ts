@@ -75,7 +75,10 @@ export class MemoryLogStore implements LogStore {
   /** The entries whose ids clients chose. */
   private readonly named = new Map<string, Found>();
   private readonly streams: StreamIndex;
-  readonly consumers = new ConsumerNames();
+  readonly consumers = new ConsumerNames(() => ({
+    first: Math.max(this.outline.firstSeqAt(this.promised.commit), this.outline.seqAt(this.baseIndex) + 1),
+    purge: this.outline.purgeAt(this.promised.commit),
+  }));
   private closed = false;
 
   /** @param kept of a closed store of this process; left out: the log is empty */
@@ -192,7 +195,7 @@ export class MemoryLogStore implements LogStore {
     const running = this.running[count - 1] ?? this.base.running;
     this.base = { running, outline: this.outline.factsUpTo(index) };
     this.streams.dropUpTo(index);
-    this.consumers.dropUpTo(this.outline.seqAt(index));
+    this.consumers.purgeBelow(this.outline.purgeAt(this.promised.commit));
     this.records.splice(0, count);
     this.running.splice(0, count);
   }

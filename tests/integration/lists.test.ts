@@ -7,7 +7,7 @@ import { RlogClient } from '#client/client';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { onCluster } from '#tests/support/real/cluster';
-import { buildNodesOf } from '#tests/support/real/release-build';
+import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
@@ -116,6 +116,51 @@ needing('the full Git history')(
     })();
   },
 );
+
+needing('the full Git history')('lists and header filters skip a node of 0.4.0', () => {
+  const former = buildNodesOf('92c4f64e');
+  const distOf = (id) => (id === 'master' ? join(__dirname, '../../dist') : former);
+  return onCluster({ secondaries: ['secondary-1'], distOf }, async (cluster) => {
+    const master = await cluster.start();
+    const log = () => new RlogClient({ urls: [cluster.node('secondary-1').url, master.url] });
+    await log().appendMany([{ message: '', headers: { a: 'b' } }, position('mailer', 0)], { w: 'all' });
+    expect(await log().consumers()).toMatchObject([{ name: 'mailer' }]);
+    expect(await all(log().streams())).toMatchObject([{ stream: 'mailer' }]);
+    expect(await all(log().read({ headers: { a: 'b' } }))).toMatchObject([{ seq: 1 }]);
+  })();
+});
+
+needing('the full Git history')('trimmed and retired consumers work with nodes and clients of 0.5.0', () => {
+  const [current, former] = [join(__dirname, '../../dist'), buildNodesOf('f943f7ec')];
+  let dist = current;
+  return onCluster({ secondaries: [], distOf: () => dist }, async (cluster) => {
+    let node = await cluster.start();
+    const log = (Client = RlogClient) => new Client({ urls: [node.url] });
+    const restartAs = async (build) => {
+      await node.stop();
+      dist = build;
+      node = await cluster.start();
+    };
+    await log().appendMany([position('overtaken', 0), ...orders('x'.repeat(20_000))], MAJORITY);
+    await log().appendMany([position('retired', 250)], MAJORITY);
+    await rlog(node, 'trim', '200', '--yes');
+    await restartAs(former);
+    await rlog(node, 'consumer', 'retire', 'retired');
+    expect((await rlog(node, 'consumers')).out).toMatch(/^retired\t250\t.*\t\?\n$/);
+    await restartAs(current);
+    const old = log(buildClientBeside(former));
+    expect(await old.consumers()).toMatchObject([{ name: 'overtaken', input: { prefix: 'order-' }, trimmed: true }]);
+    const seqs = [];
+    const consumer = old.consume(
+      'retired',
+      { prefix: 'order-' },
+      (batch) => void seqs.push(...batch.map(({ seq }) => seq)),
+    );
+    await consumer.caughtUp();
+    await consumer.stop();
+    expect([seqs, await old.consumers()]).toMatchObject([[251], [{ name: 'overtaken' }, { name: 'retired' }]]);
+  })();
+});
 
 it(
   'the lists need a token that may read',

@@ -62,3 +62,14 @@ test('the largest valid bulk append passes afterwards', async () => {
   const answer = await post('bulk', Array.from({ length: 100_000 }, line).join('\n'));
   expect(answer.json()).toMatchObject({ first: 1, count: 100_000 });
 });
+
+test('three readers at once list 10,000 consumers with the longest filters', async () => {
+  const position = (stream: string) => {
+    const types = Array.from({ length: 32 }, (_, at) => `${stream}.${at}`.padEnd(128, 't'));
+    return JSON.stringify({ stream, expectedVersion: 0, position: 0, message: JSON.stringify({ types }) });
+  };
+  for (let round = 0; round < 10; round += 1)
+    await post('separate', Array.from({ length: 1_000 }, (_, at) => position(`c-${round}-${at}`)).join('\n'));
+  for (const answer of await Promise.all([1, 2, 3].map(() => master.get('/consumers'))))
+    expect(answer.json().filter(({ input }) => input.types.length === 32).length).toBe(10_000);
+});

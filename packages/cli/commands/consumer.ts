@@ -1,4 +1,4 @@
-/** `rlog consumer`, `rlog consumers`: show and rewind the positions of consumers. */
+/** `rlog consumer`, `rlog consumers`: show, rewind and retire consumers. */
 import type { ConsumerInfo } from '#client/answers';
 import { type Input, inputOfMessage } from '#client/consume/input';
 import { RefusedError, UnreachableError } from '#client/errors';
@@ -6,21 +6,23 @@ import { defineProgram, selector } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
+import { retire } from '../consumer/retire';
 import { rewind, rewindable, type Target } from '../consumer/rewind';
-import { inputStart, lagOf, storedConsumer } from '../consumer/stored-consumer';
+import { inputStart, keptInput, lagOf, storedConsumer } from '../consumer/stored-consumer';
 import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
 import { entryCount, notify } from '../output';
 import { Waits } from '../waits';
 
-const ACTIONS = ['show', 'rewind'];
+const ACTIONS = ['show', 'rewind', 'retire'];
 
 export const CONSUMER = defineCommand(
   defineProgram({
-    does: "Shows or rewinds a consumer's position.",
+    does: 'Shows, rewinds or retires a consumer.',
     synopsis: [
       'rlog consumer [show] NAME             its position, input and lag',
       'rlog consumer rewind NAME [--to SEQ]  makes it process entries again; asks first',
+      'rlog consumer retire NAME             takes an inactive one off the list until it runs again',
     ],
     options: {
       '--to': selector(
@@ -44,8 +46,8 @@ Examples:
   async ({ values: { '--to': to, '--yes': isSure }, operands }, context) => {
     const { action, name } = requestIn(operands);
     if (action === 'rewind') await rewindTo(to ?? 0, name, isSure, context);
-    else if (to === null) await show(name, context);
-    else throw new WrongUse('--to needs the action rewind');
+    else if (to !== null) throw new WrongUse('--to needs the action rewind');
+    else await (action === 'retire' ? retireNow : show)(name, context);
     return EXIT.done;
   },
   ACTIONS,
@@ -56,10 +58,11 @@ export const CONSUMERS = defineCommand(
     does: 'Lists the consumers, with their position and lag.',
     synopsis: ['rlog consumers [options]'],
     options: {},
-    notes: `Prints the name, position, input and lag, and whether an instance is active; with --json one line
-for each consumer. A lag such as <=500 is an upper bound, which rlog consumer NAME counts further.
+    notes: `Prints the name, position, input and lag, whether an instance is active, and how long the oldest
+unhandled entry has waited; with --json one line for each consumer.
+A lag such as <=500 is an upper bound, which rlog consumer NAME counts further.
 "trimmed": unprocessed input may be gone. "?": unknown.
-A consumer whose entries are all trimmed is not listed.
+Retired and purged consumers are not listed.
 
 Example:
   rlog consumers --json`,
@@ -69,8 +72,9 @@ Example:
     const consumers = await consumersAtBestNode(context);
     const rows = consumers.map(cellsOf);
     if (output.isJson) await host.write(consumers.map((each) => output.rowText(each, [])).join(''));
-    else if (rows.length > 0) await output.table(null, ['consumer', 'position', 'input', 'lag', 'active'], rows);
-    if (rows.length === 0) notify(context, 'no consumer has a retained entry');
+    else if (rows.length > 0)
+      await output.table(null, ['consumer', 'position', 'input', 'lag', 'active', 'waiting'], rows);
+    if (rows.length === 0) notify(context, 'no consumer is listed');
     return EXIT.done;
   },
 );
@@ -89,7 +93,8 @@ async function consumersAtBestNode(context: Context): Promise<ConsumerInfo[]> {
   }
 }
 
-function cellsOf({ name, position, input, lag, lagExact, trimmed, active }: ConsumerInfo): (string | number)[] {
+function cellsOf(consumer: ConsumerInfo): (string | number)[] {
+  const { name, position, input, lag, lagExact, trimmed, active, waitingMs } = consumer;
   const lagText = trimmed ? 'trimmed' : `${lagExact ? '' : '<='}${lag}`;
   return [
     name,
@@ -97,7 +102,21 @@ function cellsOf({ name, position, input, lag, lagExact, trimmed, active }: Cons
     input === null ? '?' : inputText(input),
     lagText,
     active === null ? '?' : active ? 'yes' : 'no',
+    ageText(waitingMs),
   ];
+}
+
+function ageText(ms: number | null = null): string {
+  if (ms === null) return '?';
+  const seconds = Math.floor(ms / 1_000);
+  if (seconds < 120) return `${seconds}s`;
+  return seconds < 7_200 ? `${Math.floor(seconds / 60)}m` : `${Math.floor(seconds / 3_600)}h`;
+}
+
+async function retireNow(name: string, context: Context): Promise<void> {
+  const position = await new Waits(context).explained(retire(context.log, name));
+  const sentence = `${name} is retired. If it runs again, it continues from position ${position}.`;
+  await context.output.row({ consumer: name, position, retired: true }, [name, position], sentence);
 }
 
 function requestIn([first = '', second]: readonly string[]): { readonly action: string; readonly name: string } {
@@ -111,15 +130,24 @@ function requestIn([first = '', second]: readonly string[]): { readonly action: 
 
 async function show(name: string, { log, output }: Context): Promise<void> {
   const { position, message } = await storedConsumer(log, name);
-  const input = message === null ? null : inputOfMessage(message);
+  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const start = input && (await inputStart(log, input, position));
   const lag = input && start?.isLost === false ? await lagOf(log, input, start.from) : null;
+  const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
   const trimmed = start?.isLost ?? null;
   const lagText = lag === null ? (trimmed ? 'trimmed' : '?') : `${lag.entries}${lag.isExact ? '' : '+'}`;
   await output.table(
-    { consumer: name, position, input, lag: lag?.entries ?? null, lagExact: lag?.isExact ?? false, trimmed },
-    ['consumer', 'position', 'input', 'lag'],
-    [[name, position, input === null ? '? (its last entry was trimmed)' : inputText(input), lagText]],
+    { consumer: name, position, input, lag: lag?.entries ?? null, lagExact: lag?.isExact ?? false, trimmed, waitingMs },
+    ['consumer', 'position', 'input', 'lag', 'waiting'],
+    [
+      [
+        name,
+        position,
+        input === null ? '? (its last entry was trimmed)' : inputText(input),
+        lagText,
+        ageText(waitingMs),
+      ],
+    ],
   );
 }
 

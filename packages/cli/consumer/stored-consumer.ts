@@ -1,9 +1,10 @@
 /** Reads what the log stores of a consumer, and measures the input that follows a position. */
-import type { Entry, StreamInfo } from '#client/answers';
+
+import type { ConsumerInfo, Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
 import { type Input, isPlainStream } from '#client/consume/input';
 import { isInputTrimmed } from '#client/consume/steps';
-import { type RefusedError, RlogError } from '#client/errors';
+import { isRefusal, type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
 
 /** Fences and foreign entries that may follow the last position entry. */
@@ -23,6 +24,8 @@ export interface Lag {
   readonly entries: number;
   /** False: `entries` is a lower bound. */
   readonly isExact: boolean;
+  /** The time of the first of them. */
+  readonly oldest: string | undefined;
 }
 
 /** @throws RlogError if the name is no consumer's */
@@ -67,16 +70,29 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
     const { stream } = input;
     const next = await firstEntry(log, stream, from);
     const { version } = await log.streamInfo(stream, { linearizable: true });
-    return { entries: next?.version === undefined ? 0 : version - next.version + 1, isExact: true };
+    return { entries: next?.version === undefined ? 0 : version - next.version + 1, isExact: true, oldest: next?.ts };
   }
   let [entries, length] = [0, 0];
+  let oldest: string | undefined;
   for await (const entry of log.read({ ...input, from, linearizable: true })) {
     if (isBookkeeping(entry)) continue;
-    if (entries === COUNTED_MAX.entries || length >= COUNTED_MAX.length) return { entries, isExact: false };
+    if (entries === COUNTED_MAX.entries || length >= COUNTED_MAX.length) return { entries, isExact: false, oldest };
+    oldest ??= entry.ts;
     entries += 1;
     length += entry.message.length;
   }
-  return { entries, isExact: true };
+  return { entries, isExact: true, oldest };
+}
+
+/** The input that the master has kept of a trimmed position entry. Releases up to 0.4.0 have no list. */
+export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
+  try {
+    const listed = await log.call<ConsumerInfo[]>('GET', '/consumers');
+    return listed.find((each) => each.name === name)?.input ?? null;
+  } catch (error) {
+    if (isRefusal(error, 'not-found')) return null;
+    throw error;
+  }
 }
 
 async function firstEntry(log: RlogClient, stream: string | undefined, from: number): Promise<Entry | null> {

@@ -76,6 +76,8 @@ export interface ConsumerInfo {
   readonly position: number;
   readonly lag: number;
   readonly lagExact: boolean;
+  /** Nodes up to 0.5.0 omit it. */
+  readonly waitingMs?: number | null;
   readonly trimmed: boolean;
   readonly active: boolean | null;
 }

@@ -75,6 +75,7 @@ const CONSUMER = z
     position: WHOLE.describe('The last seq that it has processed.'),
     lag: WHOLE.describe('Committed entries of its input after the position.'),
     lagExact: z.boolean().describe('False: `lag` is an upper bound, or with `trimmed` an estimate.'),
+    waitingMs: WHOLE.nullable().describe('Age of its oldest unhandled entry; 0: there is none. Null: not known.'),
     trimmed: z.boolean().describe('Entries after the position that may have been its input were trimmed.'),
     active: z.boolean().nullable().describe('An instance holds its lease. Null: only an established master knows.'),
   } satisfies EveryField<ConsumerSummary>)
@@ -94,6 +95,7 @@ export const READING_OPERATIONS: Operations = {
         headers: {
           ...HEADERS,
           'Rlog-Count': 'Number of entries in the answer. A body with fewer is incomplete.',
+          'Rlog-Filters': 'Number of the values of `type` and `header` that have arrived, if any.',
           'Rlog-Role': 'master or secondary.',
           'Rlog-Position':
             'Resume token of the newest entry in the answer; with a filter, of the highest seq scanned; for a tail that does not resume, of the last committed entry before its start.',

@@ -3,10 +3,12 @@
  * next to no room. An exact drop then splits the segment in which the kept records begin
  * (segments/split.ts), and drops its first part. It also erases the entries from set-aside folders.
  */
+
 import type { LogOutline } from '#protocol/log/outline';
-import { isOutOfSpace } from '../storage-fault';
+import { isOutOfSpace, storageFault } from '../storage-fault';
 import { baseAt, encodeBase, keepSpare, writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
+import { keepDroppedConsumers } from './dropped-consumers';
 import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { forgottenIndexOf, type StoreIndexes } from './indexes';
 import type { Holes } from './repair/holes';
@@ -42,6 +44,8 @@ interface DroppingParts {
 /** The drops of one store, one after the other. */
 export class Dropping {
   private last: Promise<unknown> = Promise.resolve();
+  /** Names are purged from memory, and not yet from the files. */
+  private hasPurgedNames = false;
 
   constructor(private readonly parts: DroppingParts) {}
 
@@ -68,7 +72,14 @@ export class Dropping {
   }
 
   private async dropExactly(index: number): Promise<void> {
-    const { log, outline, setAside } = this.parts;
+    const { log, outline, files, indexes, setAside, keep } = this.parts;
+    // Only an operator's purge erases the names of consumers.
+    this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.promised.commit)) || this.hasPurgedNames;
+    if (this.hasPurgedNames) {
+      await keep('the names of consumers could not be erased', () => this.keepConsumers(log.base.index));
+      await this.replaceCheckpoint();
+      this.hasPurgedNames = false;
+    }
     await this.dropSegments(index);
     await setAside.purge(outline.seqAt(index));
     if (log.base.index >= index) return;
@@ -76,6 +87,14 @@ export class Dropping {
     await this.dropSegments(index);
     // The old one describes other files, and one of version 2 has ids in clear text.
     await this.replaceCheckpoint();
+  }
+
+  /** As `keepDroppedConsumers`; to be called in `keep`. */
+  keepConsumers(baseIndex: number, place = this.parts.place): Promise<void> {
+    const { indexes, outline } = this.parts;
+    return keepDroppedConsumers(place, indexes.consumers, outline.seqAt(baseIndex)).catch((cause) =>
+      Promise.reject(storageFault('the consumers could not be saved', cause)),
+    );
   }
 
   async replaceCheckpoint(): Promise<void> {
@@ -118,13 +137,13 @@ export class Dropping {
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
     await keep('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);
+      await this.keepConsumers(base.index);
       await writeBase(place, encoded);
       indexes.beginAfter(base.index);
       invalidateReads();
       await log.beginAfter(base);
       await keepSpare(place);
+      await this.keepConsumers(base.index);
     });
-    // The name of a consumer is erased with its last entry.
-    if (indexes.consumers.dropUpTo(outline.seqAt(base.index))) await this.replaceCheckpoint();
   }
 }

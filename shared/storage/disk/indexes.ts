@@ -8,7 +8,9 @@
  * They are separate because ids may expire, while the head of a stream never does. `streams/` is
  * created with its first run, so a store of format 2 never has it.
  */
+
 import { join } from 'node:path';
+import { FENCE_TYPE } from '#protocol/bookkeeping';
 import type { OutlineView } from '#protocol/log/outline';
 import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
@@ -55,7 +57,11 @@ interface Gap {
 
 /** Methods without a comment do for both indexes what `PlaceIndex` documents. */
 export class StoreIndexes implements StreamLookups {
-  readonly consumers = new ConsumerNames();
+  readonly consumers = new ConsumerNames(() => {
+    const { outline, streams } = this;
+    const first = Math.max(outline.firstSeqAt(outline.lastIndex), outline.seqAt(streams.compactTo) + 1);
+    return { first, purge: outline.purgeAt(outline.lastIndex) };
+  });
   /** The last record that the open has not decoded, and that may have a consumer's name. */
   private undecodedIndex = 0;
   /** A checkpoint had the names. Decoding the few records after it then saves a search of the whole log. */
@@ -204,7 +210,7 @@ export class StoreIndexes implements StreamLookups {
   recover(frame: Frame): void {
     const lacksId = frame.kind === FrameKind.namedEntry && frame.index > this.ids.completeTo;
     const lacksStream = frame.hasStream && frame.index > this.streams.completeTo;
-    const lacksName = frame.hasStream && this.hasRestoredNames;
+    const lacksName = frame.hasStream && (this.hasRestoredNames || mayBeBookkeeping(frame.bytes));
     if (frame.hasStream && !lacksStream && !lacksName) this.undecodedIndex = frame.index;
     if (!lacksId && !lacksStream && !lacksName) return;
     const record = decodeRecord(frame.index, frame.bytes);
@@ -213,14 +219,13 @@ export class StoreIndexes implements StreamLookups {
     else if (lacksName) this.consumers.add(record);
   }
 
-  /** Notes what recovery has left unknown of the consumers, and forgets those that were dropped. */
-  endRecovery(baseIndex: number): void {
+  /** Notes what recovery has left unknown of the consumers. */
+  endRecovery(): void {
     const { consumers, outline } = this;
     consumers.unknownTo = Math.max(
       consumers.unknownTo,
       outline.seqAt(Math.min(this.undecodedIndex, outline.lastIndex)),
     );
-    consumers.dropUpTo(outline.seqAt(baseIndex));
   }
 
   streamAt(stream: string, upToIndex: number): StreamPlace | null {
@@ -377,6 +382,11 @@ export class StoreIndexes implements StreamLookups {
 /** Index up to which the committed trims have expired the ids. */
 export function forgottenIndexOf(outline: OutlineView, commit: number): number {
   return (outline.indexOf(outline.idsFromAt(commit)) ?? 1) - 1;
+}
+
+/** Far cheaper than decoding. A trim could otherwise take a consumer's last entry before any search. */
+function mayBeBookkeeping(line: Buffer): boolean {
+  return line.includes('"position":') || line.includes(FENCE_TYPE);
 }
 
 function streamPlaceOf({ index, value }: Found): StreamPlace {

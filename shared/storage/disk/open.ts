@@ -17,6 +17,7 @@ import { damagedFault } from '../storage-fault';
 import { identityOfRecords } from '../store-identity';
 import { keepSpare, type LogBase, type LogPoint, NO_BASE, pointOf, readBase } from './base';
 import { CheckpointKeeper, readCheckpoint } from './checkpoint';
+import { readDroppedConsumers } from './dropped-consumers';
 import type { FileSystem } from './file-system';
 import { createStore, MANIFEST, MARKER, type Manifest, readManifest, readPromise, StoreFiles } from './files';
 import { Gatherer } from './gathering/gatherer';
@@ -161,6 +162,7 @@ async function recoverStore(
   const base = pointOf(parts.base);
   for (const each of [outline, opened]) each.restore(parts.base.outline);
   indexes.beginAfter(base.index);
+  for (const consumer of await readDroppedConsumers(options)) indexes.consumers.note(...consumer);
   const checkpoint = await readCheckpoint(options, storeId);
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
   const controls = await readControls(options, storeId);
@@ -189,7 +191,7 @@ async function recoverStore(
   });
   checkLog(options, { outline, manifest, commit: files.promised.commit });
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
-  indexes.endRecovery(base.index);
+  indexes.endRecovery();
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
   await markEnd(marker, segments.at(-1), base);

@@ -79,6 +79,17 @@ async function browseStreams(page: Page, append: (data: object) => Promise<numbe
   const consumers = page.getByRole('table', { name: 'Consumers' });
   await consumers.getByRole('row', { name: /^billing reads orders \d+ 1 / }).waitFor();
   await consumers.getByText(`types ${markup}`).waitFor();
+  await page.route('**/consumers*', async (route) => {
+    const response = await route.fetch();
+    const json = (await response.json()).map((each) => ({
+      ...each,
+      waitingMs: each.waitingMs && each.waitingMs + 60_000,
+    }));
+    await route.fulfill({ response, json });
+  });
+  await consumers.getByRole('row', { name: /^billing .*, stalled$/ }).waitFor();
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
+  await page.unrouteAll({ behavior: 'wait' });
   await page.getByLabel('Name begins with').fill('xx');
   await page.keyboard.press('Enter');
   const names = page.getByRole('table', { name: /^Streams/ }).getByRole('link');

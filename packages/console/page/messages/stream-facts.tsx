@@ -1,8 +1,9 @@
 /** Shows a stream's version and, for a consumer's stream, its position and lag. */
 import type { NodeView } from '#console/model/view';
 import { count } from '../format';
+import { Waiting } from '../streams/consumers';
+import { useClock } from '../streams/use-clock';
 import { linkTo } from './address';
-import { lagOf } from './reads/consumer-lag';
 import { Refused } from './refused';
 import { useRead } from './use-read';
 
@@ -10,14 +11,15 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
   const { value, refusal } = useRead({
     node,
     subject: [stream],
-    revision: `${node.first} ${node.commit}`,
+    revision: `${node.first} ${node.commit} ${useClock()}`,
     async run(reader) {
       const info = await reader.stream(stream);
-      return { ...info, lag: await lagOf(reader, info) };
+      const listed = info.position === null ? [] : (await reader.consumers()).consumers;
+      return { ...info, consumer: listed.find(({ name }) => name === stream) };
     },
   });
   if (value === undefined || refusal !== undefined) return <Refused refusal={refusal} />;
-  const { version, firstVersion, position, lag } = value;
+  const { version, firstVersion, position, consumer } = value;
   return (
     <ul class="stream-facts" aria-label="Stream state">
       <li>
@@ -36,25 +38,30 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
           Position <b>{count(position)}</b>
         </li>
       )}
-      {lag === 'trimmed' && (
+      {consumer?.trimmed === true && (
         <li>
           Lag <b>unknown: entries after the position were trimmed</b>
         </li>
       )}
-      {lag !== null && lag !== 'trimmed' && (
+      {consumer?.trimmed === false && (
         <>
           <li>
             Lag{' '}
             <b>
-              {lag.isExact ? '' : 'at most '}
-              {count(lag.entries)}
+              {consumer.lagExact ? '' : 'at most '}
+              {count(consumer.lag)}
             </b>
           </li>
-          {lag.input !== null && (
+          {consumer.input !== null && (
             <li>
-              Reads <a href={linkTo({ stream: lag.input.stream })}>{lag.input.stream ?? 'the whole log'}</a>
-              {lag.input.prefix !== undefined && `, streams ${lag.input.prefix}…`}
-              {lag.input.types !== undefined && `, types ${lag.input.types.join(', ')}`}
+              Reads <a href={linkTo({ stream: consumer.input.stream })}>{consumer.input.stream ?? 'the whole log'}</a>
+              {consumer.input.prefix !== undefined && `, streams ${consumer.input.prefix}…`}
+              {consumer.input.types !== undefined && `, types ${consumer.input.types.join(', ')}`}
+            </li>
+          )}
+          {consumer.lag > 0 && (
+            <li>
+              Waiting <Waiting consumer={consumer} />
             </li>
           )}
         </>

@@ -1,22 +1,19 @@
 /** The table of consumers, which follows the log. */
-import { useEffect, useState } from 'preact/hooks';
+
 import type { ConsumerInfo, ConsumerList } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
-import { count } from '../format';
+import { count, duration } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
 import { useRead } from '../messages/use-read';
+import { useClock } from './use-clock';
 
-/** A lease expires without a new entry, so the clock decides when to read again. */
-const REFRESH_MS = 1_000;
 const ROWS_MAX = 200;
+/** Several times what a takeover or a failover takes. */
+const STALLED_MS = 30_000;
 
 export function Consumers({ node }: { readonly node: NodeView }) {
-  const [revision, setRevision] = useState(0);
-  useEffect(() => {
-    const timer = setInterval(() => setRevision((last) => last + 1), REFRESH_MS);
-    return () => clearInterval(timer);
-  }, []);
+  const revision = useClock();
   const { value, refusal } = useRead<ConsumerList>({
     node,
     subject: [],
@@ -27,7 +24,11 @@ export function Consumers({ node }: { readonly node: NodeView }) {
   if (value === undefined) return <p class="empty">Reading…</p>;
   const { consumers, incomplete } = value;
   const shown =
-    consumers.length > ROWS_MAX ? consumers.toSorted((a, b) => b.lag - a.lag).slice(0, ROWS_MAX) : consumers;
+    consumers.length > ROWS_MAX
+      ? consumers
+          .toSorted((a, b) => Number(troubleOf(b) !== null) - Number(troubleOf(a) !== null) || b.lag - a.lag)
+          .slice(0, ROWS_MAX)
+      : consumers;
   return (
     <>
       {incomplete !== null && (
@@ -46,7 +47,7 @@ export function Consumers({ node }: { readonly node: NodeView }) {
         <table class="names-table" aria-label="Consumers">
           <thead>
             <tr>
-              {['Consumer', 'Position', 'Lag', 'Active'].map((title) => (
+              {['Consumer', 'Position', 'Lag', 'Active', 'Waiting'].map((title) => (
                 <th key={title} scope="col">
                   {title}
                 </th>
@@ -77,8 +78,24 @@ function Row({ consumer }: { readonly consumer: ConsumerInfo }) {
       <td>{count(position)}</td>
       <td>{trimmed ? 'trimmed' : `${lagExact ? '' : '≤ '}${count(lag)}`}</td>
       <td>{active === null ? 'unknown' : active ? 'yes' : 'no'}</td>
+      <td>
+        <Waiting consumer={consumer} />
+      </td>
     </tr>
   );
+}
+
+/** How long its oldest unhandled entry has waited, and in words what is wrong. */
+export function Waiting({ consumer }: { readonly consumer: ConsumerInfo }) {
+  const { waitingMs = null } = consumer;
+  const trouble = troubleOf(consumer);
+  const age = waitingMs === null ? 'unknown' : waitingMs === 0 ? 'none' : duration(waitingMs);
+  return trouble === null ? <span>{age}</span> : <strong class="stalled">{`${age}, ${trouble}`}</strong>;
+}
+
+function troubleOf({ trimmed, waitingMs }: ConsumerInfo): string | null {
+  if (trimmed) return 'may have lost input';
+  return (waitingMs ?? 0) >= STALLED_MS ? 'stalled' : null;
 }
 
 function inputText(input: ConsumerInfo['input']): string {

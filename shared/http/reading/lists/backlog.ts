@@ -5,7 +5,7 @@
  * filters out. The input after the position is therefore read. One measurement reads a bounded part and
  * the next one continues; until then, unread entries count as input.
  */
-import { isBookkeeping } from '#protocol/bookkeeping';
+import { isBookkeeping, isRetirement } from '#protocol/bookkeeping';
 import { type ConsumerInput, consumerInputIn, isInputOf } from '#protocol/consumer-input';
 import type { Identity } from '#protocol/identity';
 import { scanFields } from '#protocol/line/scanner';
@@ -28,6 +28,7 @@ export interface Backlog {
   readonly position: number | null;
   /** Null: not known, so the whole log counts. */
   readonly input: ConsumerInput | null;
+  readonly isRetired: boolean;
   /** First seq that has not been examined. */
   readonly next: number;
   /** Unprocessed entries below `next`. */
@@ -56,14 +57,16 @@ export async function backlogOf(reader: LogReader, window: ReadWindow, measured:
   const { seq, position } = summary;
   const { log } = reader.position();
   const known = measured.known?.log === log ? measured.known : undefined;
-  const named = known?.seq === seq ? known.input : ((await inputOf(reader, summary, window)) ?? known?.input ?? null);
+  const { input: said, isRetired } = known?.seq === seq ? known : await factsOf(reader, summary, window);
+  const named = said ?? known?.input ?? null;
   const input = stream === null ? named : { ...named, stream };
-  const isSame = known?.position === position && JSON.stringify(known.input) === JSON.stringify(input);
-  if (isSame && known.next <= window.end + 1) return counted({ ...known, seq }, reader, window);
+  const isSame =
+    known?.position === position && (known.input === input || JSON.stringify(known.input) === JSON.stringify(input));
+  if (isSame && known.next <= window.end + 1) return counted({ ...known, seq, isRetired }, reader, window);
   const after = position === null ? window.first : position + 1;
   // The index knows the consumer's own position entry even after a trim.
   const next = after === seq ? after + 1 : after;
-  return counted({ log, seq, position, input, next, count: 0, oldestMs: null }, reader, window);
+  return counted({ log, seq, position, input, isRetired, next, count: 0, oldestMs: null }, reader, window);
 }
 
 /** The backlog after reading one more chunk of it, and the bytes of that. */
@@ -71,6 +74,7 @@ export async function readOn(
   backlog: Backlog,
   reader: LogReader,
   window: ReadWindow,
+  limit = backlog.unread,
 ): Promise<{ readonly backlog: Backlog; readonly bytes: number }> {
   const { next, count, oldestMs } = backlog;
   const input = backlog.input ?? {};
@@ -78,7 +82,7 @@ export async function readOn(
     stream: input.stream ?? null,
     from: next,
     to: window.end,
-    limit: backlog.unread,
+    limit,
     order: 'asc',
   } as const;
   const records = await readScan(reader, scan, CHUNK_BYTES);
@@ -96,20 +100,30 @@ export async function readOn(
   return { backlog: await counted(read, reader, window), bytes };
 }
 
-/** The input that the last position entry names, or else a fence; null if neither is retained, or no filter is so long. */
-async function inputOf(
+/** The input that the last position entry names, or else the store or a fence; null if none does, or no filter is so long. */
+async function factsOf(
   reader: LogReader,
   { stream, seq }: StreamSummary,
   { first }: ReadWindow,
-): Promise<ConsumerInput | null> {
-  if (seq === 0) return null;
+): Promise<Pick<Backlog, 'input' | 'isRetired'>> {
+  const kept = reader.consumers.factsOf(stream, seq);
+  if (seq === 0) return kept;
   let records = await reader.readAt([seq], 1);
   if (records[0]?.position === undefined && seq >= first)
     records = await readScan(reader, { stream, from: first, to: seq, limit: SEARCHED_MAX, order: 'desc' }, CHUNK_BYTES);
   const entries = records.map(({ bytes }) => entryWithoutHeadersOf(bytes));
-  const naming = entries.find(({ position }) => position !== undefined) ?? entries.find(isBookkeeping);
-  const input = naming === undefined ? null : consumerInputIn(naming.message);
-  return JSON.stringify(input).length > POSITION_BYTES_MAX ? null : input;
+  if (entries[0] === undefined) return kept;
+  const fence = kept.input === null ? entries.find((entry) => isBookkeeping(entry) && !isRetirement(entry)) : undefined;
+  const naming = entries.find(({ position }) => position !== undefined) ?? fence;
+  const named = naming === undefined ? kept.input : consumerInputIn(naming.message);
+  const [input, isRetired] = [
+    JSON.stringify(named).length > POSITION_BYTES_MAX ? null : named,
+    isRetirement(entries[0]),
+  ];
+  // A search, and a checkpoint of 0.5.0, give the store only the name.
+  if (input !== null || isRetired)
+    reader.consumers.note(stream, seq, { input: input && JSON.stringify(input), isRetired, since: seq });
+  return { input, isRetired };
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Lists the consumers that have a retained entry, with their lag at the commit. */
+/** Lists the consumers that are neither retired nor purged, with their lag at the commit. */
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
@@ -21,6 +21,7 @@ export interface ConsumerSummary {
   readonly position: number;
   readonly lag: number;
   readonly lagExact: boolean;
+  readonly waitingMs: number | null;
   readonly trimmed: boolean;
   readonly active: boolean | null;
 }
@@ -29,6 +30,7 @@ export interface ConsumerSummary {
 export class ConsumerList {
   /** Of the last request, so that the next one continues to count. */
   private backlogs = new Map<string, Backlog>();
+  private last: Promise<void> = Promise.resolve();
 
   /** @param isActive whether an instance of the consumer holds its lease; null: this node cannot know */
   constructor(
@@ -36,33 +38,49 @@ export class ConsumerList {
     private readonly isActive: (name: string) => boolean | null,
   ) {}
 
-  /** Sorted by name. Rejects like a lookup or a read. */
-  async list(window: ReadWindow): Promise<ConsumerSummary[]> {
-    const backlogs = await this.measured(window);
+  /**
+   * Sorted by name. Lists take turns, so that they share their inputs in memory. Rejects like a lookup or a read.
+   * @param isWanted once it is false, the work ends with an incomplete result
+   */
+  list(window: ReadWindow, isWanted: () => boolean = () => true): Promise<ConsumerSummary[]> {
+    const listing = this.last.then(() => this.summaries(window, isWanted));
+    this.last = listing.then(
+      () => undefined,
+      () => undefined,
+    );
+    return listing;
+  }
+
+  private async summaries(window: ReadWindow, isWanted: () => boolean): Promise<ConsumerSummary[]> {
+    const backlogs = await this.measured(window, isWanted);
+    if (!isWanted()) return [];
     await this.readInput(backlogs, window);
     this.backlogs = backlogs;
-    return [...backlogs].map(([name, { input, position, count, unread, isCounted, isTrimmed }]) => ({
+    const listed = [...backlogs].filter(([, { isRetired }]) => !isRetired);
+    return listed.map(([name, { input, position, count, unread, oldestMs, isCounted, isTrimmed }]) => ({
       name,
       input,
       position: position as number,
       lag: count + unread,
       lagExact: isCounted && !isTrimmed && (input !== null || count + unread === 0),
+      waitingMs:
+        count + unread === 0 ? 0 : Number.isFinite(oldestMs) ? Math.max(0, Date.now() - Number(oldestMs)) : null,
       trimmed: isTrimmed,
       active: this.isActive(name),
     }));
   }
 
-  private async measured(window: ReadWindow): Promise<Map<string, Backlog>> {
+  private async measured(window: ReadWindow, isWanted: () => boolean): Promise<Map<string, Backlog>> {
     const { reader } = this;
     const names = reader.consumers.names.sort();
     const backlogs = new Map<string, Backlog>();
-    for (let at = 0; at < names.length; at += AT_ONCE) {
+    for (let at = 0; at < names.length && isWanted(); at += AT_ONCE) {
       const summaries = await lookUpEach(reader, names.slice(at, at + AT_ONCE), (name) => {
         const { first } = reader.position();
         return reader.streams.summary(name, { first, end: window.end });
       });
       const measuring = summaries
-        .filter(({ position, version, firstVersion }) => position !== null && firstVersion <= version)
+        .filter(({ position }) => position !== null)
         .map(async (summary) => {
           const known = this.backlogs.get(summary.stream);
           return [summary.stream, await backlogOf(reader, window, { summary, known })] as const;
@@ -77,8 +95,14 @@ export class ConsumerList {
   private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<void> {
     let bytesLeft = READ_BYTES_MAX;
     for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
-      while (!backlog.isCounted && bytesLeft > 0) {
-        const read = await readOn(backlog, this.reader, window);
+      while (
+        !backlog.isRetired &&
+        backlog.unread > 0 &&
+        (!backlog.isCounted || backlog.oldestMs === null) &&
+        bytesLeft > 0
+      ) {
+        // A backlog that the index has counted needs only the time of its first entry.
+        const read = await readOn(backlog, this.reader, window, backlog.isCounted ? 1 : backlog.unread);
         bytesLeft -= read.bytes + READ_COST_BYTES;
         ({ backlog } = read);
         backlogs.set(name, backlog);

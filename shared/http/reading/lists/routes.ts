@@ -1,5 +1,6 @@
 /** Serves `GET /streams` and `GET /consumers`, in the same way on every node. */
 
+import { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { z } from 'zod';
@@ -23,6 +24,10 @@ import { StreamLists } from './streams';
 const SEARCH_WAIT_MS = 500;
 /** A first page that a trim overtakes starts again. */
 const ATTEMPTS_MAX = 3;
+/** With the longest filters, a whole list of consumers is over 40 MB of text. */
+const PIECE_ITEMS = 64;
+/** Memory of a listed consumer, whose input all lists share. */
+const ITEM_BYTES = 128;
 
 export interface ListParts {
   readonly reader: LogReader;
@@ -101,11 +106,20 @@ async function sendConsumers(
   const position = await parts.shown(ctx, query);
   const isIntact = pinHistory(reader, position.commit);
   const { left } = search;
-  const list = await consumers.list(windowOf(position, query));
+  const list = await consumers.list(windowOf(position, query), () => !ctx.res.closed);
+  if (ctx.res.closed) return;
   if (!isIntact()) throw interrupted(stopping);
   if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
-  read.hold(sendList(ctx, position, list));
+  read.hold(sendList(ctx, position, list.slice(0, PIECE_ITEMS)) + list.length * ITEM_BYTES);
+  if (list.length <= PIECE_ITEMS) return;
+  ctx.body = Readable.from(piecesOf(list), { objectMode: false });
+}
+
+function* piecesOf(list: readonly object[]): Generator<string> {
+  for (let at = 0; at < list.length; at += PIECE_ITEMS)
+    yield (at === 0 ? '[' : ',') + JSON.stringify(list.slice(at, at + PIECE_ITEMS)).slice(1, -1);
+  yield ']';
 }
 
 function parsed<Schema extends z.ZodObject>(ctx: Context, schema: Schema): z.output<Schema> {

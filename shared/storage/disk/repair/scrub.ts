@@ -102,6 +102,7 @@ export class Scrub {
       names.push(BASE);
     }
     await keepSpare(disk);
+    await dropping.keepConsumers(log.base.index, disk);
     safeguards.update(disk);
     const checking = readSmallFile(fileSystem, { directory, name: CHECKPOINT }).then(() => true);
     if ((await unlessDamaged(checking)) === null) await dropping.replaceCheckpoint();

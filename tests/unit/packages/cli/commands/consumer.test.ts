@@ -64,9 +64,10 @@ it('shows the position, the input and the lag, which counts only input', async (
     ['none', { stream: 'order-1', types: ['sent'] }, 0],
   ]) {
     await commit(name, 1, input);
-    expect(await shown(name)).toEqual({ consumer: name, position: 1, input, lag, lagExact: true, trimmed: false });
+    const exact = { lagExact: true, trimmed: false, waitingMs: lag === 0 ? 0 : expect.any(Number) };
+    expect(await shown(name)).toEqual({ consumer: name, position: 1, input, lag, ...exact });
   }
-  expect((await rlog('consumer all')).out).toBe('all\t1\t--prefix order- --type paid --type sent\t2\n');
+  expect((await rlog('consumer all')).out).toMatch(/^all\t1\t--prefix order- --type paid --type sent\t2\t\d+s\n$/);
 });
 
 it('a rewind repeats the input after the given seq, once it is confirmed', async () => {
@@ -120,7 +121,7 @@ it('says when the input is trimmed, and advises no position that retention may o
   await commit('spared', 4, { stream: 'b' });
   await rlog('trim 4 --yes');
   expect(await shown('late')).toMatchObject({ position: 0, lag: null, trimmed: true });
-  expect(await shown('gone')).toMatchObject({ position: 1, input: null, lag: null });
+  expect(await shown('gone')).toMatchObject({ position: 1, input: {}, lag: null, trimmed: true });
   expect(await rlog('consumer rewind gone --yes')).toMatchObject(refusal(/trimmed/));
   expect(await rlog('consumer rewind whole --yes')).toMatchObject(refusal(/trimmed.*--to oldest/));
   expect(await rlog('consumer rewind whole --to 3 --yes')).toMatchObject({ code: 0 });
@@ -139,9 +140,25 @@ it('consumers lists each with its lag, and whether an instance is active', async
   await running.caughtUp();
   await eventually('the leases say who runs', async () =>
     expect((await rlog('consumers')).out).toMatch(
-      /^running\t\d+\t--prefix c\t0\tyes\nstopped\t\d+\t--stream a\t1\tno\n$/,
+      /^running\t\d+\t--prefix c\t0\tyes\t0s\nstopped\t\d+\t--stream a\t1\tno\t\d+s\n$/,
     ),
   );
   const lines = (await rlog('consumers --json')).out.trim().split('\n');
   expect(JSON.parse(lines[1])).toMatchObject({ name: 'stopped', input: { stream: 'a' }, lag: 1, active: false });
+});
+
+it('retire refuses an active consumer, and unlists a stopped one until it continues at its position', async () => {
+  const { log, rlog, fill, consumed } = await startLog();
+  await fill('a');
+  const running = log.consume('mailer', {}, () => undefined);
+  stops.push(() => running.stop());
+  await running.caughtUp();
+  expect(await rlog('consumer retire mailer')).toMatchObject(refusal(/an instance is active/));
+  expect(await rlog('consumer retire a')).toMatchObject(refusal(/ordinary stream/));
+  await running.stop();
+  expect(await rlog('consumer retire mailer')).toMatchObject({ code: 0 });
+  expect(await log.consumers()).toEqual([]);
+  await fill('b');
+  expect(await consumed('mailer')).toEqual(['b']);
+  expect(await log.consumers()).toMatchObject([{ name: 'mailer', lag: 0 }]);
 });

@@ -142,6 +142,15 @@ describe('streams', () => {
     });
   });
 
+  test('an abort ends the list inside a page', async () => {
+    log.append('a', 'b');
+    const aborting = new AbortController();
+    const streams = client.streams({ signal: aborting.signal });
+    await streams.next();
+    aborting.abort();
+    await expect(streams.next()).rejects.toMatchObject({ name: 'AbortedError' });
+  });
+
   test('an empty log has an empty list', async () => {
     expect([await all(client.streams()), await client.consumers()]).toEqual([[], []]);
   });
@@ -170,12 +179,37 @@ describe('consumers', () => {
     log.append(at('paid', 0, { types: ['paid'] }), { stream: 'users', type: 'paid' }, 'mail');
     log.append({ stream: 'only-fenced', type: 'rlog.fence' }, 'orders', at('uncommitted', 1));
     log.commitMax = 9;
-    const common = { lagExact: true, trimmed: false, active: null };
+    const common = { lagExact: true, trimmed: false, active: null, waitingMs: expect.any(Number) };
     expect(await client.consumers()).toEqual([
       { name: 'mail', input: { stream: 'orders' }, position: 1, lag: 1, ...common },
       { name: 'paid', input: { types: ['paid'] }, position: 0, lag: 1, ...common },
       { name: 'whole', input: {}, position: 1, lag: 4, ...common },
     ]);
+  });
+
+  test('the wait is the age of the oldest unhandled input', async () => {
+    log.append('users', 'orders', 'orders', at('all', 0), at('done', 3), at('mail', 0, { stream: 'orders' }));
+    log.append(at('prefixed', 2, { prefix: 'ord' }));
+    const now = Date.now();
+    const clock = jest.spyOn(Date, 'now').mockReturnValue(now);
+    const listed = await client.consumers().finally(() => clock.mockRestore());
+    const [first, second, third] = log.entries.map(({ ts }) => now - Date.parse(ts));
+    expect(listed.map(({ waitingMs }) => waitingMs)).toEqual([first, 0, second, third]);
+  });
+
+  test('a long list arrives whole', async () => {
+    const names = Array.from({ length: 200 }, (_, each) => `c-${each}`);
+    log.append(...names.map((name) => at(name, 0)));
+    expect(namesIn(await get('/consumers'))).toEqual(names.sort());
+  });
+
+  test('a retired consumer stays off the list through a trim, until it stores a position', async () => {
+    log.append(at('mail', 0), { stream: 'mail', type: 'rlog.fence', message: 'retired' }, 'orders');
+    expect(await client.consumers()).toEqual([]);
+    log.trim(3);
+    expect(await client.consumers()).toEqual([]);
+    log.append(at('mail', 3));
+    expect(await client.consumers()).toMatchObject([{ name: 'mail', position: 3 }]);
   });
 
   test('a long backlog is an upper bound that later requests tighten, and a stream is counted at once', async () => {
@@ -186,12 +220,13 @@ describe('consumers', () => {
     expect((await client.consumers())[1]).toMatchObject({ lag: 0, lagExact: true });
   });
 
-  test('trimmed input is reported, and a consumer without a retained entry is not listed', async () => {
+  test('trimmed input is reported, and a consumer without a retained entry stays listed', async () => {
     log.append('orders', at('gone', 1), 'orders', at('late', 1), at('fine', 3), at('other', 0, { stream: 'users' }));
     await client.consumers();
     log.trim(4, 1);
     expect(await client.consumers()).toMatchObject([
       { name: 'fine', lag: 0, lagExact: true, trimmed: false },
+      { name: 'gone', input: {}, position: 1, trimmed: true },
       { name: 'late', lagExact: false, trimmed: true },
       { name: 'other', lag: 0, trimmed: false },
     ]);
@@ -206,7 +241,7 @@ describe('consumers', () => {
 
   test('until the names are rebuilt the answer says so, and the client waits', async () => {
     log.append(at('idle', 0), ...large(5, 'filler'), at('busy', 6));
-    log.store.consumers.dropUpTo(7);
+    log.store.consumers.purgeBelow(8);
     log.store.consumers.unknownTo = 7;
     let release = () => undefined;
     beforeRead(2, () => new Promise((resolve) => (release = resolve)));
@@ -232,6 +267,12 @@ describe('consumers', () => {
     const headers = { 'Rlog-Incomplete': 'rebuilding', 'Rlog-First': '1', 'Rlog-Commit': '9', 'Rlog-Next': '5' };
     const stalled = new RlogClient({ urls: [service.url], fetch: async () => Response.json([], { headers }) });
     await expect(stalled.consumers()).rejects.toThrow(/makes no progress/);
+  });
+
+  test('the deadline ends the wait for a search', async () => {
+    log.append(at('mail', 0));
+    log.store.consumers.unknownTo = 2;
+    await expect(client.consumers({ timeoutMs: 300 })).rejects.toMatchObject({ name: 'TimeoutError' });
   });
 
   test('an input that is longer than any filter is not kept', async () => {
@@ -284,6 +325,19 @@ describe('the header filter', () => {
       expect((await get(`/messages?header=${value}`)).json()).toMatchObject({ status: 400, errors });
     },
   );
+
+  test('reads and tails fail behind a gateway that keeps one of repeated parameters', async () => {
+    const gateway = (given, init) => {
+      const url = new URL(given);
+      url.search = new URLSearchParams(Object.fromEntries(url.searchParams)).toString();
+      return fetch(url, init);
+    };
+    const behind = new RlogClient({ urls: [service.url], fetch: gateway });
+    for (const filter of [{ types: ['paid', 'sent'] }, { headers: { customer: '7', region: 'us' } }])
+      for (const reading of [behind.read(filter), behind.tail(filter)])
+        await expect(reading.next()).rejects.toThrow(/received 1 of 2 .* repeated parameters/);
+    expect(seqsOf(await all(behind.read({ types: ['paid'] })))).toEqual([4]);
+  });
 
   test('the client reads and tails by it, with any text as the value', async () => {
     expect(seqsOf(await all(client.read({ headers: { customer: ODD } })))).toEqual([5]);

@@ -1,6 +1,8 @@
 /** A disk store knows the names of its consumers, or says up to where it does not. */
+
 import { NO_PROMISE } from '#protocol/promised';
 import { controlRecord } from '#protocol/record';
+import { CONSUMER_NAMES_MAX, ConsumerNames } from '#storage/consumer-names';
 import { readSmallFile, replaceSmallFile } from '#storage/disk/small-file';
 import { RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from './crashing-file-system';
@@ -16,7 +18,9 @@ async function written() {
   const store = await storeOn(fileSystem, SIZES);
   await store.append([source.epochRecord(), source.formatRecord()]);
   for (const name of ['early', 'late']) {
-    await store.append(source.entries(1, () => ({ stream: name, version: 1, position: 0 })));
+    await store.append(
+      source.entries(1, () => ({ stream: name, version: 1, position: 0, message: `{"prefix":"${name}"}` })),
+    );
     for (let version = 1; version < 20; version += 1)
       await store.append(source.entries(1, () => ({ stream: `${name}-input`, version })));
   }
@@ -57,19 +61,50 @@ test.each([
   await change(fileSystem);
   const store = await storeOn(fileSystem, SIZES);
   expect(store.consumers.unknownTo).toBeGreaterThanOrEqual(21);
-  store.consumers.note('late', 21);
+  store.consumers.note('found', 21);
   store.consumers.markSearched(10, 1_000);
   await store.close();
-  expect((await storeOn(fileSystem)).consumers).toMatchObject({ names: ['late'], unknownTo: 10 });
+  expect((await storeOn(fileSystem)).consumers).toMatchObject({
+    names: expect.arrayContaining(['found']),
+    unknownTo: 10,
+  });
 });
 
-test.each([false, true])('a drop erases a name from the checkpoint (exact: %p)', async (isExact) => {
-  const { fileSystem } = await written();
-  const store = await storeOn(fileSystem, { runIds: 2 });
-  await store.savePromise({ ...NO_PROMISE, identity: '0000000000000001', commit: 42 });
-  await store.dropUpTo(20, isExact);
+/** Removes the first 20 entries. */
+async function trim(store, source, { isExact = true, purge = undefined } = {}) {
+  await store.append([controlRecord(source.trimRecord(21), { control: 'trim', first: 21, ...(purge && { purge }) })]);
+  await store.savePromise({ ...NO_PROMISE, identity: '0000000000000001', commit: source.index });
+  await store.dropUpTo(22, isExact);
+}
+
+test.each([false, true])(
+  'name and input outlast a drop and the loss of the checkpoint (exact: %p)',
+  async (isExact) => {
+    const { fileSystem, source } = await written();
+    const store = await storeOn(fileSystem, SIZES);
+    await trim(store, source, { isExact });
+    expect(store.baseIndex).toBeGreaterThan(3);
+    await store.close();
+    await fileSystem.remove(`${DIRECTORY}/${FILE.name}`);
+    const { consumers } = await storeOn(fileSystem);
+    expect([consumers.names, consumers.factsOf('early').input]).toEqual([['early', 'late'], { prefix: 'early' }]);
+  },
+);
+
+test.each([false, true])('a purge erases name and input from every file (trimmed before: %p)', async (isTrimmed) => {
+  const { fileSystem, source } = await written();
+  const store = await storeOn(fileSystem, SIZES);
+  if (isTrimmed) await trim(store, source);
+  await trim(store, source, { purge: 21 });
   expect(store.consumers.names).toEqual(['late']);
-  expect(JSON.stringify(await readSmallFile(fileSystem, FILE))).not.toContain('early');
+  expect(fileSystem.paths().filter((path) => fileSystem.contentOf(path).includes('early'))).toEqual([]);
+});
+
+test('at the cap a trimmed name gives way, and a retained one does not', () => {
+  const consumers = new ConsumerNames(() => ({ first: 2, purge: 1 }));
+  for (let seq = 1; seq <= CONSUMER_NAMES_MAX + 2; seq += 1) consumers.note(`c-${seq}`, seq);
+  const { names, omittedTo } = consumers;
+  expect([names[0], names.at(-1), omittedTo]).toEqual(['c-2', `c-${CONSUMER_NAMES_MAX + 1}`, CONSUMER_NAMES_MAX + 2]);
 });
 
 test('a position in a hole that the start finds is left to the search', async () => {

@@ -1,5 +1,4 @@
 import type { Entry } from '#console/model/log-reader';
-import { lagOf } from '#console/page/messages/reads/consumer-lag';
 import { seqOfTime } from '#console/page/messages/reads/locate';
 import { holdersOf, nodeToRead } from '#console/page/messages/reads/replicas';
 import { newerPage, scan } from '#console/page/messages/reads/scan';
@@ -91,38 +90,6 @@ test.each([
   const read = jest.spyOn(log, 'read');
   expect(await seqOfTime(log, { from: 7, to: 5e6 }, ms)).toBe(seq);
   expect(read.mock.calls.length).toBeLessThanOrEqual(23);
-});
-
-describe('consumer lag', () => {
-  const INFO = { version: 1, firstVersion: 1, seq: 2, position: 1 };
-  const orders = (length: number) => Array.from({ length }, (_, at) => ({ stream: 'orders', version: at + 1 }));
-
-  test.each([
-    ['only bookkeeping follows', '{}', [{ position: 2 }, { type: 'rlog.fence' }], 0, true],
-    ['only other streams follow', '{"stream":"idle"}', orders(3), 0, true],
-    ['a long stream follows', '{"stream":"orders"}', [...orders(1_500), {}], 1_500, true],
-    ['other prefixes follow', '{"prefix":"ord"}', [...orders(2), { stream: 'users' }, {}], 2, true],
-    ['other types follow', '{"types":["paid"]}', [{ type: 'paid' }, { type: 'sent' }, {}], 1, true],
-    ['a long log follows', 'any text', orders(1_500), 1_500, false],
-  ])('when %s', async (_, message, after, entries, isExact) => {
-    const all = [{}, { position: 1, message }, ...after];
-    expect(
-      await lagOf(
-        logOf(all.length, (seq) => all[seq - 1]),
-        INFO,
-      ),
-    ).toMatchObject({ entries, isExact });
-  });
-
-  test('is known after a trim of nothing but bookkeeping', async () => {
-    const reader = Object.assign(logOf(6, undefined, 5), { lastInput: 1 });
-    expect(await lagOf(reader, INFO)).toEqual({ input: null, entries: 2, isExact: false });
-    expect(await lagOf(reader, { ...INFO, seq: 5 })).toEqual({ input: {}, entries: 2, isExact: true });
-  });
-
-  test('is unknown after a trim beyond the position', async () => {
-    expect(await lagOf(logOf(9, undefined, 5), INFO)).toBe('trimmed');
-  });
 });
 
 test('a former master does not hold the entry that replaced its own, and is not read', () => {
