@@ -31,6 +31,7 @@ test.each([
   ['misplaced frames end exactly with the file', [23_885]],
   ['misplaced frames follow a trimmed hole', [20_515, 20_534, 23_440, 23_841]],
   ["a trimmed hole lies behind the other nodes' base", [20_177]],
+  ['a crash interrupts the rewriting of an unreadable header', [31_160]],
 ])('a store keeps its records and heals when %s', async (_, seeds) => {
   for (const seed of seeds) await run(seed);
 });

@@ -12,7 +12,7 @@ import { isDamage, isPassing } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
-import { copiesOn, type Excuses, firstExcused } from './oracle';
+import { copiesOn, type Excuses, firstExcused, hasStrayCopy } from './oracle';
 
 export const SENDER = { epoch: 1, reign: LOG, log: LOG };
 const logger = pino({ enabled: false });
@@ -88,7 +88,8 @@ export class StoreNode {
     }
     [this.storeId, this.acked, this.commit] = [store.storeId, store.durableIndex, store.promised.commit];
     this.excuses = {
-      from: Infinity,
+      // A log that was cut may end with misplaced frames, until a copy of their destroyed originals arrives.
+      from: excused <= this.acked && hasStrayCopy(this.disk, this.copies) ? excused : Infinity,
       lostFrom: this.acked < this.excuses.lostFrom ? Infinity : this.excuses.lostFrom,
       explainedTo: Math.min(this.excuses.explainedTo, this.commit),
       isMarkerExact: true,

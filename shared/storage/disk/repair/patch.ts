@@ -71,6 +71,11 @@ export async function patchSegment(
   }
 }
 
+/** As `patchSegment`, in a closed store. */
+export function patchHeader(place: StorePlace, name: string, bytes: Buffer): Promise<void> {
+  return patchSegment(place, { name, offset: 0, bytes, lastIndex: Number.MAX_SAFE_INTEGER });
+}
+
 /** Not fatal, because the scrub may restore the file from an open descriptor. */
 export function missingFault(name: string): Error {
   return repairingFault(`${name} is missing`);
@@ -119,7 +124,7 @@ export async function patchHeaders(place: StorePlace, report: RepairReport): Pro
       firstIndex: start.index + 1,
       running: start.running,
     });
-    await patchSegment(place, { name, offset: 0, bytes, lastIndex: Number.MAX_SAFE_INTEGER });
+    await patchHeader(place, name, bytes);
     report('store.repaired', { what: `the header of ${join(place.directory, name)}` });
   }
 }
