@@ -110,8 +110,10 @@ export class GatheredReads {
       }) ?? null;
     this.open.clear();
     for (const shared of this.unsent.splice(0)) {
-      // An ordinary read serves a lone reader with one request, however long its stream is.
-      if (shared.callers.size > (shared.request.terms.source === 'any' ? 1 : 0)) void this.send(shared);
+      // An ordinary read serves a lone reader with one request, however long its stream is. But it would
+      // call the token function again.
+      const { source, token } = shared.request.terms;
+      if (shared.callers.size > (source === 'any' && token === undefined ? 1 : 0)) void this.send(shared);
       else tellAll(shared, null);
     }
   }

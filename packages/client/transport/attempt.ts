@@ -4,4 +4,6 @@ export class Attempt extends AbortController {
   route: string[] = [];
   /** Of that request, for a roll call. */
   name = '';
+  /** The node has refused it for its load, to which new connections would only add. */
+  isShed = false;
 }

@@ -5,17 +5,21 @@
 import { builtin } from './builtin';
 import { globalDispatch } from './dispatcher';
 import { networkFailureOf } from './network-failure';
-import { closingIfFresh, nodeTransport } from './node-transport';
-import type { Transport } from './transport';
+import { nodeTransport } from './node-transport';
+import type { Transport, TransportRequest } from './transport';
+
+/** Longer than a call needs to probe and to try again. */
+const DRAINING_MS = 2_000;
 
 /** The last global `fetch` that was examined. */
 let seen: { readonly fetch?: typeof fetch; readonly isNodes: boolean } = { isNodes: false };
 
 /** @param given the client's option `fetch` */
 export function transportOf(given?: typeof fetch): Transport {
+  const draining = drainer();
   // Next.js would otherwise answer from its cache.
   const byFetch: Transport = (url, request) =>
-    (given ?? fetch)(url, { ...closingIfFresh(request), cache: 'no-store' } as RequestInit);
+    (given ?? fetch)(url, { ...draining(url, request), cache: 'no-store' } as RequestInit);
   if (given !== undefined || builtin('timers') === undefined) return byFetch;
   const byNode = nodeTransport();
   return (url, request) => {
@@ -23,7 +27,8 @@ export function transportOf(given?: typeof fetch): Transport {
     const dispatch = globalDispatch();
     const { through } = dispatch;
     if (through === 'none') return byNode(url, request);
-    if (through !== 'default') return (through === 'fetch' ? byFetch : through)(url, closingIfFresh(request));
+    if (through === 'fetch') return byFetch(url, request);
+    if (through !== 'default') return through(url, draining(url, request));
     return byNode(url, request).catch(async (error: unknown) => {
       const { isUnsent, reason } = networkFailureOf(error);
       if (!isUnsent || reason === 'ECONNREFUSED') throw error;
@@ -32,6 +37,18 @@ export function transportOf(given?: typeof fetch): Transport {
       dispatch.through = 'fetch';
       return response;
     });
+  };
+}
+
+/** Another's pool cannot be emptied. Instead, each request to the host closes its connection for a while. */
+function drainer(): (url: string, request: TransportRequest) => TransportRequest {
+  const ends = new Map<string, number>();
+  return (url, { isFresh, ...request }) => {
+    if (!isFresh && ends.size === 0) return request;
+    const [host, now] = [url.split('/', 3).join(), performance.now()];
+    if (isFresh) ends.set(host, now + DRAINING_MS);
+    for (const [each, end] of ends) if (end <= now) ends.delete(each);
+    return ends.has(host) ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
   };
 }
 

@@ -105,9 +105,9 @@ export class Cluster {
   }
 
   /** A request has failed at this node, for a cause that may pass. Only a failed probe stays on record. */
-  recordFailure(url: string): void {
+  recordFailure(url: string, keepsConnections: boolean = false): void {
     const positions = this.rows.get(url)?.positions;
-    if (this.urls.includes(url)) this.suspect.add(url);
+    if (!keepsConnections && this.urls.includes(url)) this.suspect.add(url);
     if (positions?.state === null) this.rows.set(url, { positions });
     else this.rows.delete(url);
     this.line = [...this.line.filter((each) => each !== url), url].filter((each) => this.urls.includes(each));

@@ -21,6 +21,8 @@ const PROBED_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY
 
 /** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
 const UPLOAD_RATE = 100;
+/** Losses are forgotten once no request has been slow for so long. */
+const LOSSES_MS = 10_000;
 
 /** What a roll call needs to know of a request. An empty name: it has none. */
 export interface Sent {
@@ -38,8 +40,9 @@ interface Request extends Named {
 
 export class Liveness {
   private readonly nodes = new Map<string, WatchedNode>();
-  /** Roll calls in a row that have ended a request. If every attempt seems lost, the way is just slow. */
+  /** Recent roll calls that have ended a request. If every attempt seems lost, the way is just slow. */
   private losses = { count: 0, at: 0 };
+  private slowAt = 0;
   private unanswered: { readonly base: string; readonly at: number } | null = null;
 
   constructor(
@@ -74,14 +77,16 @@ export class Liveness {
   watch(base: string, onLost: Request['onLost'], mobility: Mobility, { name, bytes }: Sent): () => void {
     const node = this.nodes.get(base) ?? new WatchedNode(base, this.cluster, this.prober, this.senderFor);
     const since = performance.now();
-    const patienceMs = (ROLL_CALL_AFTER_MS + bytes / UPLOAD_RATE) * 2 ** Math.max(0, this.losses.count - 2);
+    const backoff = (): number => 2 ** Math.max(0, this.losses.count - 2);
+    if (since - this.slowAt > LOSSES_MS * backoff()) this.losses.count = 0;
+    const patienceMs = (ROLL_CALL_AFTER_MS + bytes / UPLOAD_RATE) * backoff();
     const request = { since, mobility, onLost, name, isMobile: mobility !== null, rollCallAt: since + patienceMs };
     this.nodes.set(base, node);
     node.requests.add(request);
     return () => {
-      if (node.requests.delete(request)) this.losses.count = 0;
-      else if (request.rollCallAt < 0 && since >= this.losses.at)
-        this.losses = { count: this.losses.count + 1, at: performance.now() };
+      const [now, isLost] = [performance.now(), !node.requests.delete(request) && request.rollCallAt < 0];
+      if (isLost || now - since > ROLL_CALL_AFTER_MS) this.slowAt = now;
+      if (isLost && since >= this.losses.at) this.losses = { count: this.losses.count + 1, at: now };
       if (node.requests.size === 0 && this.nodes.get(base) === node && this.nodes.delete(base)) node.stop();
     };
   }

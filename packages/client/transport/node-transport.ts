@@ -70,11 +70,6 @@ class Endpoint {
   }
 }
 
-/** Another pool cannot be emptied. The request closes the connection that it gets, so a later one opens a new one. */
-export function closingIfFresh({ isFresh, ...request }: TransportRequest): TransportRequest {
-  return isFresh ? { ...request, headers: { ...request.headers, Connection: 'close' } } : request;
-}
-
 /** As `fetch` sends them: trimmed, and with a User-Agent, without which some firewalls refuse a request. */
 export function headersOf(given: TransportRequest['headers'] = {}): Record<string, string> {
   const headers: Record<string, string> = { 'User-Agent': 'node' };

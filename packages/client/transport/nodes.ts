@@ -4,7 +4,7 @@
  * attempt, and `stream` repeats attempts by the rules of call.ts.
  */
 
-import { isOutdatedNode, lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { isOutdatedNode, isRefusal, lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import { urlOf } from './address';
 import { Attempt } from './attempt';
 import { builtin } from './builtin';
@@ -100,8 +100,8 @@ export class Nodes {
   }
 
   /** The attempt has failed for a cause that may pass, so the next one goes to another node. */
-  recordFailure({ route }: Attempt): void {
-    for (const url of route) this.cluster.recordFailure(url);
+  recordFailure({ route, isShed }: Attempt): void {
+    for (const url of route) this.cluster.recordFailure(url, isShed);
   }
 
   /** The caller's token, if a function gives it; otherwise null. Rejects with an `RlogError`. */
@@ -217,7 +217,11 @@ export class Nodes {
     const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, mobility, sent));
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
-    if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) throw await reply.refusal();
+    if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
+      const refusal = await reply.refusal();
+      hangUp.isShed = response.status === 429 || isRefusal(refusal, 'overloaded');
+      throw refusal;
+    }
     checkFilters(ask, reply);
     return reply;
   }

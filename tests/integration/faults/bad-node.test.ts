@@ -131,7 +131,7 @@ const FOLLOWERS: Record<
       LONG,
     );
     const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(1)];
-    const addresses = Array.from({ length: 48 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
+    const addresses = Array.from({ length: 90 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
     return {
       bad: nodes[0] as RealNode,
       urls,
@@ -144,6 +144,7 @@ const FOLLOWERS: Record<
     ['frozen', 'secondary'],
     ['frozen', 'master'],
     ['full', 'secondary'],
+    ['full', 'master'],
     ['cut-off', 'secondary'],
     ['cut-off', 'master'],
   ])(
@@ -161,9 +162,12 @@ const FOLLOWERS: Record<
         const cellsOf = <Run>(kinds: Record<string, Run>, calls: readonly Terms['call'][]) =>
           Object.entries(kinds).flatMap(([kind, run]) =>
             calls.flatMap((call) =>
-              ['list', 'balancer'].map((way) => {
+              ['list', 'balancer', 'fetch'].map((way) => {
                 const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
-                const log = new RlogClient({ urls: way === 'list' ? urls : addresses.splice(0, 1) });
+                const log = new RlogClient({
+                  urls: way === 'list' ? urls : addresses.splice(0, 1),
+                  ...(way === 'fetch' && { fetch }),
+                });
                 return { run, log, seen: new Set<unknown>(), terms: { call, stream, name, seq: () => last.seq } };
               }),
             ),
@@ -248,6 +252,25 @@ const FOLLOWERS: Record<
           '/messages',
           '/streams/s',
         ]);
+      },
+    ),
+  );
+
+  test(
+    'an append succeeds through a gateway that holds each one back, while other calls are quick',
+    onShared(
+      () => cluster,
+      async () => {
+        const holding: typeof fetch = async (url, request) => {
+          if (request?.method === 'POST') await pause(3_500, null, { signal: request.signal });
+          return fetch(url, request);
+        };
+        const log = new RlogClient({ urls: [cluster.master.url], fetch: holding });
+        const tail = log.tail({ stream: 'held' });
+        const [{ seq }, { value }] = await Promise.all([log.append('m', { stream: 'held' }), tail.next()]).finally(() =>
+          tail.return(),
+        );
+        expect(value).toMatchObject({ entry: { seq } });
       },
     ),
   );

@@ -171,6 +171,12 @@ describe('concurrent reads', () => {
     expect(seqs.sort((a, b) => a - b)).toEqual(log.entries.map(({ seq }) => seq));
   });
 
+  test('call the token function once, also alone', async () => {
+    const token = jest.fn(async () => 'ann');
+    await all(new RlogClient({ urls: [service.url], token }).read({ stream: 'a' }));
+    expect(token).toHaveBeenCalledTimes(1);
+  });
+
   test('share requests, also with signals, and a lone one goes alone', async () => {
     const names = Array.from({ length: 64 }, (_, at) => `s${at}`);
     log.append(...names, ...names);
