@@ -63,13 +63,10 @@ export class ConsumerNames {
     this.omittedTo = omittedTo;
   }
 
-  /** What the entries up to `seq` have said. */
-  factsOf(
-    name: string,
-    seq = Number.POSITIVE_INFINITY,
-  ): { readonly input: ConsumerInput | null; readonly isRetired: boolean } {
-    const facts = this.known.get(name)?.[2] ?? UNKNOWN;
-    const { input, isRetired } = facts.since <= seq ? facts : UNKNOWN;
+  /** What the entries up to `seq`, which is one of them, have said. A snapshot may have skipped that entry. */
+  factsOf(name: string, seq: number): { readonly input: ConsumerInput | null; readonly isRetired: boolean } {
+    const [, newest = 0, facts = UNKNOWN] = this.known.get(name) ?? [];
+    const { input, isRetired } = facts.since <= seq && seq <= newest ? facts : UNKNOWN;
     return { input: input === null ? null : consumerInputIn(input), isRetired };
   }
 

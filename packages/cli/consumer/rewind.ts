@@ -7,7 +7,7 @@ import { hasOldestStart, inputOfMessage, withOldestStart } from '#client/consume
 import { ConflictError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
-import { inputStart, type StoredConsumer, storedConsumer } from './stored-consumer';
+import { inputStart, keptInput, type StoredConsumer, storedConsumer } from './stored-consumer';
 
 /** A position, or the one before the oldest entry that is retained when the consumer next starts. */
 export type Target = number | 'oldest';
@@ -19,7 +19,7 @@ export async function rewindable(
   to: Target,
 ): Promise<StoredConsumer & { readonly message: string; readonly to: number }> {
   const { position, version, message } = await storedConsumer(log, name);
-  const input = inputOfMessage(message ?? '');
+  const input = message === null ? ((await keptInput(log, name)) ?? {}) : inputOfMessage(message);
   if (to === 'oldest')
     return { position, version, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
   const refusal = (cause: string) => new RlogError(`"${name}" was not rewound: ${cause}`, false);

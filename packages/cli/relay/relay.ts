@@ -118,7 +118,8 @@ export class Relay {
     const limit = version - Math.max(firstVersion - 1, this.checkedVersion);
     const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...terms }) : [];
     let isRewound = false;
-    for await (const { id, position = now } of newestFirst) {
+    for await (const { id, position } of newestFirst) {
+      if (position === undefined) continue;
       isRewound = position === now && !id.startsWith(INSTANCE_ID_PREFIX);
       if (isRewound || position !== now) break;
     }

@@ -64,7 +64,11 @@ export class ConsumerList {
       lag: count + unread,
       lagExact: isCounted && !isTrimmed && (input !== null || count + unread === 0),
       waitingMs:
-        count + unread === 0 ? 0 : Number.isFinite(oldestMs) ? Math.max(0, Date.now() - Number(oldestMs)) : null,
+        count + unread === 0 && !isTrimmed
+          ? 0
+          : Number.isFinite(oldestMs)
+            ? Math.max(0, Date.now() - Number(oldestMs))
+            : null,
       trimmed: isTrimmed,
       active: this.isActive(name),
     }));

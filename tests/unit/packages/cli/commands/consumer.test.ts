@@ -129,6 +129,15 @@ it('says when the input is trimmed, and advises no position that retention may o
   expect(await rlog('consumer rewind spared --yes')).toMatchObject({ code: 0 });
 });
 
+it('a rewind to the oldest entry keeps the input of a trimmed position', async () => {
+  const { rlog, fill, commit, shown } = await startLog({ store: await trimmableStore() });
+  await commit('quiet', 0, { stream: 'rare' });
+  await fill('a', 'a');
+  await rlog('trim 3 --yes');
+  await rlog('consumer rewind quiet --to oldest --yes');
+  expect(await shown('quiet')).toMatchObject({ position: 2, input: { stream: 'rare' }, lag: 0 });
+});
+
 it('consumers lists each with its lag, and whether an instance is active', async () => {
   const { log, rlog, fill, consumed } = await startLog();
   expect(await rlog('consumers')).toMatchObject({ code: 0, out: '', complaints: expect.stringMatching(/no consumer/) });

@@ -87,7 +87,7 @@ test.each([false, true])(
     await store.close();
     await fileSystem.remove(`${DIRECTORY}/${FILE.name}`);
     const { consumers } = await storeOn(fileSystem);
-    expect([consumers.names, consumers.factsOf('early').input]).toEqual([['early', 'late'], { prefix: 'early' }]);
+    expect([consumers.names, consumers.factsOf('early', 1).input]).toEqual([['early', 'late'], { prefix: 'early' }]);
   },
 );
 
@@ -98,6 +98,15 @@ test.each([false, true])('a purge erases name and input from every file (trimmed
   await trim(store, source, { purge: 21 });
   expect(store.consumers.names).toEqual(['late']);
   expect(fileSystem.paths().filter((path) => fileSystem.contentOf(path).includes('early'))).toEqual([]);
+});
+
+test('the facts of a consumer are unknown once it has an entry that the node has never seen', () => {
+  const consumers = new ConsumerNames();
+  consumers.note('mailer', 5, { input: '{}', isRetired: true, since: 5 });
+  expect([5, 9].map((seq) => consumers.factsOf('mailer', seq))).toEqual([
+    { input: {}, isRetired: true },
+    { input: null, isRetired: false },
+  ]);
 });
 
 test('at the cap a trimmed name gives way, and a retained one does not', () => {
