@@ -23,6 +23,7 @@ import {
   type SettingValues,
   settingField,
 } from '#process/settings';
+import { ENTRY_BYTES_LIMIT } from '#protocol/limits';
 import type { LogFormat } from '#protocol/record';
 import { isInMemory } from '#protocol/store-kind';
 import { QUEUE_TYPES, type QueueType, type StreamBounds } from '#protocol/topology';
@@ -32,12 +33,6 @@ import type { RetentionBounds } from './retention/retention';
 const MEBIBYTE = 2 ** 20;
 /** A stream that nobody bounds would fill the broker's disk, and a full disk stops the log. */
 const STREAM_BYTES_MAX = 10 * 1024 * MEBIBYTE;
-
-/**
- * JSON writes one byte of a message as six at worst (`\u0000`), and RabbitMQ refuses what is over
- * 16 MiB: 2.5 MiB of message leave a mebibyte for the rest of the batch.
- */
-const ENTRY_BYTES_LIMIT = 2.5 * MEBIBYTE;
 
 /** About 150 MB, with two members. */
 const HISTORY_ENTRIES_MAX = 1_000_000;

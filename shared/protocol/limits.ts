@@ -41,3 +41,9 @@ export const EPOCH_JUMP_MAX = 2 ** 32;
  * again.
  */
 export const REORDER_BYTES_MAX = 16 * 1024 * 1024;
+
+/**
+ * JSON writes one byte of a message as six at worst (`\u0000`), and RabbitMQ refuses what is over
+ * 16 MiB: 2.5 MiB of message leave a mebibyte for the rest of the batch.
+ */
+export const ENTRY_BYTES_LIMIT = 2.5 * 1024 * 1024;
