@@ -10,6 +10,13 @@ import { type BuildOptions, buildSync } from 'esbuild';
 const BUNDLED = /^(services.main|packages.console|packages.simulator)\b/;
 
 /**
+ * esbuild exports each name through two getters, which every call between modules pays for. No export changes, so
+ * values can replace them. An assignment would hide re-exports from Node's detection of named exports.
+ */
+const PLAIN_EXPORTS =
+  'Object.assign(module, { exports: Object.defineProperty({ ...module.exports }, "__esModule", { value: true }) });';
+
+/**
  * Each shipped module to its own file in dist/.
  * @throws Error with the complaints of esbuild
  */
@@ -24,7 +31,14 @@ export function compileModules(root: string): void {
     )
     .filter((source) => source.endsWith('.ts') && !BUNDLED.test(source) && isStale(source));
   if (entryPoints.length > 0)
-    buildSync({ ...COMMON_JS, absWorkingDir: root, entryPoints, outbase: '.', outdir: 'dist' });
+    buildSync({
+      ...COMMON_JS,
+      absWorkingDir: root,
+      entryPoints,
+      outbase: '.',
+      outdir: 'dist',
+      footer: { js: PLAIN_EXPORTS },
+    });
 }
 
 /**
