@@ -123,6 +123,13 @@ export function isPlainContent({ stream, type, headers, position }: EntryContent
   return stream === undefined && type === undefined && headers === undefined && position === undefined;
 }
 
+/** The mark of `rlog restore --erase`. The client, which imports nothing from here, has a copy. */
+export const ERASED_HEADER = 'rlog-erased';
+
+export function isErased({ headers }: Pick<EntryContent, 'headers'>): boolean {
+  return headers?.[ERASED_HEADER] === 'true';
+}
+
 export function hasPosition({ position }: Pick<EntryContent, 'position'>): boolean {
   return position !== undefined;
 }

@@ -12,7 +12,14 @@
  */
 import { idFault } from './entry';
 import { extendsLog, type Identity, isForeign } from './identity';
-import { type LogShape, parseResumePoint, type ResumePlace, reignRunAt } from './resume-token';
+import {
+  type LogShape,
+  type Presence,
+  parseResumePoint,
+  presenceOfForeign,
+  type ResumePlace,
+  reignRunAt,
+} from './resume-token';
 
 /** An entry as a client names it. Fields that are left out are not compared. */
 export interface Position {
@@ -22,12 +29,6 @@ export interface Position {
   readonly reign?: string;
   readonly log?: Identity;
 }
-
-/**
- * `held`: the entry is visible here, or was trimmed. `lost`: this log has continued without it.
- * `pending`: it may still arrive, because this node lags or has yet to truncate its own tail.
- */
-export type Presence = 'held' | 'lost' | 'pending';
 
 const OF_RECEIPT = /^([1-9][0-9]{0,14}):([0-9]{1,15})?(?::(.+))?$/;
 
@@ -47,7 +48,7 @@ export function parsePosition(text: string): Position | null {
  */
 export function presenceOf(position: Position, place: ResumePlace, outline: LogShape, idHere: string | null): Presence {
   const { seq, epoch, id, log = place.log } = position;
-  if (isForeign(log, place.log)) return 'lost';
+  if (isForeign(log, place.log)) return presenceOfForeign(position, place, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
   if (!hasOtherId && isInOutline(position, outline)) return seq <= place.head ? 'held' : 'pending';
   if (log !== place.log) return extendsLog(place.log, log) ? 'lost' : 'pending';

@@ -46,6 +46,11 @@ export interface EpochControl {
    * Left out: it was not.
    */
   readonly restoredAt?: string;
+  /**
+   * In the first record: the ids of the logs from which erasures have made this one, oldest first. Their resume
+   * tokens stay valid. Releases up to 0.5.0 ignore it.
+   */
+  readonly formerLogs?: readonly string[];
 }
 
 /**
@@ -262,6 +267,7 @@ function decodeControl(index: number, value: Fields): Control {
     lost = [],
     removed = [],
     restoredAt,
+    formerLogs,
     first,
     idsFrom = 1,
     purge = 1,
@@ -278,6 +284,7 @@ function decodeControl(index: number, value: Fields): Control {
       ...(forced === true ? { forced } : {}),
       ...(lost.length > 0 ? { lost: [...lost] } : {}),
       ...(isString(restoredAt) ? { restoredAt } : {}),
+      ...(isList(formerLogs, isString) && { formerLogs: [...formerLogs] }),
     };
   }
   const isListed = isList(members, isString) && isList(removed, isString);

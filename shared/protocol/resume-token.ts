@@ -13,7 +13,8 @@
  * What a node answers to a token, where P is the log of the reader and L that of the node:
  *
  *     the node is blank                                      wait
- *     the identities are foreign to each other               reset to 1, other-log
+ *     the identities are foreign to each other               reset to 1, other-log, unless an erasure
+ *                                                            has made L of P (`presenceOfForeign`)
  *     L has the entry                                        go on: L and P are equal up to it, in
  *                                                            any branch
  *     L is of an earlier branch than P                       wait: the node has not yet learned of
@@ -54,7 +55,7 @@
  * Without S6 (QUORUM_APPEND=false, two masters at once) commit proves less: the second kind of N
  * can then be too high.
  */
-import { IDENTITY_LENGTH_MAX, type Identity, isForeign, isPrefixOf } from './identity';
+import { IDENTITY_LENGTH_MAX, type Identity, isForeign, isPrefixOf, logIdOf } from './identity';
 import type { LogOutline } from './log/outline';
 
 /** The content of a token. */
@@ -90,7 +91,16 @@ export interface ResumePlace {
 }
 
 /** The part of a log's outline that the decision needs. */
-export type LogShape = Pick<LogOutline, 'lastEpoch' | 'indexOf' | 'seqAt' | 'epochAt' | 'reignAt' | 'endOfEpoch'>;
+export type LogShape = Pick<
+  LogOutline,
+  'lastEpoch' | 'indexOf' | 'seqAt' | 'epochAt' | 'reignAt' | 'endOfEpoch' | 'formerLogs'
+>;
+
+/**
+ * `held`: the entry is visible here, or was trimmed. `lost`: this log has continued without it.
+ * `pending`: it may still arrive, because this node lags or has yet to truncate its own tail.
+ */
+export type Presence = 'held' | 'lost' | 'pending';
 
 /** The answer to a reader that wants to continue at a node. */
 export type ResumeVerdict =
@@ -168,6 +178,20 @@ export function judge(token: ResumeToken, place: ResumePlace, outline: LogShape)
   return afterTrims(judgeWhole(token, place, outline), place);
 }
 
+/**
+ * A token of another log is lost, unless an erasure has made this log of that one. The restore changes the
+ * epochs but keeps the reigns, and a reign gives each seq once. Every master has all restored entries.
+ */
+export function presenceOfForeign(
+  { seq, reign, log = '' }: Pick<ResumeToken, 'seq'> & Partial<ResumeToken>,
+  { head, logHead }: Pick<ResumePlace, 'head' | 'logHead'>,
+  outline: LogShape,
+): Presence {
+  if (!outline.formerLogs.includes(logIdOf(log))) return 'lost';
+  if (seq > head) return seq > (logHead ?? seq) ? 'lost' : 'pending';
+  return seq === 0 || reignRunAt(outline, seq)?.reign === reign ? 'held' : 'lost';
+}
+
 /** The verdict for a log that has lost its beginning. The `from` of a reset may be below it. */
 function afterTrims(verdict: ResumeVerdict, { first }: ResumePlace): ResumeVerdict {
   if (verdict.verdict !== 'goOn' || verdict.from >= first) return verdict;
@@ -177,8 +201,10 @@ function afterTrims(verdict: ResumeVerdict, { first }: ResumePlace): ResumeVerdi
 function judgeWhole(token: ResumeToken, place: ResumePlace, outline: LogShape): ResumeVerdict {
   const { log, head, commit } = place;
   if (log === null) return WAIT;
-  if (isForeign(token.log, log)) return { verdict: 'reset', reason: 'other-log', from: 1 };
-  if (isHeld(token, head, outline)) return { verdict: 'goOn', from: token.seq + 1 };
+  const foreign = isForeign(token.log, log) ? presenceOfForeign(token, place, outline) : null;
+  if (foreign === 'lost') return { verdict: 'reset', reason: 'other-log', from: 1 };
+  if (foreign === 'pending') return WAIT;
+  if (foreign === 'held' || isHeld(token, head, outline)) return { verdict: 'goOn', from: token.seq + 1 };
   const isSameBranch = log === token.log;
   if (!isSameBranch && isPrefixOf(log, token.log)) return WAIT;
   if (isSameBranch && !isGone(token, head, outline)) return WAIT;

@@ -2,9 +2,9 @@
  * Keeps an answer within one history of the log. The log can be truncated and refilled during any
  * `await`, so a handler pins the history first and checks the pin before it sends what it has read.
  */
-import { type Position, type Presence, presenceOf } from '#protocol/position';
+import { type Position, presenceOf } from '#protocol/position';
 import { entryOf } from '#protocol/record';
-import { tokenAt } from '#protocol/resume-token';
+import { type Presence, tokenAt } from '#protocol/resume-token';
 import { PROBLEM_KINDS, type Problem } from '../problem';
 import type { LogReader } from './log-reader';
 

@@ -289,6 +289,12 @@ export class LogOutline {
     return first?.index === 1 && first.control.control === 'epoch' ? first.control : null;
   }
 
+  /** As `EpochControl.formerLogs`. */
+  get formerLogs(): readonly string[] {
+    const control = this.controls[0]?.control;
+    return (control?.control === 'epoch' && control.formerLogs) || [];
+  }
+
   /** Every node that was ever a voter of this log. */
   get everVoters(): ReadonlySet<string> {
     const names = new Set<string>();

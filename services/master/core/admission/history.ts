@@ -8,6 +8,7 @@
 import { extendsLog, type Identity, isForeign } from '#protocol/identity';
 import type { OutlineView } from '#protocol/log/outline';
 import { isInOutline, type Position } from '#protocol/position';
+import { presenceOfForeign } from '#protocol/resume-token';
 import type { Append } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
 
@@ -34,7 +35,8 @@ export function historyRefusal({ holds, order }: Append, master: Leader, now: nu
 }
 
 function isHeld(position: Position, outline: OutlineView): boolean {
-  return !isForeign(position.log ?? null, outline.identity) && isInOutline(position, outline);
+  if (!isForeign(position.log ?? null, outline.identity)) return isInOutline(position, outline);
+  return presenceOfForeign(position, { head: outline.lastSeq, logHead: outline.lastSeq }, outline) === 'held';
 }
 
 function isAhead({ log, epoch = 0 }: Position, identity: Identity | null, leaderEpoch: number): boolean {
