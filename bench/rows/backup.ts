@@ -1,6 +1,7 @@
 /** How fast a long log is backed up and restored, as an operator does it, and what appends lose beside it. */
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { RlogClient } from '#client/client';
 import { runCommand } from '#launcher/broker/command';
 import type { BenchCluster } from '../cluster';
 import { digits } from '../digits';
@@ -9,7 +10,9 @@ import { median } from '../load/histogram';
 import type { BenchContext, Row, RowResult } from '../row';
 import { append } from './appends';
 
-const ENTRIES = 1_000_000;
+const ENTRIES = 2_000_000;
+/** One entry in so many is erased. */
+const ERASED_EVERY = 20;
 const QUICK_ENTRIES = 100_000;
 const ROUNDS = 3;
 const COMMAND_MS_MAX = 600_000;
@@ -21,11 +24,15 @@ export const backup: Row = {
     const cluster = await context.newCluster(2);
     const entries = await fill(cluster, context.isQuick ? QUICK_ENTRIES : ENTRIES, context.say);
     const files = new BackupFiles(context, cluster);
-    const [backups, restores]: [number[], number[]] = [[], []];
+    await files.writeList();
+    const [backups, restores, erasures]: [number[], number[], number[]] = [[], [], []];
+    let peakMib = 0;
     for (let round = 0; round < ROUNDS; round += 1) {
       context.say(`round ${round + 1} of ${ROUNDS}`);
       backups.push(entries / (await files.backUp()));
       restores.push(entries / (await files.restore()));
+      erasures.push(entries / (await files.restore('--erase', files.list)));
+      peakMib = Math.max(peakMib, files.peakMib);
     }
     const beside = await appendsBeside(context, cluster, files);
     await cluster.stop();
@@ -35,6 +42,13 @@ export const backup: Row = {
       rows: [
         { id: this.id, title: this.title, value: Math.round(median(backups)), ...rate },
         { id: 'restore', title: 'rlog restore, as a new log', value: Math.round(median(restores)), ...rate },
+        {
+          id: 'restore-erase',
+          title: `rlog restore, erasing 1 entry in ${ERASED_EVERY}`,
+          value: Math.round(median(erasures)),
+          ...rate,
+          notes: [`${digits(median(erasures) / median(backups))} of the backup's rate; peak RSS ${peakMib} MiB`],
+        },
         beside,
       ],
     };
@@ -45,6 +59,7 @@ class BackupFiles {
   private readonly rlog: string;
   private readonly file: string;
   private readonly restored: string;
+  readonly list: string;
 
   constructor(
     context: BenchContext,
@@ -53,6 +68,21 @@ class BackupFiles {
     this.rlog = join(context.dist, 'services', 'cli', 'main.js');
     this.file = join(context.directory('backup'), 'log.rlog');
     this.restored = join(context.directory('restored'), 'master');
+    this.list = `${this.file}.list`;
+    const report = `require('fs').writeFileSync(__filename + '.kib', String(process.resourceUsage().maxRSS))`;
+    writeFileSync(`${this.file}.cjs`, `process.on('exit', () => ${report});`);
+  }
+
+  /** Of the last command. */
+  get peakMib(): number {
+    return Math.round(Number(readFileSync(`${this.file}.cjs.kib`, 'utf8')) / 1_024);
+  }
+
+  async writeList(): Promise<void> {
+    const lines: string[] = [];
+    for await (const { seq, id } of new RlogClient({ urls: [this.cluster.master.url] }).read())
+      if (seq % ERASED_EVERY === 0) lines.push(JSON.stringify({ seq, id }));
+    writeFileSync(this.list, lines.join('\n'));
   }
 
   /** Each resolves with the seconds that it took. */
@@ -60,15 +90,17 @@ class BackupFiles {
     return this.run('backup', this.file, '--overwrite', '--url', this.cluster.master.url);
   }
 
-  async restore(): Promise<number> {
-    const seconds = await this.run('restore', this.file, '--data', this.restored);
+  async restore(...options: readonly string[]): Promise<number> {
+    const seconds = await this.run('restore', this.file, '--data', this.restored, ...options);
     rmSync(this.restored, { recursive: true });
     return seconds;
   }
 
   private async run(...args: readonly string[]): Promise<number> {
     const startedAt = performance.now();
-    await runCommand([process.execPath, this.rlog, ...args], { timeoutMs: COMMAND_MS_MAX });
+    await runCommand([process.execPath, '--require', `${this.file}.cjs`, this.rlog, ...args], {
+      timeoutMs: COMMAND_MS_MAX,
+    });
     return (performance.now() - startedAt) / 1_000;
   }
 }

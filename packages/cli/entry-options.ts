@@ -48,6 +48,15 @@ export const STREAM_FILTER = selector(
   checkedField(streamNameFault),
 );
 
+export const streamsField = settingField<readonly string[] | null>((text) => {
+  const names = text.split(SEPARATOR);
+  for (const name of names) {
+    const fault = streamNameFault(name);
+    if (fault !== null) return wrong(inOneLine(name), fault);
+  }
+  return { value: names };
+}, null);
+
 const typesField = settingField<readonly string[] | null>((text) => {
   const types = [...new Set(text.split(SEPARATOR))];
   if (types.length > TYPES_MAX) return { fault: `may be given at most ${TYPES_MAX} times` };

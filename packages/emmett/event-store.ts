@@ -10,6 +10,7 @@
  * Emmett's ES and CommonJS modules have separate error classes, so this file is built in both formats.
  * It therefore knows the client's errors by their members, not by their classes.
  */
+
 import {
   type AggregateStreamOptions,
   type AggregateStreamResult,
@@ -33,6 +34,7 @@ import {
 } from '@event-driven-io/emmett';
 import type { ConflictError, Entry, NewEntry, RlogClient } from '#client/index';
 import { checked } from '#client/options';
+import { undecodable } from '#client/values/value-codec';
 
 type Metadata = ReadEventMetadataWithGlobalPosition;
 
@@ -227,6 +229,6 @@ export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadE
       Metadata
     >;
   } catch (cause) {
-    throw new Error(`entry ${seq} has no valid JSON value: ${String(cause)}`, { cause });
+    throw new Error(undecodable(entry, cause), { cause });
   }
 }

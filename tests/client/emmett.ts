@@ -146,6 +146,14 @@ export function emmett(target: Target) {
     ]);
   });
 
+  it('says that an entry was erased, as a typed view does', async () => {
+    const [stream, headers] = ['erased', { 'rlog-erased': 'true' }];
+    const { seq } = await target.log.append('', { stream, type: 'Added', headers, w: 'majority' });
+    await expect(store().readStream(stream)).rejects.toThrow(`entry ${seq} was erased`);
+    const [entry] = await all(target.log.json().read({ stream, linearizable: true }));
+    expect(() => entry.value).toThrow(`entry ${seq} was erased`);
+  });
+
   it('keeps metadata, and casts events down and up', async () => {
     const downcast = ({ type, data }) => ({ type, data: { n: String(data.n) } });
     const upcast = ({ type, data }) => ({ type, data: { n: BigInt(data.n) } });

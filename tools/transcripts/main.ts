@@ -37,7 +37,13 @@ const PAGES: ReadonlyMap<string, Script> = new Map([
   ['api', { files: ['docs/http-api.md', 'docs/reading.md'], make: api }],
   ['cli', { files: ['docs/cli.md'], make: cli }],
   ['docker', { files: ['docs/tutorial.md'], make: docker }],
-  ['operations', { files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md'], make: operations }],
+  [
+    'operations',
+    {
+      files: ['docs/operations/recovery.md', 'docs/operations/backup-retention.md', 'docs/operations/erasure.md'],
+      make: operations,
+    },
+  ],
   ['console', { files: ['docs/console.md'], make: consolePictures }],
   ['pictures', { files: ['docs/tutorial.md'], make: pictures }],
 ]);

@@ -1,5 +1,5 @@
 /**
- * The transcripts of docs/operations/recovery.md and backup-retention.md: starts a cluster in an
+ * The transcripts of docs/operations/recovery.md, backup-retention.md and erasure.md: starts a cluster in an
  * empty folder, and has its nodes lose their data folders.
  */
 import { join } from 'node:path';
@@ -48,6 +48,7 @@ class Operations {
         force: await typed(this.force),
         backup: await typed(this.backup),
         trim: await typed(this.trim),
+        erase: await typed(this.erase),
       };
     } finally {
       await this.stop();
@@ -133,6 +134,27 @@ class Operations {
     await untilAllVote();
     await until('secondary-2 knows of the trim', async () => (await health(8002)).first === 3990);
     await terminal.type('npx rlog verify');
+  }
+
+  private async erase(terminal: Terminal): Promise<void> {
+    await this.stop();
+    await run(this.place, 'rm -r ./data ./log.backup');
+    await this.start();
+    await untilAllVote();
+    await run(this.place, "npx rlog append 'password: hunter2' --stream user-7");
+    await run(this.place, 'npx rlog append paid --stream order-1');
+    await terminal.type('npx rlog list');
+    for (const node of ['secondary-1', 'secondary-2']) await terminal.type(`npx rlog stop ${node} --data ./data`);
+    await terminal.type('npx rlog backup ./log.backup --allow-stale');
+    await this.stop();
+    terminal.say('after Ctrl+C in the terminal of npm start');
+    await terminal.type('mv ./data ./data-old');
+    await terminal.type('npx rlog restore ./log.backup --data ./data/master --erase-stream user-7');
+    await this.start();
+    await untilAllVote();
+    terminal.show('npm start', '…');
+    await terminal.type('npx rlog list');
+    await terminal.type('rm -r ./data-old ./log.backup');
   }
 
   /** A part of what the cluster has printed. */

@@ -1,7 +1,8 @@
-/** Tells the operator how the result of `rlog restore` differs from the log at `--until`. */
+/** Tells the operator how the result of `rlog restore` differs from the log at `--until`, or from the list to erase. */
 import { keptEntries } from '#protocol/entry';
 import type { Control } from '#protocol/record';
 import type { Restored } from '#storage/backup/restore';
+import { entryCount } from '../output';
 
 const CHANGES: Readonly<Record<Control['control'], string>> = {
   trim: 'a trim',
@@ -11,7 +12,8 @@ const CHANGES: Readonly<Record<Control['control'], string>> = {
 };
 
 /** One sentence for each difference. */
-export function restoreWarnings({ last, omitted, deviations }: Restored): readonly string[] {
+export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {
+  const { trimmed = 0, beyond = 0, sameMessage = 0 } = erased ?? {};
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
   const changes = undated?.map((kind) => CHANGES[kind]).join(' and ');
   return [
@@ -26,5 +28,9 @@ export function restoreWarnings({ last, omitted, deviations }: Restored): readon
       `The restore leaves out ${changes} after entry ${last}: the backup cannot tell whether that was before --until.`,
     backupEnd &&
       `The backup ends before --until: it was made at ${backupEnd.madeAt}, and its last entry is ${backupEnd.seq}.`,
+    trimmed > 0 && `Already trimmed, and so not in the new log: ${entryCount(trimmed)} of those to erase.`,
+    beyond > 0 &&
+      `Beyond the restored log, which ends at seq ${last}: ${entryCount(beyond)} of those to erase. Is this the newest backup?`,
+    sameMessage > 0 && `The list repeats the message of ${entryCount(sameMessage)}, so only headers were erased there.`,
   ].filter((warning) => typeof warning === 'string');
 }

@@ -29,7 +29,8 @@ export function spoolTo<Result>(
 
 /** @throws WrongUse */
 export function checkReadOnce(paths: readonly string[]): void {
-  if (paths.filter(isStandardInput).length > 1) throw new WrongUse('standard input (-) can hold only one backup');
+  if (paths.filter(isStandardInput).length > 1)
+    throw new WrongUse('standard input (-) can hold only one backup or list');
 }
 
 /** Calls `use` with `path`, or with a copy if that is a stream. Errors name the original. */

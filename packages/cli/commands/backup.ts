@@ -1,14 +1,17 @@
 /** `rlog backup`, `rlog restore`: a copy of the log in a file, and the folder of a node made of it. */
+
 import { defineProgram, flag, option, selector } from '#process/cli/program';
 import { nameField, pathField, textField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { keptEntries } from '#protocol/entry';
+import { eraseSteps } from '../backup/erase-steps';
 import { explained } from '../backup/explained';
 import { ALLOW_STALE } from '../backup/freshness';
 import { restoreWarnings } from '../backup/restore-warnings';
 import { checkReadOnce, withAllSeekable } from '../backup/spool';
 import { takeBackup } from '../backup/take';
 import { defineCommand, defineLocal, numberField } from '../command';
+import { SEPARATOR, streamsField } from '../entry-options';
 import { isStandardOutput } from '../files/sink';
 import { EXIT, WrongUse } from '../outcome';
 import { sizeOf } from '../output';
@@ -92,6 +95,11 @@ export const RESTORE = defineLocal(
         untilField,
       ),
       '--same-log': flag('keep the log id; the restored log then needs rlog force'),
+      '--erase': selector('LIST', 'blank or mask the entries in this NDJSON file', textField(null)),
+      '--erase-stream': option('NAME', 'blank all entries of this stream; may be repeated', streamsField, {
+        isList: true,
+        separator: SEPARATOR,
+      }),
     },
     operands: { min: 1, max: Number.POSITIVE_INFINITY, rule: 'the name of a backup is needed' },
     notes: `List the full backup first, then its incremental backups in order. --until undoes later trims,
@@ -101,22 +109,33 @@ append: the restore stops before it. A backup from - (standard input) or a pipe 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
 that this command shows, and the others with empty folders: docs/operations/backup-retention.md.
 
+A line of LIST is {"seq":7,"id":"order-7"}, with "message" and "headers" if the entry is to get new ones.
+Erasing needs an outage, and you must delete the old copies: docs/operations/erasure.md.
+
 Examples:
   rlog restore rlog.backup --data ./data/master
   rlog restore sunday.backup monday.backup --data ./data/master
-  rlog restore rlog.backup --data ./data/master --until 2026-05-01T12:00:00Z`,
+  rlog restore rlog.backup --data ./data/master --until 2026-05-01T12:00:00Z
+  rlog restore last.backup --data ./new/master --erase-stream user-7`,
   }),
   async ({ values, operands: paths }, { host, output }) => {
     const { '--data': directory, '--node': node, '--log-name': name, '--until': until, '--same-log': sameLog } = values;
     if (directory === null) throw new WrongUse('--data must name the folder to make');
-    checkReadOnce(paths);
+    const { '--erase': list, '--erase-stream': streams } = values;
+    if (sameLog && (list ?? streams) !== null)
+      throw new WrongUse('--same-log cannot erase: a member that returns would still serve the entries');
+    checkReadOnce([...paths, list ?? '']);
     // The store and its logger are loaded for this command alone.
     const { restore } = require('../backup/restore') as typeof import('../backup/restore');
     const restored = await explained(
       directory,
-      withAllSeekable(paths, host, (files) => restore({ files, directory, node, logName: name, until, sameLog }, host)),
+      withAllSeekable(paths, host, (files) =>
+        restore({ files, directory, node, logName: name, until, sameLog, list, streams }, host),
+      ),
     );
-    const { log, logName, first, last, omitted, deviations, formerMembers } = restored;
+    const { log, logName, first, last, omitted, deviations, formerMembers, erased, source } = restored;
+    const steps = erased === undefined ? [] : eraseSteps(restored, source.logName, node);
+    const backup = { node: source.node, madeAt: source.madeAt, seq: source.last.seq };
     const entries = last - first + 1;
     const sentence = `${directory} is the folder of ${node}: the log ${log}, ${keptEntries({ first, last })}.`;
     await output.row(
@@ -131,11 +150,20 @@ Examples:
         formerMembers,
         ...(omitted > 0 && { omitted }),
         ...deviations,
+        ...(erased && { erased, backup, steps }),
       },
       [directory, entries, log],
       sentence,
     );
     if (!output.isJson) for (const warning of restoreWarnings(restored)) host.complain(warning);
+    if (erased !== undefined) {
+      await output.say(
+        `Erased: ${erased.replaced} replaced, ${erased.trimmed} trimmed, ${erased.beyond} beyond the backup.`,
+      );
+      await output.say(`The backup is from ${backup.node} at ${backup.madeAt}. Any entry after seq ${last} is lost.`);
+      await output.say(['To finish:', ...steps].join('\n'));
+      return EXIT.done;
+    }
     const next = sameLog
       ? `Start ${node} with LOG_ID=${log}, then the others with empty folders, and force the log: rlog force ${logName}`
       : `This is a new log. Start ${node} with LOG_ID=${log}, and the others with the same LOG_ID and empty folders.`;

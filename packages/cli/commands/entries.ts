@@ -4,6 +4,7 @@ import type { Entry } from '#client/answers';
 import { isFiltering } from '#client/read/filter';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
+import { isErased } from '#protocol/entry';
 import { type Context, defineCommand, given, type Local, numberField } from '../command';
 import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
@@ -61,6 +62,7 @@ export const GET = defineCommand(
       host.complain(`rlog: there is no entry ${seq}`);
       return EXIT.refused;
     }
+    if (isErased(entry) && !output.isJson) host.complain(`rlog: entry ${seq} was erased`);
     const text = host.isTerminal ? inOneLine(withBackslashesEscaped(entry.message)) : entry.message;
     await host.write(`${output.isJson ? JSON.stringify(entry) : text}\n`);
     return EXIT.done;
@@ -116,9 +118,10 @@ Examples:
 function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   const { seq, stream, version, type } = entry;
   const message = withBackslashesEscaped(entry.message);
-  if (stream === undefined && type === undefined) return [seq, message];
-  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? ''];
-  const labels = [stream && `${stream}#${version}`, type].filter((label) => label !== undefined);
+  const marks = isErased(entry) ? ['erased'] : [];
+  if (stream === undefined && type === undefined && marks.length === 0) return [seq, message];
+  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...marks];
+  const labels = [stream && `${stream}#${version}`, type, ...marks].filter((label) => label !== undefined);
   return [seq, `[${labels.join(' ')}]`, message];
 }
 

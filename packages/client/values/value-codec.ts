@@ -47,7 +47,7 @@ export class ValueCodec {
       (value: unknown) => ({ ...entry, value }),
       (cause) => {
         const get = (): never => {
-          throw new RlogError(`entry ${entry.seq} has no valid JSON value: ${String(cause)}`, false, { cause });
+          throw new RlogError(undecodable(entry, cause), false, { cause });
         };
         return Object.defineProperty({ ...entry }, 'value', { get }) as JsonEntry<unknown>;
       },
@@ -77,6 +77,13 @@ export class ValueCodec {
     if (this.requiresType && typeof fields.type !== 'string') throw new TypeError('an event needs a type');
     return { ...fields, headers: { 'content-type': 'application/json', ...headers }, message: jsonText(value) };
   }
+}
+
+/** Says why an entry has no value. */
+export function undecodable({ seq, headers, message }: Entry, cause: unknown): string {
+  if (headers?.['rlog-erased'] !== 'true') return `entry ${seq} has no valid JSON value: ${String(cause)}`;
+  const rest = message === '' ? 'has no value' : `its mask is no valid value (${String(cause)})`;
+  return `entry ${seq} was erased, and ${rest}: check the header rlog-erased first`;
 }
 
 function validated(line: NewEntry, parse: Parse): Awaitable<NewEntry> {

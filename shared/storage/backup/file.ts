@@ -3,12 +3,19 @@
  * increments that follow it.
  */
 
+import { logIdOf } from '#protocol/identity';
+import { LogOutline } from '#protocol/log/outline';
+import { decodeRecord } from '#protocol/record';
+import type { LogBase } from '../disk/base';
 import { errorCode, type FileSystem, type OpenFile } from '../disk/file-system';
 import { type Frame, FrameKind } from '../disk/segments/frame';
 import { scanFile } from '../disk/segments/frame-scan';
 import { openSnapshot, type Snapshot, verifySnapshot } from '../disk/snapshots/snapshot';
 import { StorageError } from '../log-store';
 import { type BackupEnd, type BackupHeader, type BackupPlace, decodeEnd, decodeHeader, LINE_BYTES_MAX } from './format';
+
+/** The records of a larger chunk outlive V8's young generation, which slows a restore and costs it 50 MiB. */
+const CHUNK_BYTES = 1024 * 1024;
 
 /** A file is no backup, or a damaged one; or several do not follow one another. */
 export class BackupError extends Error {
@@ -77,7 +84,7 @@ export function checkFollows({ path, header: { after } }: BackupFile, before: Ba
 
 /**
  * Verifies every record of the backup. `visit` sees each one in order; `onChunk` is awaited after
- * some MiB, with the offset in the file. The frame is reused: copy what is to be kept. Rejects like
+ * each MiB, with the offset in the file. The frame is reused: copy what is to be kept. Rejects like
  * `readBackup`, and with what `visit` throws.
  */
 export function scanBackup(
@@ -96,7 +103,7 @@ export function scanBackup(
       visit(frame);
       return true;
     };
-    const scanned = await scanFile(file, from, framesTo, take, onChunk);
+    const scanned = await scanFile(file, from, framesTo, take, onChunk, CHUNK_BYTES);
     if (scanned.stop !== 'end') {
       const fault = scanned.stop === 'short' ? 'it ends early' : scanned.fault;
       throw new BackupError(path, `is damaged at byte ${scanned.offset}, record ${scanned.index + 1}: ${fault}`);
@@ -123,21 +130,36 @@ export function withSnapshot(
   });
 }
 
+/** The id of a full backup's log, after its `formerLogs`. Rejects like `readBackup`; a scan reports a damaged record. */
+export function lineageOf(fileSystem: FileSystem, backup: BackupFile): Promise<readonly string[]> {
+  return withFile(fileSystem, backup.path, async (file) => {
+    const [outline, base] = [new LogOutline(), await checkBase(file, backup)];
+    const takeFirst = ({ bytes }: Frame): boolean => {
+      outline.append(decodeRecord(1, bytes));
+      return false;
+    };
+    if (base === null)
+      await scanFile(file, { offset: backup.framesFrom, index: 0, running: 0 }, backup.framesTo, takeFirst);
+    else outline.restore(base.outline);
+    return [...outline.formerLogs, logIdOf(backup.header.log)];
+  });
+}
+
 function snapshotPlaceOf(file: OpenFile, { header, framesFrom }: BackupFile) {
   const { snapshotBytes: size } = header;
   return size === undefined ? null : { file, from: framesFrom - size, size };
 }
 
 /** Verifies the snapshot, if there is one. */
-async function checkBase(file: OpenFile, backup: BackupFile): Promise<void> {
+async function checkBase(file: OpenFile, backup: BackupFile): Promise<LogBase | null> {
   const place = snapshotPlaceOf(file, backup);
-  if (place === null) return;
+  if (place === null) return null;
   const { after } = backup.header;
   const base = await verifySnapshot(place).catch((error: unknown) => {
     if (error instanceof StorageError) return null;
     throw error;
   });
-  if (base?.outline.lastIndex === after.index && base.running === after.checksum) return;
+  if (base?.outline.lastIndex === after.index && base.running === after.checksum) return base;
   throw new BackupError(backup.path, `is damaged before record ${after.index + 1}`);
 }
 

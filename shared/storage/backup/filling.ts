@@ -25,6 +25,8 @@ export class RestoreRefused extends Error {}
 interface FillingOptions {
   readonly node: string;
   readonly sameLog: boolean;
+  readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
+  readonly formerLogs: readonly string[] | undefined;
 }
 
 /** Appends the records of backups to a store, whose outline it keeps. */
@@ -38,6 +40,9 @@ export class Filling implements RecordSink {
   /** A new log has yet to get `trim`. */
   private isTrimDue = false;
   private lastRecord: LogRecord | undefined;
+  private writing: Promise<void> = Promise.resolve();
+  /** The log in the backups has reached format 3. */
+  private isUpgraded: boolean;
 
   constructor(
     private readonly store: LogStore,
@@ -46,6 +51,7 @@ export class Filling implements RecordSink {
     private configuration: MembersControl | null,
   ) {
     const { opened } = store;
+    this.isUpgraded = opened.formatIndex !== null;
     this.self = { node: options.node, store: store.storeId };
     for (const { control } of opened.factsUpTo(opened.lastIndex).controls) {
       if (control.control !== undefined) this.noteVote(control);
@@ -68,11 +74,17 @@ export class Filling implements RecordSink {
     const { self } = this;
     const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
     if (lastIndex === 0)
-      await this.appendControls([beginningBy(self), { control: 'members', voters: [self], members: [] }]);
+      await this.appendControls([
+        beginningBy(self, this.options.formerLogs),
+        { control: 'members', voters: [self], members: [] },
+      ]);
     else if (lastEpoch <= epoch)
       await this.append([
         controlRecord({ index: lastIndex + 1, epoch: epoch + 1, seq }, { control: 'epoch', reign, ...self }),
       ]);
+    // Entries from before an upgrade get a header too.
+    if (this.options.erasure !== undefined && !this.isUpgraded)
+      await this.appendControls([{ control: 'format', format: 3 }]);
   }
 
   /** Resolves with the number of entries that it removed from the end of the log. */
@@ -98,6 +110,8 @@ export class Filling implements RecordSink {
    */
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
+    if (this.options.erasure !== undefined && !this.isUpgraded)
+      throw new RestoreRefused('a log of format 2 cannot mark erased entries: run rlog upgrade, and back it up again');
     const { self } = this;
     if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);
@@ -116,11 +130,11 @@ export class Filling implements RecordSink {
   }
 
   takeEntry(frame: Frame): void {
-    this.records.push(
-      this.options.sameLog
-        ? decodeRecord(frame.index, Buffer.from(frame.bytes))
-        : movedEntry(frame.bytes, frame, this.nextPlace(frame.epoch)),
-    );
+    const { sameLog, erasure } = this.options;
+    const record = sameLog
+      ? decodeRecord(frame.index, Buffer.from(frame.bytes))
+      : movedEntry(frame.bytes, frame, this.nextPlace(frame.epoch));
+    this.records.push(erasure?.apply(record) ?? record);
   }
 
   takeControl(record: LogRecord): void {
@@ -132,6 +146,7 @@ export class Filling implements RecordSink {
       this.records.push(controlRecord(place, { control: 'epoch', reign: control.reign, ...this.self }));
     else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
+    else if (control?.control === 'format' && this.options.erasure !== undefined) this.isUpgraded = true;
     else if (control !== null) this.records.push(controlRecord(place, control));
   }
 
@@ -140,21 +155,24 @@ export class Filling implements RecordSink {
     return { index: this.store.opened.lastIndex + this.records.length + 1, epoch: epoch + 1 };
   }
 
-  /** Makes durable what was taken. */
+  /** Begins to write what was taken, once the previous write is durable. The next chunk is decoded meanwhile. */
   async flush(): Promise<void> {
     const { records } = this;
     this.records = [];
-    if (records.length > 0) await this.append(records);
+    await this.writing;
     await this.store.settled();
+    if (records.length > 0) this.writing = this.append(records);
+    // The next flush reports a failure.
+    this.writing.catch(() => undefined);
   }
 
   private async append(records: readonly LogRecord[]): Promise<void> {
-    await this.store.append(records);
     this.lastRecord = records.at(-1);
     for (const record of records) {
       this.store.opened.append(record);
       if (record.control !== null) this.noteVote(record.control);
     }
+    await this.store.append(records);
   }
 
   private appendControls(controls: readonly Control[]): Promise<void> {

@@ -17,9 +17,9 @@ import { type Places, withIndexes } from '../disk/ids/places';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
 /** The first record of a new log, which is restored now. */
-export function beginningBy(self: Voter): EpochControl {
+export function beginningBy(self: Voter, formerLogs?: readonly string[]): EpochControl {
   const reign = randomBytes(REIGN_LENGTH / 2).toString('hex');
-  return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString() };
+  return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString(), ...(formerLogs && { formerLogs }) };
 }
 
 /** The snapshot for a log that begins with this record. */

@@ -30,7 +30,8 @@ import { type LogStore, StorageError } from '../log-store';
 import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
 import { type Deviations, deviationsAt } from './deviations';
-import { type BackupFile, scanBackup, withSnapshot } from './file';
+import type { Erased, Erasure } from './erasure';
+import { type BackupFile, lineageOf, scanBackup, withSnapshot } from './file';
 import { Filling, RestoreRefused } from './filling';
 import { asNewLog, beginningBy } from './new-log';
 import { RestorePoint, type Until } from './restore-point';
@@ -49,7 +50,9 @@ interface RestoreOptions {
   /** Null: all. */
   readonly until: Until | null;
   readonly sameLog: boolean;
-  /** Called between chunks of some MiB, with the last seq that was read. */
+  /** Only for a new log. */
+  readonly erasure?: Erasure | undefined;
+  /** Called between chunks, with the last seq that was read. */
   readonly onProgress?: (seq: number) => void;
 }
 
@@ -67,7 +70,10 @@ export interface Restored {
   readonly deviations: Deviations;
   /** The members of the log in the backups, apart from this node. A new log does not inherit them. */
   readonly formerMembers: readonly string[];
+  readonly erased?: Erased;
 }
+
+type RestorePlan = RestoreOptions & { readonly formerLogs: readonly string[] | undefined };
 
 /** Folder in the folder, with the lock of the restore: the store's own is that of its node. */
 const WORK = 'restoring';
@@ -93,8 +99,9 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
     await checkEmpty(directory);
     await clear(directory);
     const restored = await restoreInto(directory, async () => {
-      const configuration = await beginTrimmed(options, logName, first);
-      return fill(options, logName, first, configuration);
+      const plan = { ...options, formerLogs: options.erasure && (await lineageOf(nodeFileSystem, first)) };
+      const configuration = await beginTrimmed(plan, logName, first);
+      return fill(plan, logName, first, configuration);
     });
     await giveToFolderOwner(directory);
     return restored;
@@ -148,7 +155,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
  * @returns the configuration of the former log at that point
  */
 async function beginTrimmed(
-  { directory, node, sameLog }: RestoreOptions,
+  { directory, node, sameLog, formerLogs }: RestorePlan,
   logName: string,
   backup: BackupFile,
 ): Promise<MembersControl | null> {
@@ -160,7 +167,7 @@ async function beginTrimmed(
     try {
       const storeId = newStoreId();
       const self = { node, store: storeId };
-      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, beginningBy(self)));
+      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, beginningBy(self, formerLogs)));
       await createStore(place, { logName, storeId });
     } finally {
       await lock.release();
@@ -170,12 +177,12 @@ async function beginTrimmed(
 }
 
 async function fill(
-  options: RestoreOptions,
+  options: RestorePlan,
   logName: string,
   first: BackupFile,
   configuration: MembersControl | null,
 ): Promise<Restored> {
-  const { backups, directory, until, onProgress = () => undefined } = options;
+  const { backups, directory, until, erasure, onProgress = () => undefined } = options;
   const { store } = await openLogStore({ kind: 'disk', dataDir: directory, logName, logId: null, isRestore: true });
   try {
     const filling = new Filling(store, options, configuration);
@@ -192,6 +199,7 @@ async function fill(
         },
       );
     }
+    await filling.flush();
     const omitted = await filling.truncateIncompleteUnit();
     const { opened } = store;
     const state = { trim: filling.trim, last: opened.lastSeq };
@@ -204,6 +212,8 @@ async function fill(
     const { first: expired = 1, lastInput } = backups.at(-1)?.header ?? {};
     if (until === null) await dropExpired(store, expired);
     const kept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
+    // No list can select the trimmed entries that a backup still carries.
+    if (erasure !== undefined) await dropExpired(store, kept);
     const trimmed = trimmedRange({ first: kept, lastInput: lastInputIn({ first: expired, lastInput }, kept) });
     // No record says that retention ended with bookkeeping, so the trim point has to.
     if (trimmed.lastInput !== undefined)
@@ -216,13 +226,14 @@ async function fill(
       omitted,
       deviations,
       formerMembers: filling.formerMembers,
+      ...(erasure && { erased: erasure.summary(kept, last) }),
     };
   } finally {
     await store.close();
   }
 }
 
-/** Retention had given up the entries below `first` without a trim record. */
+/** Removes the bytes of the entries below `first`, which retention may have given up without a trim record. */
 async function dropExpired(store: LogStore, first: number): Promise<void> {
   const index = store.opened.indexOf(first - 1);
   if (index !== null && index > store.baseIndex) await store.dropUpTo(index, true);

@@ -36,7 +36,9 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
   await append({ stream: 'order-7', type: 'paid', message: 'wanted' });
   await append({ stream: 'order-7', type: 'sent', message: 'other type' });
   await append({ stream: 'user-7', type: 'paid', message: 'other prefix' });
+  await append({ message: '', headers: { 'rlog-erased': 'true' } });
   await page.goto(`${base}#/messages`);
+  await page.getByRole('cell', { name: /^erased/ }).waitFor();
   await page.getByRole('cell', { name: 'other prefix' }).waitFor();
   const position = page.getByRole('cell', { name: `position ${seq}` });
   expect(await position.count()).toBe(0);

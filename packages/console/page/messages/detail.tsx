@@ -1,8 +1,10 @@
 /** Shows one entry in full: its fields, headers, message and replication timeline. */
+
 import { Fragment } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type Entry, readOne } from '#console/model/log-reader';
 import type { ClusterView, NodeView } from '#console/model/view';
+import { isErased } from '#protocol/entry';
 import { count, timestamp } from '../format';
 import { Acks } from '../parts/acks';
 import { History } from '../parts/history';
@@ -59,6 +61,7 @@ export function Detail({ view, node, address, seq }: DetailProps) {
               <Fields fields={entry.headers} />
             </>
           )}
+          {isErased(entry) && <p class="quiet">Its original message and headers were erased.</p>}
           <Body text={entry.message} />
           <h4>Replication: {seq <= view.commit ? 'committed' : 'not committed'}</h4>
           <Acks nodes={view.nodes.map(({ id }) => id)} acks={holdersOf(view, entry)} />

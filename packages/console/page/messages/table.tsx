@@ -43,6 +43,7 @@ export function Table({ view, rows, address }: TableProps) {
             <td class="messages-name">{row.type}</td>
             <td class="messages-preview">
               {row.position !== undefined && <span class="quiet">position {count(row.position)} </span>}
+              {row.isErased && <span class="quiet">erased </span>}
               <Preview text={row.preview} sought={address.q} />
             </td>
             <td>

@@ -2,8 +2,10 @@
  * Fills one page of the table, newest first, with or without a search text. A scan is bounded in
  * rows, entries, size and requests, and it keeps only previews.
  */
+
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
+import { isErased } from '#protocol/entry';
 
 const ROWS_MAX = 50;
 const PREVIEW_LENGTH = 200;
@@ -19,6 +21,7 @@ const SEARCH = { limit: 2_000, entriesMax: 100_000, sizeMax: 64_000_000, request
 
 export interface Row extends Omit<Entry, 'message' | 'headers'> {
   readonly preview: string;
+  readonly isErased?: true;
 }
 
 export interface ScanQuery {
@@ -123,10 +126,10 @@ function matches({ message, stream = '', type = '', headers = {} }: Entry, patte
   return [message, stream, type, ...Object.values(headers)].some((field) => pattern.test(field));
 }
 
-function rowOf({ message, headers: _, ...fields }: Entry, pattern: RegExp): Row {
+function rowOf({ message, headers, ...fields }: Entry, pattern: RegExp): Row {
   const start = Math.max(0, message.search(pattern) - PREVIEW_LEAD);
   const end = start + PREVIEW_LENGTH;
   // Copied by character: V8's slices keep the whole string alive.
   const preview = [start > 0 ? '…' : '', ...message.slice(start, end), end < message.length ? '…' : ''].join('');
-  return { ...fields, preview };
+  return { ...fields, preview, ...(isErased({ headers }) && { isErased: true }) };
 }

@@ -2,9 +2,11 @@
  * A restore that is killed at any step. The folder is copied before each operation that changes it: a
  * killed process leaves exactly that, since what it has written is the kernel's.
  */
+
 import { cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { Erasure } from '#storage/backup/erasure';
 import { readBackups } from '#storage/backup/file';
 import { RestoreRefused, restoreStore } from '#storage/backup/restore';
 import { type FileSystem, nodeFileSystem } from '#storage/disk/file-system';
@@ -15,6 +17,7 @@ import { TrimmedLog } from './trimmed-log';
 
 let parent: string;
 let file: string;
+let erases = false;
 
 beforeEach(async () => {
   parent = await mkdtemp(join(tmpdir(), 'rlog-killed-'));
@@ -34,13 +37,16 @@ async function takeBackup(ofTrimmed: boolean): Promise<number> {
   }
   const [source, backups] = [new RecordSource(), new FakeBackups()];
   await backups.append(source.epochRecord(), ...source.entries(2), source.entry({ id: 'order-1' }));
+  if (erases)
+    await backups.append(source.formatRecord(), source.entry({ stream: 'user', version: 1 }), source.trimRecord(2));
   await writeFile(file, await backupBytes(backups));
   return source.seq;
 }
 
 async function restore(directory: string, sameLog = false) {
   const backups = await readBackups(nodeFileSystem, [file]);
-  return restoreStore({ backups, directory, node: 'master', logName: null, until: null, sameLog });
+  const erasure = erases ? new Erasure(new Map(), new Set(['user'])) : undefined;
+  return restoreStore({ backups, directory, node: 'master', logName: null, until: null, sameLog, erasure });
 }
 
 /** Calls `look` before each change of names or files, and before each sync. */
@@ -91,10 +97,12 @@ async function openAsNode(directory: string): Promise<number | string> {
 
 it.each([
   ['a new log', false, false],
+  ['an erasure', false, false],
   ['the same log', false, true],
   ['a new log that was trimmed', true, false],
   ['the same log, which was trimmed', true, true],
-])('no node opens a half of it, and the next restore finishes it: %s', async (_, ofTrimmed, sameLog) => {
+])('no node opens a half of it, and the next restore finishes it: %s', async (name, ofTrimmed, sameLog) => {
+  erases = name === 'an erasure';
   const last = await takeBackup(ofTrimmed);
   const directory = join(parent, 'master');
   const copies: string[] = [];

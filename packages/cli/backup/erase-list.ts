@@ -1,0 +1,67 @@
+/** Reads the LIST of `rlog restore --erase`. No error quotes a line, which may hold the secret. */
+
+import { RlogError } from '#client/errors';
+import { parseBoundedJson } from '#protocol/bounded-json';
+import { ERASED_HEADER } from '#protocol/entry';
+import { ENTRY_BYTES_LIMIT } from '#protocol/limits';
+import { HEADERS_BYTES_MAX, HEADERS_MAX, headersFault } from '#protocol/stream';
+import type { Replacement } from '#storage/backup/erasure';
+import { bytesFrom, sourceName } from '../files/source';
+import type { Host } from '../host';
+import { jsonValuesIn } from '../input/json-values';
+import { InputError, type Line } from '../input/lines';
+
+/** The list is held in memory. This is about a million lines without masks. */
+const LIST_MIB_MAX = 64;
+
+/** By seq; the last line for a seq counts. @throws RlogError */
+export async function readEraseList(path: string, host: Host): Promise<Map<number, Replacement>> {
+  const listed = new Map<number, Replacement>();
+  let bytes = 0;
+  try {
+    for await (const batch of jsonValuesIn(bytesFrom(path, host))) {
+      for (const each of batch) {
+        bytes += Buffer.byteLength(each.text);
+        if (bytes > LIST_MIB_MAX * 2 ** 20)
+          throw new InputError(each.line, `is beyond the list's limit of ${LIST_MIB_MAX} MiB: use --erase-stream`);
+        listed.set(...replacementIn(each));
+      }
+      host.progress(`${listed.size} entries listed`);
+    }
+  } catch (error) {
+    throw error instanceof InputError ? new RlogError(`${sourceName(path)}: ${error.message}`, false) : error;
+  }
+  // A failed `rlog list` in a pipe leaves such a file.
+  if (listed.size === 0) throw new RlogError(`${sourceName(path)} lists no entry to erase`, false);
+  return listed;
+}
+
+/** Null counts as absent, because jq writes it for a member that an entry lacks. */
+function replacementIn({ line, text }: Line): [number, Replacement] {
+  const refuse = (fault: string): never => {
+    throw new InputError(line, fault);
+  };
+  const fields = objectIn(text) ?? refuse('is not a JSON object such as {"seq":7,"id":"order-7"}');
+  const { seq, id, message: given, headers = null, ...others } = fields;
+  const message = given ?? '';
+  if (Object.keys(others).length > 0)
+    return refuse("has unknown members: only seq, id, message and headers are allowed. Use jq -c '{seq, id}'");
+  if (typeof seq !== 'number' || !Number.isSafeInteger(seq) || seq < 1)
+    return refuse('needs a seq: a whole number of 1 or more, without quotes');
+  if (typeof id !== 'string') return refuse("needs the entry's id, as a string");
+  if (typeof message !== 'string' || Buffer.byteLength(message) > ENTRY_BYTES_LIMIT)
+    return refuse(`has a message that is no string of at most ${ENTRY_BYTES_LIMIT} bytes`);
+  if (headers !== null && (headersFault(headers) ?? headersFault({ ...headers, [ERASED_HEADER]: 'true' })) !== null)
+    return refuse(
+      `has invalid headers: with ${ERASED_HEADER} they must be at most ${HEADERS_MAX} strings of ${HEADERS_BYTES_MAX} bytes in all, with lower-case names`,
+    );
+  return [seq, { line, id, message, headers: (headers ?? undefined) as Replacement['headers'] }];
+}
+
+function objectIn(text: string): Record<string, unknown> | null {
+  try {
+    return text.startsWith('{') ? (parseBoundedJson(text) as Record<string, unknown>) : null;
+  } catch {
+    return null;
+  }
+}
