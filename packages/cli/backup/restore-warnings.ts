@@ -13,7 +13,7 @@ const CHANGES: Readonly<Record<Control['control'], string>> = {
 
 /** One sentence for each difference. */
 export function restoreWarnings({ last, omitted, deviations, erased }: Restored): readonly string[] {
-  const { trimmed = 0, beyond = 0, sameMessage = 0 } = erased ?? {};
+  const { trimmed = 0, beyond = 0, sameMessage = 0, unblanked = 0 } = erased ?? {};
   const { missing, idsFrom, undonePurge, undated, backupEnd } = deviations;
   const changes = undated?.map((kind) => CHANGES[kind]).join(' and ');
   return [
@@ -28,9 +28,12 @@ export function restoreWarnings({ last, omitted, deviations, erased }: Restored)
       `The restore leaves out ${changes} after entry ${last}: the backup cannot tell whether that was before --until.`,
     backupEnd &&
       `The backup ends before --until: it was made at ${backupEnd.madeAt}, and its last entry is ${backupEnd.seq}.`,
-    trimmed > 0 && `Already trimmed, and so not in the new log: ${entryCount(trimmed)} of those to erase.`,
+    trimmed > 0 &&
+      `Already trimmed: ${entryCount(trimmed)} of those to erase. The id index may keep a checksum of each message.`,
     beyond > 0 &&
       `Beyond the restored log, which ends at seq ${last}: ${entryCount(beyond)} of those to erase. Is this the newest backup?`,
-    sameMessage > 0 && `The list repeats the message of ${entryCount(sameMessage)}, so only headers were erased there.`,
+    sameMessage > 0 && `The list repeats the message of ${entryCount(sameMessage)}, which therefore stays in the log.`,
+    unblanked > 0 &&
+      `The list gives a message to ${entryCount(unblanked)} that an earlier erasure had blanked. If that was --erase-stream, remove those masks and restore again.`,
   ].filter((warning) => typeof warning === 'string');
 }

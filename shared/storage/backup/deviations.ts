@@ -24,6 +24,8 @@ interface StateAtPoint {
   readonly trim: TrimControl | null;
   /** Seq of its last entry. */
   readonly last: number;
+  /** Later trims apply all the same. */
+  readonly keepsTrims: boolean;
 }
 
 /**
@@ -39,7 +41,7 @@ export function deviationsAt(point: RestorePoint, backups: readonly BackupFile[]
       `the backup no longer has the entries up to ${dropped}, and so cannot give the log at --until: it begins with entry ${dropped + 1}. Use an earlier backup`,
     );
   const { undated, snapshotIdsFrom, newestPurge } = point;
-  const hasPurged = state.last > dropped && newestPurge > Math.max(purge, dropped + 1);
+  const hasPurged = !state.keepsTrims && state.last > dropped && newestPurge > Math.max(purge, dropped + 1);
   const newest = backups.at(-1);
   const backupEnd = newest && { seq: newest.end.seq, madeAt: newest.header.madeAt };
   return {

@@ -20,6 +20,8 @@ export interface Erased {
   readonly replaced: number;
   /** Those among the replaced ones whose line repeats their message. */
   readonly sameMessage: number;
+  /** Those that an earlier erasure had blanked, and that now have a mask. */
+  readonly unblanked: number;
   readonly trimmed: number;
   /** They lie behind the last restored entry. */
   readonly beyond: number;
@@ -31,6 +33,7 @@ export class Erasure {
   /** The seqs that only their stream has selected. */
   private readonly unlisted: number[] = [];
   private readonly sameMessage: number[] = [];
+  private readonly unblanked: number[] = [];
   private readonly unmatched: Set<string>;
   /** The listed seqs that are still to come, descending. A lookup for every entry would miss the CPU's cache. */
   private readonly coming: number[];
@@ -61,6 +64,7 @@ export class Erasure {
     if (isOfStream) this.unmatched.delete(stream);
     const { message, headers } = isOfStream || given === undefined ? BLANK : given;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
+    if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
     const content = { stream, type: entry.type, message, headers: { ...headers, [ERASED_HEADER]: 'true' } };
     return entryRecord(record.index, stampedEntry(entry, content));
   }
@@ -69,8 +73,14 @@ export class Erasure {
   summary(first: number, last: number): Erased {
     if (this.unmatched.size > 0)
       throw new RestoreRefused(`no restored entry is in the stream ${[...this.unmatched].join(' or ')}`);
-    const sameMessage = this.sameMessage.filter((seq) => seq >= first && seq <= last).length;
-    const counts = { replaced: 0, sameMessage, trimmed: 0, beyond: 0 };
+    const kept = (seqs: number[]): number => seqs.filter((seq) => seq >= first && seq <= last).length;
+    const counts = {
+      replaced: 0,
+      sameMessage: kept(this.sameMessage),
+      unblanked: kept(this.unblanked),
+      trimmed: 0,
+      beyond: 0,
+    };
     for (const seqs of [this.listed.keys(), this.unlisted])
       for (const seq of seqs) counts[seq > last ? 'beyond' : seq < first ? 'trimmed' : 'replaced'] += 1;
     return counts;

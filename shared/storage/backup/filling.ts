@@ -111,7 +111,7 @@ export class Filling implements RecordSink {
   async end(idsFrom: number | undefined): Promise<void> {
     if (this.options.sameLog) return;
     if (this.options.erasure !== undefined && !this.isUpgraded)
-      throw new RestoreRefused('a log of format 2 cannot mark erased entries: run rlog upgrade, and back it up again');
+      throw new RestoreRefused('a log of format 2 cannot mark erased entries: restore a state from after rlog upgrade');
     const { self } = this;
     if (this.configuration?.nodes !== undefined)
       await this.appendControls([{ control: 'members', voters: [self], members: [], nodes: [self.node] }]);

@@ -32,6 +32,8 @@ export class RestorePoint {
   snapshotIdsFrom = 1;
   /** The seq below which the newest trim in the backups purges the entries, whether it precedes the point or not. */
   newestPurge = 1;
+  /** The first seq that this trim keeps. */
+  newestFirst = 1;
 
   constructor(
     /** Null: the end of the backups. */
@@ -83,7 +85,7 @@ export class RestorePoint {
     const { until } = this;
     const record = decodeRecord(index, Buffer.from(bytes));
     const { control, seq } = record;
-    if (control?.control === 'trim') this.newestPurge = control.purge ?? 1;
+    if (control?.control === 'trim') [this.newestFirst, this.newestPurge] = [control.first, control.purge ?? 1];
     if (control?.control === 'trim' && backup === this.backups[0])
       this.snapshotIdsFrom = Math.min(control.idsFrom ?? 1, backup.header.after.seq + 1);
     this.isOver ||= until !== null && 'seq' in until && seq >= until.seq;

@@ -202,7 +202,7 @@ async function fill(
     await filling.flush();
     const omitted = await filling.truncateIncompleteUnit();
     const { opened } = store;
-    const state = { trim: filling.trim, last: opened.lastSeq };
+    const state = { trim: filling.trim, last: opened.lastSeq, keepsTrims: erasure !== undefined };
     const deviations = until === null ? {} : deviationsAt(point, backups, state);
     await filling.end(deviations.idsFrom);
     const { identity, lastIndex, lastSeq: last } = opened;
@@ -210,10 +210,10 @@ async function fill(
     const promised = filling.promised(identity);
     await store.savePromise(promised);
     const { first: expired = 1, lastInput } = backups.at(-1)?.header ?? {};
-    if (until === null) await dropExpired(store, expired);
+    // No list can select the trimmed entries that a backup still carries, so an erasure undoes no trim.
+    const hidden = Math.min(Math.max(expired, point.newestFirst, opened.firstSeqAt(lastIndex)), last + 1);
+    if (until === null || erasure !== undefined) await dropExpired(store, erasure === undefined ? expired : hidden);
     const kept = Math.max(opened.firstSeqAt(lastIndex), opened.seqAt(store.baseIndex) + 1);
-    // No list can select the trimmed entries that a backup still carries.
-    if (erasure !== undefined) await dropExpired(store, kept);
     const trimmed = trimmedRange({ first: kept, lastInput: lastInputIn({ first: expired, lastInput }, kept) });
     // No record says that retention ended with bookkeeping, so the trim point has to.
     if (trimmed.lastInput !== undefined)

@@ -102,7 +102,7 @@ it('backups that differ only in the secret give equal entries and id-index value
 it('drops the trimmed entries of the backup, and warns of lines that erase no message', async () => {
   const list = line(2) + line(3, { message: 'message 3' }) + line(4) + line(9);
   const { out } = await erase(await logWith(SECRET, 3), list, '--json');
-  expect(JSON.parse(out).erased).toEqual({ replaced: 2, sameMessage: 1, trimmed: 1, beyond: 1 });
+  expect(JSON.parse(out).erased).toEqual({ replaced: 2, sameMessage: 1, unblanked: 0, trimmed: 1, beyond: 1 });
   expect(filesWith(data, SECRET)).toEqual([]);
   expect((await erase(await logWith(SECRET, 3), list)).complaints).toMatch(/trimmed.*Beyond.*repeats the message/s);
 });
@@ -110,6 +110,17 @@ it('drops the trimmed entries of the backup, and warns of lines that erase no me
 it('counts a unit that --until leaves out as beyond the log', async () => {
   const { out } = await erase(await logWith(), line(1) + line(2), '--until', '2', '--json');
   expect(JSON.parse(out)).toMatchObject({ last: 1, erased: { replaced: 1, beyond: 1 } });
+});
+
+it('undoes no trim with --until', async () => {
+  const { out } = await erase(await logWith(SECRET, 4), line(4), '--until', '6', '--json');
+  expect([JSON.parse(out).first, filesWith(data, SECRET)]).toEqual([4, []]);
+});
+
+it('warns of a mask for an entry that an earlier erasure has blanked', async () => {
+  const list = line(4, { message: 'Ann, card XXXX' });
+  await erase(await logWith(), list, '--erase-stream', 'user');
+  expect((await erase(new FakeBackups(await restored()), list)).complaints).toMatch(/1 entry that an earlier erasure/);
 });
 
 const CLEAN = line(1) + line(2) + line(4);
