@@ -154,7 +154,9 @@ class Operations {
     await untilAllVote();
     terminal.show('npm start', '…');
     await terminal.type('npx rlog list');
-    await terminal.type('rm -r ./data-old ./log.backup');
+    await terminal.type('npx rlog verify');
+    await terminal.type('npx rlog backup ./log.backup --overwrite');
+    await terminal.type('rm -r ./data-old');
   }
 
   /** A part of what the cluster has printed. */

@@ -49,8 +49,10 @@ function replacementIn({ line, text }: Line): [number, Replacement] {
   if (typeof seq !== 'number' || !Number.isSafeInteger(seq) || seq < 1)
     return refuse('needs a seq: a whole number of 1 or more, without quotes');
   if (typeof id !== 'string') return refuse("needs the entry's id, as a string");
-  if (typeof message !== 'string' || Buffer.byteLength(message) > ENTRY_BYTES_LIMIT)
-    return refuse(`has a message that is no string of at most ${ENTRY_BYTES_LIMIT} bytes`);
+  if (typeof message !== 'string')
+    return refuse('has a message that is no string: write JSON as a string, as tojson does');
+  if (Buffer.byteLength(message) > ENTRY_BYTES_LIMIT)
+    return refuse(`has a message that is too long: at most ${ENTRY_BYTES_LIMIT} bytes are allowed`);
   if (headers !== null && (headersFault(headers) ?? headersFault({ ...headers, [ERASED_HEADER]: 'true' })) !== null)
     return refuse(
       `has invalid headers: with ${ERASED_HEADER} they must be at most ${HEADERS_MAX} strings of ${HEADERS_BYTES_MAX} bytes in all, with lower-case names`,
