@@ -81,7 +81,11 @@ export const PROGRAM = defineProgram({
     '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),
     '--broker': option('WAY', `one of ${WAYS.join(', ')} (as npm start)`, wordField(WAYS, null)),
     '--dist': option('DIR', 'the compiled product to measure (dist)', textField(null)),
-    '--other-dist': option('DIR', 'add the row other-dist, against this compiled product', textField(null)),
+    '--other-dist': option(
+      'DIR',
+      'add the row other-dist, against this compiled product; with --peers, every row',
+      textField(null),
+    ),
     '--other-node': option('FILE', 'add the row other-node, with the nodes on this Node executable', textField(null)),
     '--seconds': option('S', 'length of a measurement (3; with --peers 2, or 0.3 if --quick)', positiveField(0)),
     '--profile': option(

@@ -23,10 +23,15 @@ interface System {
   write(host: Host, key: string): { readonly url: string; readonly body: unknown };
 }
 
-export async function compareHangs(nodes: Nodes, folders: Folders, count: number): Promise<HangSample[]> {
+export async function compareHangs(
+  nodes: Nodes,
+  folders: Folders,
+  count: number,
+  etcdTimeoutMs: number | null,
+): Promise<HangSample[]> {
   const binary = findBinary('etcd', 'etcd-server');
   const etcdVersion = versionIn(await run(binary, '--version'));
-  const etcd = startEtcd(binary, folders);
+  const etcd = startEtcd(binary, folders, etcdTimeoutMs);
   await nodes.startAll('host1');
   const own: System = {
     leader: () => nodes.untilHealthy(),
@@ -78,7 +83,8 @@ async function untilWritten(system: System, hosts: readonly Host[]): Promise<num
   return successesMs[0];
 }
 
-function startEtcd(binary: string, folders: Folders): System {
+/** @param timeoutMs null: its default. Heartbeats keep their default share of it. */
+function startEtcd(binary: string, folders: Folders, timeoutMs: number | null): System {
   const data = mkdtempSync(join(folders.scratch, 'etcd-'));
   const clientUrl = (host: Host) => `http://${addressOf(host)}:2379`;
   const peerUrl = (host: Host) => `http://${addressOf(host)}:2380`;
@@ -91,6 +97,7 @@ function startEtcd(binary: string, folders: Folders): System {
       'listen-peer-urls': peerUrl(host),
       'initial-advertise-peer-urls': peerUrl(host),
       'initial-cluster': HOSTS.map((member) => `${member}=${peerUrl(member)}`).join(','),
+      ...(timeoutMs !== null && { 'election-timeout': timeoutMs, 'heartbeat-interval': timeoutMs / 10 }),
     };
     const command = [binary, ...Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)];
     return new HostProcess(host, {

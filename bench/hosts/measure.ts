@@ -76,8 +76,11 @@ class HostsSession {
     return this.hosts;
   }
 
-  private async sample(hosts: Hosts, { group, outage }: HostRow): Promise<readonly Sample[]> {
+  private async sample(hosts: Hosts, { group, outage, timeoutMs, etcdTimeoutMs }: HostRow): Promise<readonly Sample[]> {
+    await hosts.call('setElectionTimeout', timeoutMs ?? null);
     if (outage !== undefined) return [await hosts.call('outage', outage)];
-    return group === 'hung' ? hosts.call('hangs', HANGS) : [await hosts.call('overload', this.options.overloadMinutes)];
+    return group === 'hung'
+      ? hosts.call('hangs', HANGS, etcdTimeoutMs ?? null)
+      : [await hosts.call('overload', this.options.overloadMinutes)];
   }
 }

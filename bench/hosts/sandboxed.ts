@@ -19,11 +19,17 @@ export interface OutageCase extends Omit<Outage, 'fault'> {
 
 let deployment: Deployment;
 let logs = 0;
+let timers: Settings = {};
 
 /** Resolves with the brokers' version. */
 export async function start(folders: Folders, dist: string): Promise<string> {
   deployment = await deploy(folders, dist);
   return deployment.brokers.version();
+}
+
+/** Of the logs that follow; null: the default. */
+export async function setElectionTimeout(ms: number | null): Promise<void> {
+  timers = ms === null ? {} : { ELECTION_TIMEOUT_MS: String(ms), HEARTBEAT_INTERVAL_MS: String(ms / 2) };
 }
 
 export function outage({ fault, ...rest }: OutageCase): Promise<OutageSample> {
@@ -37,8 +43,8 @@ export function outage({ fault, ...rest }: OutageCase): Promise<OutageSample> {
   });
 }
 
-export function hangs(count: number): Promise<HangSample[]> {
-  return onNewLog('hung', {}, (nodes) => compareHangs(nodes, deployment.folders, count));
+export function hangs(count: number, etcdTimeoutMs: number | null): Promise<HangSample[]> {
+  return onNewLog('hung', {}, (nodes) => compareHangs(nodes, deployment.folders, count, etcdTimeoutMs));
 }
 
 export function overload(minutes: number): Promise<OverloadSample> {
@@ -48,7 +54,7 @@ export function overload(minutes: number): Promise<OverloadSample> {
 /** After a failure the caller ends the whole sandbox. */
 async function onNewLog<T>(title: string, settings: Settings, measure: (nodes: Nodes) => Promise<T>): Promise<T> {
   logs += 1;
-  const nodes = new Nodes(deployment, logNameOf(logs, title), settings);
+  const nodes = new Nodes(deployment, logNameOf(logs, title), { ...timers, ...settings });
   const measured = await measure(nodes);
   await nodes.remove();
   return measured;

@@ -5,6 +5,7 @@
  * when a connection was free for it: else a server that stalls would hide its stall (Tene, "How NOT
  * to Measure Latency", coordinated omission).
  */
+import { hash } from 'node:crypto';
 import type { NextRequest } from './events';
 import { Histogram, type Percentiles } from './histogram';
 import { type Answer, HttpConnection, type Target } from './http-connection';
@@ -80,26 +81,47 @@ export async function warmUp(asks: readonly (() => Promise<unknown>)[], operatio
 
 /** @param perSecond the offered rate */
 export async function openLoop(load: Load, perSecond: number): Promise<Measured> {
-  const { target, request, clients, seconds, warmUpSeconds = Math.min(1, seconds / 4), expected = EXPECTED } = load;
+  const { target, request, clients, expected = EXPECTED } = load;
   const connections = await openAll(target, clients);
+  const measured = await inOpenLoop(
+    connections.map((connection, client) => async () => check(await connection.ask(request(client)), expected)),
+    { ...load, perSecond },
+  );
+  for (const connection of connections) connection.close();
+  return measured;
+}
+
+/** @param asks as for `inClosedLoop` @param gap the time to the next request, relative to the mean */
+export async function inOpenLoop(
+  asks: readonly (() => Promise<unknown>)[],
+  terms: Pick<Load, 'seconds' | 'warmUpSeconds'> & { readonly perSecond: number },
+  gap: () => number = () => 1,
+): Promise<Measured> {
+  const { perSecond, seconds, warmUpSeconds = Math.min(1, seconds / 4) } = terms;
   const histogram = new Histogram();
   const total = Math.round((seconds + warmUpSeconds) * perSecond);
   const uncounted = Math.round(warmUpSeconds * perSecond);
   const startedAt = performance.now();
-  let taken = 0;
+  let [taken, nextAt] = [0, startedAt];
   await Promise.all(
-    connections.map(async (connection, client) => {
+    asks.map(async (ask) => {
       for (let mine = taken++; mine < total; mine = taken++) {
-        const dueAt = startedAt + (mine * 1000) / perSecond;
+        const dueAt = nextAt;
+        nextAt += (gap() * 1000) / perSecond;
         const sentFrom = await dueOrFree(dueAt);
-        check(await connection.ask(request(client)), expected);
+        await ask();
         if (mine >= uncounted) histogram.record(performance.now() - sentFrom);
       }
     }),
   );
   const elapsedS = (performance.now() - startedAt) / 1000;
-  for (const connection of connections) connection.close();
   return { perSecond: Math.round(total / elapsedS), latencyMs: histogram.percentiles, answers: total };
+}
+
+/** The gaps of a Poisson process, the same for each system that gets this seed. */
+export function poissonGaps(seed: number): () => number {
+  let count = 0;
+  return () => -Math.log(1 - hash('sha256', `${seed} ${count++}`, 'buffer').readUInt32BE() / 2 ** 32);
 }
 
 /** By so much a timer of Node may be late by itself. */

@@ -13,7 +13,16 @@ import { nats } from './nats';
 import { installOfficialClients } from './official/install';
 import { ownSystem } from './own';
 import { cacheFilesIn } from './page-cache';
-import { LARGE_LOG, LOAD_NAMES, LOADS, type LoadName, type PeerName, type PeersRun, type System } from './peer';
+import {
+  LARGE_LOG,
+  LOAD_NAMES,
+  LOADS,
+  type LoadName,
+  OTHER_BUILD,
+  type PeerName,
+  type PeersRun,
+  type System,
+} from './peer';
 import { NotInstalled } from './peer-sandbox';
 import { postgres } from './postgres';
 import { profiled } from './profiles';
@@ -59,7 +68,9 @@ export class PeerComparison {
     this.rows = peerRowsOf(options);
     const { streams } = this.terms;
     const large = options.hasLargeLog ? [new Contender(ownSystem(options, LARGE_LOG), streams * 10, say)] : [];
-    this.ours = [new Contender(ownSystem(options), streams, say), ...large];
+    const { otherDist: dist } = options;
+    const other = dist === null ? [] : [new Contender(ownSystem({ ...options, dist }, OTHER_BUILD), streams, say)];
+    this.ours = [new Contender(ownSystem(options), streams, say), ...large, ...other];
     this.contenders = [...this.ours, ...options.peers.map((name) => new Contender(PEERS[name], streams, say))];
   }
 
@@ -112,7 +123,8 @@ export class PeerComparison {
   }
 
   private async measure(load: LoadName): Promise<void> {
-    const operations = this.terms.warmUp[load === 'bulk' ? load : LOADS[load].clients === 1 ? 'one' : 'many'];
+    const operations =
+      this.terms.warmUp[load === 'bulk' || load === 'readLong' ? 'bulk' : LOADS[load].clients === 1 ? 'one' : 'many'];
     const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
     this.say(`${LOADS[load].title} …`);
     if (load === 'read')
@@ -139,16 +151,16 @@ export class PeerComparison {
 
   private async record({ contender, side }: Turn, load: LoadName, round: number): Promise<void> {
     await untilQuiet(this.terms.quietMsMax);
-    const value = await contender.turn(side, load, this.options.seconds);
-    side.rounds[round] = { ...side.rounds[round], [load]: value };
-    this.say(`    round ${round + 1}, ${contender.system.title}, ${side.access.name}: ${shown(value)}`);
+    const measured = await contender.turn(side, load, this.options.seconds, round);
+    side.rounds[round] = { ...side.rounds[round], ...measured };
+    this.say(`    round ${round + 1}, ${contender.system.title}, ${side.access.name}: ${shown(measured[load] ?? 0)}`);
   }
 
   /** An extra turn, so that the profiler does not slow the measured ones. */
   private async profile({ contender, side, row }: Turn): Promise<void> {
     const { profile: directory, seconds } = this.options;
     if (directory === null || row === undefined) return;
-    const work = (): Promise<number> => contender.turn(side, row.load, seconds * PROFILE_TURNS);
+    const work = (): Promise<unknown> => contender.turn(side, row.load, seconds * PROFILE_TURNS, 0);
     await profiled({ directory, name: row.id }, contender.running?.nodes ?? [], work);
     this.say(`    profiles are in ${directory}/${row.id}`);
   }

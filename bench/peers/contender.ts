@@ -2,13 +2,14 @@
  * One system during a comparison: it is started and filled once, takes its turns, and is stopped at
  * the end. A system that is not installed or that fails is skipped from then on, with the reason.
  */
-import { inClosedLoop, warmUp } from '../load/load';
+import { inClosedLoop, inOpenLoop, poissonGaps, warmUp } from '../load/load';
 import { versionOfOfficialClient } from './official/install';
 import {
   type Access,
   type AppendClient,
   CLIENTS,
   LOADS,
+  type Load,
   type LoadName,
   type RoundMeasured,
   type RunningSystem,
@@ -26,6 +27,7 @@ const FILL_PER_SECOND_MIN = 1_000;
 const WARM_UP_PER_SECOND_MIN = 20;
 /** The unmeasured start of a turn, relative to its length: all clients begin at the same moment. */
 const LEAD_IN = 0.1;
+const LONG = { streams: 200, events: 200 };
 
 /** An access with its clients, and what was measured through it. */
 export interface Side {
@@ -41,6 +43,7 @@ export class Contender {
   /** Why it is skipped. */
   failure: Error | null = null;
   private readonly workload: Workload;
+  private readonly long = new Workload(LONG.streams, LONG.events, 'long-');
   private peakRssMiB: Record<string, number> | undefined;
 
   constructor(
@@ -95,6 +98,7 @@ export class Contender {
     const withStreams = this.sides.find(({ access }) => access.hasStreams);
     for (const { clients } of withStreams === undefined ? this.sides : [withStreams])
       await this.inBound(this.workload.fill(clients), events / FILL_PER_SECOND_MIN);
+    if (withStreams !== undefined) await this.inBound(this.long.fill(withStreams.clients), LONG.events);
     await running.afterFill?.();
   }
 
@@ -103,18 +107,24 @@ export class Contender {
   }
 
   private asksOf({ clients }: Side, name: LoadName): (() => Promise<unknown>)[] {
-    return clients.slice(0, LOADS[name].clients).map((client) => () => this.workload.perform(LOADS[name], client));
+    const workload = name === 'readLong' ? this.long : this.workload;
+    return clients.slice(0, LOADS[name].clients).map((client) => () => workload.perform(LOADS[name], client));
   }
 
   /** Runs the load for this long. @returns its result, as `Load.clients` describes it */
-  async turn(side: Side, name: LoadName, seconds: number): Promise<number> {
-    const load = LOADS[name];
-    const loop = inClosedLoop(this.asksOf(side, name), { seconds, warmUpSeconds: seconds * LEAD_IN });
+  async turn(side: Side, name: LoadName, seconds: number, round: number): Promise<RoundMeasured> {
+    const load: Load = LOADS[name];
+    const [asks, terms] = [this.asksOf(side, name), { seconds, warmUpSeconds: seconds * LEAD_IN }];
+    const loop =
+      load.perSecond === undefined
+        ? inClosedLoop(asks, terms)
+        : inOpenLoop(asks, { ...terms, perSecond: load.perSecond }, poissonGaps(round));
     const { latencyMs, perSecond } = await this.inBound(loop, seconds);
     const peaks = this.running?.nodes?.map((node) => [node.id, Math.ceil(node.peakRssBytes() / 2 ** 20)] as const);
     this.peakRssMiB = peaks && Object.fromEntries(peaks);
+    if (load.perSecond !== undefined) return { [name]: latencyMs.p50, [`${name} p99`]: latencyMs.p99 };
     // Without an answer during the turn, the latency is at least its length.
-    return load.clients === 1 ? latencyMs.p50 || seconds * 1000 : perSecond * load.lines;
+    return { [name]: load.clients === 1 ? latencyMs.p50 || seconds * 1000 : perSecond * load.lines };
   }
 
   /** A system that does not answer must not hold up the others, nor the end of the run. */

@@ -1,6 +1,6 @@
 /**
  * What is compared: systems that keep a log, or can be used as one, on three nodes. Each is filled
- * with the same events and driven by the same closed loops. Each is configured to sync two copies
+ * with the same events and driven by the same loads. Each is configured to sync two copies
  * before it answers, if it can be; the configuration is part of its result.
  */
 import type { PeerSandbox } from './peer-sandbox';
@@ -16,13 +16,18 @@ export const HTTP = 'HTTP';
 /** The title of a second cluster of ours, which only takes the load `read`. */
 export const LARGE_LOG = 'replicated-log, ten times the streams';
 
+/** The title of a cluster of the build in `--other-dist`. */
+export const OTHER_BUILD = 'the other build';
+
 export interface Load {
   readonly title: string;
   readonly operation: 'read' | 'update' | 'append';
-  /** With one client the result is the median latency in ms; otherwise it is a rate per second. */
+  /** With one client or `perSecond` the result is the median latency in ms; otherwise it is a rate per second. */
   readonly clients: number;
   /** What an operation counts for in the rate: the events of an append, otherwise 1. */
   readonly lines: number;
+  /** Requests arrive independently, at this mean rate. Left out: each client sends as fast as it is answered. */
+  readonly perSecond?: number;
 }
 
 export const CLIENTS = 64;
@@ -31,10 +36,13 @@ export const CLIENTS = 64;
 export const LOADS = {
   read: { title: '64 readers', operation: 'read', clients: CLIENTS, lines: 1 },
   readOne: { title: '1 reader, p50 ms', operation: 'read', clients: 1, lines: 1 },
+  readLong: { title: '64 readers of long streams', operation: 'read', clients: CLIENTS, lines: 1 },
   update: { title: '64 updaters', operation: 'update', clients: CLIENTS, lines: 1 },
   updateOne: { title: '1 updater, p50 ms', operation: 'update', clients: 1, lines: 1 },
   single: { title: '64 clients', operation: 'append', clients: CLIENTS, lines: 1 },
   one: { title: '1 client, p50 ms', operation: 'append', clients: 1, lines: 1 },
+  at300: { title: '300/s, p50 ms', operation: 'append', clients: CLIENTS, lines: 1, perSecond: 300 },
+  at1200: { title: '1,200/s, p50 ms', operation: 'append', clients: CLIENTS, lines: 1, perSecond: 1_200 },
   bulk: { title: '64 × 100', operation: 'append', clients: CLIENTS, lines: 100 },
 } as const satisfies Record<string, Load>;
 
@@ -100,7 +108,7 @@ export interface System {
   start(sandbox: PeerSandbox): Promise<RunningSystem>;
 }
 
-export type RoundMeasured = Partial<Record<LoadName, number>>;
+export type RoundMeasured = Partial<Record<LoadName | `${LoadName} p99`, number>>;
 
 export interface AccessResult extends Pick<Access, 'name' | 'durable'> {
   readonly rounds: readonly RoundMeasured[];

@@ -4,7 +4,16 @@ import { median } from '../load/histogram';
 import { medianRound } from '../load/pairs';
 import type { Options } from '../options';
 import type { RowResult } from '../row';
-import { type AccessResult, HTTP, LARGE_LOG, LIBRARY, LOADS, type LoadName, type SystemResult } from './peer';
+import {
+  type AccessResult,
+  HTTP,
+  LARGE_LOG,
+  LIBRARY,
+  LOADS,
+  type LoadName,
+  OTHER_BUILD,
+  type SystemResult,
+} from './peer';
 
 export const BASELINE = 'PostgreSQL';
 
@@ -17,14 +26,29 @@ export interface PeerRow extends Pick<RowResult, 'id' | 'title' | 'floor' | 'goa
   readonly access: string;
   /** Compares the large log with the usual one. */
   readonly isLarge?: true;
+  readonly isP99?: true;
 }
 
 const library = (id: string, load: LoadName, title: string): PeerRow => ({ id, load, title, access: LIBRARY });
 const http = (id: string, load: LoadName, title: string): PeerRow => ({ id, load, title, access: HTTP });
 
+const percentiles = (row: PeerRow): PeerRow[] => [
+  { ...row, title: `${row.title}, p50` },
+  { ...row, id: `${row.id}-p99`, title: `${row.title}, p99`, isP99: true },
+];
+
+/** Independent requests, as a service sends them. The docs show them only with a slower disk. */
+export const PACED_ROWS: readonly PeerRow[] = [
+  library('append-300', 'at300', `\`append()\` at 300/s ${BATCHED}`),
+  http('http-300', 'at300', 'HTTP appends at 300/s'),
+  library('append-1200', 'at1200', `\`append()\` at 1,200/s ${BATCHED}`),
+  http('http-1200', 'at1200', 'HTTP appends at 1,200/s'),
+].flatMap(percentiles);
+
 export const PEER_ROWS: readonly PeerRow[] = [
   { ...library('read', 'read', `\`read({ stream })\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.2 },
   library('read-one', 'readOne', '`read({ stream })`, one caller, p50'),
+  library('read-long', 'readLong', `\`read({ stream })\` of 200 events, 64 callers ${BATCHED}`),
   { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.5 },
   library('update-one', 'updateOne', '`update()`, one caller, p50'),
   { ...library('bulk', 'bulk', `\`appendMany()\` of 100, 64 callers ${BATCHED}`), floor: 0.7, goal: 1.2 },
@@ -33,6 +57,7 @@ export const PEER_ROWS: readonly PeerRow[] = [
   { ...http('append-http', 'single', 'HTTP appends, 64 clients'), floor: 0.75, goal: 1 },
   library('append-one', 'one', '`append()`, one caller, p50'),
   http('append-one-http', 'one', 'HTTP appends, one client, p50'),
+  ...PACED_ROWS,
 ];
 
 const LARGE_ROW: PeerRow = {
@@ -65,10 +90,20 @@ export function ratiosOf(systems: readonly SystemResult[]): RowResult[] {
   });
 }
 
+/** Our rows against those of `--other-dist`; none without it. */
+export function buildRatiosOf(systems: readonly SystemResult[]): RowResult[] {
+  const builds = [systems[0], systems.find(({ title }) => title === OTHER_BUILD)];
+  return PEER_ROWS.flatMap(({ floor: _, goal: __, ...row }) => {
+    const [own, other] = builds.map((system) => system?.accesses.find(({ name }) => name === row.access));
+    return compared(row, own, OTHER_BUILD, other);
+  });
+}
+
 function compared(row: PeerRow, ours: AccessResult | undefined, what: string, theirs?: AccessResult): RowResult[] {
-  const { load, access: _, isLarge: __, ...described } = row;
+  const { load, access: _, isLarge: __, isP99, ...described } = row;
+  const figure = isP99 ? (`${load} p99` as const) : load;
   const rounds = (ours?.rounds ?? []).flatMap((round, at) => {
-    const [own, other] = [round[load], theirs?.rounds[at]?.[load]];
+    const [own, other] = [round[figure], theirs?.rounds[at]?.[figure]];
     return own === undefined || other === undefined || other === 0 ? [] : [[own, other] as const];
   });
   if (rounds.length === 0) return [];
@@ -77,7 +112,7 @@ function compared(row: PeerRow, ours: AccessResult | undefined, what: string, th
   return [
     {
       ...described,
-      ...(clients === 1 ? { unit: 'ms', lessIsBetter: true } : { unit: rate }),
+      ...(clients === 1 || 'perSecond' in LOADS[load] ? { unit: 'ms', lessIsBetter: true } : { unit: rate }),
       ...medianRound(rounds, what),
     },
   ];

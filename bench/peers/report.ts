@@ -5,8 +5,8 @@
 
 import { notesOf, shown, tableLines, tableOf } from '../report/report';
 import type { RowResult } from '../row';
-import { LARGE_LOG, LOADS, type PeersRun, type SystemResult } from './peer';
-import { BASELINE, BATCHED, medianOf, ratiosOf } from './ratios';
+import { LARGE_LOG, LOADS, OTHER_BUILD, type PeersRun, type SystemResult } from './peer';
+import { BASELINE, BATCHED, buildRatiosOf, medianOf, ratiosOf } from './ratios';
 import { EVENTS_PER_STREAM } from './workload';
 
 const RSS_MIB_MAX = 200;
@@ -19,7 +19,7 @@ export const BATCHING_NOTE = `${BATCHED} Our client library can combine concurre
 
 /** All of it: the facts, the ratios with their targets, the appends of all systems, the notes. */
 export function peersParts(run: PeersRun): string[] {
-  const ratios = ratiosOf(run.systems);
+  const ratios = [...ratiosOf(run.systems), ...buildRatiosOf(run.systems)];
   const rows = [...ratios, ...memoryRows(run)];
   const compared = rows.length === 0 ? [] : [tableOf(rows), BATCHING_NOTE, notesOf(ratios)];
   return [peersFacts(run), ...compared, peersTable(run), peersNotes(run)];
@@ -28,7 +28,7 @@ export function peersParts(run: PeersRun): string[] {
 function memoryRows({ systems }: PeersRun): RowResult[] {
   return systems.flatMap(({ title: system, peakRssMiB = {} }) =>
     Object.entries(peakRssMiB).map(([node, value]) => {
-      const title = `peak RSS of ${node}${system === LARGE_LOG ? ', large log' : ''}`;
+      const title = `peak RSS of ${node}${system === LARGE_LOG ? ', large log' : system === OTHER_BUILD ? ', other build' : ''}`;
       return { id: title, title, value, unit: 'MiB', lessIsBetter: true, floor: RSS_MIB_MAX, goal: RSS_MIB_MAX };
     }),
   );
@@ -62,7 +62,9 @@ export function readsAndMemory({ systems }: PeersRun): string {
 
 /** The systems whose figures `ratiosTable` does not give. */
 export function otherPeersOf({ systems: [, ...others] }: PeersRun): SystemResult[] {
-  return others.filter(({ title, accesses }) => title !== BASELINE && title !== LARGE_LOG && accesses.length > 0);
+  return others.filter(
+    ({ title, accesses }) => ![BASELINE, LARGE_LOG, OTHER_BUILD].includes(title) && accesses.length > 0,
+  );
 }
 
 /** A row for each way to append to each system. */
@@ -80,7 +82,9 @@ export function peersTable({ systems }: PeersRun): string {
 
 /** How the systems were configured, and what was skipped: Markdown list items. */
 export function peersNotes({ systems }: PeersRun): string {
-  const described = systems.filter(({ title, missing }) => title !== LARGE_LOG || missing !== undefined);
+  const described = systems.filter(
+    ({ title, missing }) => ![LARGE_LOG, OTHER_BUILD].includes(title) || missing !== undefined,
+  );
   const notes = described.map(({ title, configuration, accesses, missing }) => {
     const skipped = `${accesses.length === 0 ? 'Not measured' : 'Rounds are missing'}: ${missing}.`;
     return [`* **${title}.**`, configuration ?? [], missing === undefined ? [] : skipped].flat().join(' ');

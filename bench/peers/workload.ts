@@ -1,5 +1,5 @@
 /**
- * The operations on one system's log, and the checks of their results. The log holds streams of 20
+ * The operations on one system's log, and the checks of their results. The log holds streams of
  * interleaved events. Each read or update takes another stream, never one that is in use, so the
  * version that it must find is known.
  */
@@ -11,26 +11,28 @@ export const EVENTS_PER_STREAM = 20;
 /** A prime, so that all streams get their turn and consecutive ones lie far apart in the log. */
 const STRIDE = 7_919;
 
-const nameOf = (stream: number): string => `order-${stream}`;
-
 export class Workload {
   private readonly versions: Uint32Array;
   private readonly inUse = new Set<number>();
   private last = 0;
 
   /** @param streams more than there are clients, and a multiple of the lines of a bulk */
-  constructor(private readonly streams: number) {
-    this.versions = new Uint32Array(streams).fill(EVENTS_PER_STREAM);
+  constructor(
+    private readonly streams: number,
+    private readonly events: number = EVENTS_PER_STREAM,
+    private readonly prefix: string = 'order-',
+  ) {
+    this.versions = new Uint32Array(streams).fill(events);
   }
 
   /** Appends one version of all streams at a time. A client without streams appends as many events. */
   async fill(clients: readonly AppendClient[]): Promise<void> {
     const { lines } = LOADS.bulk;
-    for (let version = 1; version <= EVENTS_PER_STREAM; version += 1) {
+    for (let version = 1; version <= this.events; version += 1) {
       let next = 0;
       const fillThrough = async (client: AppendClient): Promise<void> => {
         while (next < this.streams) {
-          const names = Array.from({ length: lines }, (_, at) => nameOf(next + at));
+          const names = Array.from({ length: lines }, (_, at) => this.prefix + (next + at));
           next += lines;
           await (client.streams?.extend(names, version) ?? client.append(LOADS.bulk));
         }
@@ -48,7 +50,7 @@ export class Workload {
 
   private async onNextStream(operation: 'read' | 'update', client: StreamClient): Promise<void> {
     const at = this.take();
-    const [stream, expected = 0] = [nameOf(at), this.versions[at]];
+    const [stream, expected = 0] = [this.prefix + at, this.versions[at]];
     const evolve: Evolve = (version, event) => {
       if (event.stream === stream && event.version === version + 1 && event.message === EVENT) return version + 1;
       throw new Error(`version ${version + 1} of ${stream} was read as ${JSON.stringify(event)}`);
