@@ -12,6 +12,8 @@ export interface ConsumerInput {
 
 /** The client library writes its options as JSON, such as `{"stream":"orders"}`. Other consumers may write any text. */
 export function consumerInputIn(message: string): ConsumerInput {
+  // An exception costs ten times as much as a parse.
+  if (!message.includes('{')) return {};
   try {
     const { stream, prefix, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
     const hasTypes = Array.isArray(types) && types.length > 0 && types.every(isString);

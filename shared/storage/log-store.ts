@@ -153,7 +153,7 @@ export interface LogStore extends StreamLookups {
   readonly dropPoints: readonly DropPoint[];
   /** Durations of the syncs that made groups durable, in seconds; null: this store needs none. */
   readonly syncs: Distribution | null;
-  /** Number of the completed syncs of all its files. */
+  /** Rises with each completed sync, and with each step of the work before one: the store is making progress. */
   readonly syncCount: number;
 
   /** Writes and syncs so many bytes beside the log, and keeps nothing. Rejects with a `StorageError`. */

@@ -8,6 +8,8 @@ import { BATCH_RECORDS_MAX } from '#protocol/limits';
 import type { LogRecord } from '#protocol/record';
 import type { StoreIndexes } from './indexes';
 
+const SLICE_RECORDS = 1_024;
+
 /** The records of one append. */
 interface Waiting {
   /** The last index that no truncation has removed. */
@@ -15,6 +17,8 @@ interface Waiting {
 }
 
 export class IndexBacklog {
+  /** Slices so far. A write that waits for them is making progress, though the disk syncs nothing. */
+  sliceCount = 0;
   private readonly waiting = new Set<Waiting>();
   /** Resolves when the last waiting append is indexed. */
   private last: Promise<void> = Promise.resolve();
@@ -33,11 +37,12 @@ export class IndexBacklog {
     const waiting = { lastIndex: Number.POSITIVE_INFINITY };
     this.waiting.add(waiting);
     this.last = this.last.then(async () => {
-      for (let start = 0; start < records.length; start += BATCH_RECORDS_MAX) {
+      for (let start = 0; start < records.length; start += SLICE_RECORDS) {
         await nextTurn();
-        const end = start + BATCH_RECORDS_MAX;
+        const end = start + SLICE_RECORDS;
         const kept = records.slice(start, end).filter(({ index }) => index <= waiting.lastIndex);
         this.indexes.add(kept, kinds.slice(start, end));
+        this.sliceCount += 1;
       }
       this.waiting.delete(waiting);
       // The write encodes the whole unit.

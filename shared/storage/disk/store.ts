@@ -268,7 +268,7 @@ export class DiskLogStore implements LogStore {
   }
 
   get syncCount(): number {
-    return this.parts.syncs.count;
+    return this.parts.syncs.count + this.backlog.sliceCount;
   }
 
   /** Of all that was appended. */

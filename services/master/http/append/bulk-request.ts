@@ -19,10 +19,13 @@ import {
   newEntryOf,
 } from '#protocol/entry';
 import { checkFaults, ONLY_CHECKS } from './check-line';
-import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine } from './lines';
+import { everyLine, FAULTS_EXPLAINED_MAX, lineOfValue, type ParsedLine, SLICE_LINES_MAX } from './lines';
 
 /** Largest number of entries in one request. One step of the core adds all of them to the log. */
 export const BULK_LINES_MAX = 100_000;
+
+/** So few take less memory with their hidden classes. */
+const FEW_HEADERS = 4;
 
 /** A fault in one line. */
 export interface LineFault extends RequestFault {
@@ -77,6 +80,15 @@ function resultOf({ entries, lines, checks, faults, largeLines, positionBytes }:
   return { entries, lines, ...(checks.length > 0 && { checks }), ...(positionBytes > 0 && { positionBytes }) };
 }
 
+/**
+ * V8 makes a hidden class for each new header name, and cannot collect a million live ones in slices. An object
+ * without a prototype is a dictionary, and has none.
+ */
+function withoutHiddenClasses(entry: NewEntry): NewEntry {
+  if (entry.headers === undefined || Object.keys(entry.headers).length < FEW_HEADERS) return entry;
+  return { ...entry, headers: Object.assign(Object.create(null), entry.headers) };
+}
+
 class LineReader implements BulkLines {
   readonly entries: NewEntry[] = [];
   readonly lines: number[] = [];
@@ -125,7 +137,7 @@ class LineReader implements BulkLines {
   }
 
   private take(line: number, entry: NewEntry): void {
-    this.entries.push(entry);
+    this.entries.push(this.count < SLICE_LINES_MAX ? entry : withoutHiddenClasses(entry));
     this.lines.push(line);
     if (isLarger(entry.message, messageBytesMaxOf(entry, this.messageBytesMax))) this.largeLines.push(line);
     if (entry.id === null) return;

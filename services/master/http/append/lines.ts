@@ -21,8 +21,8 @@ const SNIFFED_BYTES = 4_096;
 const LINE_FEED = 0x0a;
 const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
 
-/** A slice ends with the line that reaches one of these. The worst lines take some 50 ms for either. */
-export const SLICE_BYTES = 256 * 1024;
+/** A slice ends with the line that reaches one of these. The worst lines take some 20 ms for either. */
+export const SLICE_BYTES = 64 * 1024;
 export const SLICE_LINES_MAX = 1_024;
 
 /**

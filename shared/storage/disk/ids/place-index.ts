@@ -17,7 +17,9 @@
  * truncated, so a run never answers for records that were replaced. File operations run in one
  * queue; no caller waits for them.
  */
+
 import { basename, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { nullIfMissing } from '#process/system-error';
 import type { StreamRange } from '#protocol/stream-index';
 import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
@@ -62,6 +64,8 @@ export interface SavedPlaces {
  * interrupts a merge.
  */
 const BACKLOG_RUNS = 4;
+/** Places whose sort takes some milliseconds. */
+const LARGE_FLUSH = 10_000;
 /** In multiples of `RUN_IDS`: a start does not read the filter of a run with so many places, 1 MB or more. */
 const LAZY_RUNS = 32;
 /** A close waits for a merge of runs below this level, which takes less than a second. */
@@ -254,6 +258,8 @@ export class PlaceIndex {
     this.isFlushQueued = true;
     try {
       await this.enqueue(async () => {
+        // After a large unit, its sort and its acknowledgement would make one long turn.
+        if (this.recent.count > LARGE_FLUSH) await nextTurn();
         if (this.recent.indexOf(1) > stableIndex()) return;
         await this.flush(stableIndex());
         await this.mergeAll(stableIndex);
