@@ -17,6 +17,8 @@ import { RequestSize } from './request-size';
 const LINES_MAX = 1_000;
 /** Of one line: the limit of a node. */
 const LINE_ENTRIES_MAX = 1_000;
+/** While at most so many calls are open, requests overlap, as the master's batches do. */
+const WINDOW_CALLS = 6;
 /** Requests in flight beyond which the next one is held. */
 const OVERLAPPING_MAX = 64;
 /** So many overlapping requests, or units, fit into the bytes of one request. A larger one would be overtaken. */
@@ -63,12 +65,13 @@ export class Gathering {
     return hasUnits ? 'true' : 'false';
   }
 
-  /** Whether the next request should leave while `last` is in flight: waiting would add nothing to it. */
+  /** Whether the next request should leave while `last` is in flight: waiting would add little to it. */
   mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
     const next = queue[0] as PendingAppend;
     const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
     if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
-    return !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+    const open = inFlight.reduce((sum, { appends }) => sum + appends.length, queue.length);
+    return open <= WINDOW_CALLS || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
   /** @returns true when the refusal is due to the size or form of the request, and its appends fit another */

@@ -1,7 +1,8 @@
 /**
  * Decides when durable records are published, while this master has the lock. A batch is published
- * once a majority holds the one before. Records that become durable meanwhile go out as one batch,
- * which costs the broker and each secondary hardly more than one record. If no majority acks, a
+ * at once while few records lack a majority, and otherwise once a majority holds the one before.
+ * Records that become durable meanwhile go out as one batch, which costs the broker and each
+ * secondary hardly more than one record. If no majority acks, a
  * batch waits for the second tick after the one before it. A small batch also waits for the clients
  * that the one before it has released (crowd.ts).
  *
@@ -24,6 +25,9 @@ import type { Reign } from './reign';
 
 /** Delay before rejected records are published again. */
 const REPUBLISH: RetryPolicy = { delayMsMin: 50, delayMsMax: 2_000 };
+
+/** While at most so many durable records lack a majority, batches overlap: waiting would save little work. */
+const WINDOW_RECORDS = 6;
 
 /** A batch without a majority delays the next one until so many ticks have come. */
 const DELAY_TICKS = 2;
@@ -135,7 +139,8 @@ export class Publisher {
   }
 
   private isDueAfter({ lastIndex, ticks }: Travelling, reign: Reign): boolean {
-    if (lastIndex > reign.replicatedIndex) return ticks >= DELAY_TICKS;
+    const { durableIndex, replicatedIndex } = reign;
+    if (lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS) return ticks >= DELAY_TICKS;
     return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || reign.needsOthersAfter(lastIndex);
   }
 }
