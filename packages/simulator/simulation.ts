@@ -150,6 +150,7 @@ export class Simulation {
       logFormat: this.profile.logFormat,
       messageBytesMax: this.profile.messageBytesMax,
       tickMs,
+      timers: this.profile.timers ?? {},
       asBytes,
     };
     const cores = withBuffers(options.cores ?? REAL_CORES, bufferBytesMax);

@@ -56,7 +56,7 @@ export class PromotableNode {
 
   constructor(private readonly parts: Parts) {
     const { first, settings, handle, logger } = parts;
-    const { nodeId: node, heartbeatIntervalMs } = settings[first];
+    const { nodeId: node } = settings[first];
     this.host = new NodeHost(settings[first], handle, logger);
     const edge = edgeOptionsOf(settings[first], this.host.brokers);
     const options = controlOptionsOf(edge, missedHeartbeatsMs(settings[first]));
@@ -65,7 +65,7 @@ export class PromotableNode {
       callbackThrew: (error) => handle.fail(error),
     });
     const hasPreVotes = settings.master.quorumAppend;
-    this.succession = new Succession({ node, heartbeatIntervalMs, isFounder: first === 'master', hasPreVotes });
+    this.succession = new Succession({ ...settings[first], node, isFounder: first === 'master', hasPreVotes });
   }
 
   /** Starts in the first role. Rejects if the store or the port fails. */

@@ -57,6 +57,8 @@ export const TICK_MS = 20;
  * UNHEALTHY_AFTER_MS (services/master/config.ts), and what `missedHeartbeatsMs` returns.
  */
 const HEARTBEAT_MS = 500;
+/** The master announces itself eight times in a timeout, and only at a tick. */
+const ELECTION_MS_MIN = 10 * TICK_MS;
 
 /** Limits on what clients may hold of a node. */
 export interface ClientLimits {
@@ -155,6 +157,8 @@ export interface NodeSettings {
   readonly scrubBytesPerSecond: number;
   readonly scrubIntervalMs: number;
   readonly heartbeatIntervalMs: number;
+  /** Left out: it follows from the heartbeats. */
+  readonly electionTimeoutMs?: number | undefined;
   readonly gapTimeoutMs: number;
   readonly watchedConsumers: readonly WatchedConsumer[];
   /** Variables that are no settings, but were probably meant to be. */
@@ -210,6 +214,7 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
     SCRUB_BYTES: wholeNumberField({ unit: 'bytes', min: 0, max: Number.MAX_SAFE_INTEGER, fallback: GIBIBYTE / 256 }),
     SCRUB_INTERVAL_MS: wholeNumberField({ unit: 'ms', min: 0, max: 2 ** 31 - 1, fallback: 3_600_000 }),
     HEARTBEAT_INTERVAL_MS: wholeNumberField({ unit: 'ms', min: TICK_MS, max: DURATION_MS_MAX, fallback: HEARTBEAT_MS }),
+    ELECTION_TIMEOUT_MS: wholeNumberField({ unit: 'ms', min: ELECTION_MS_MIN, max: DURATION_MS_MAX, fallback: null }),
     GAP_TIMEOUT_MS: wholeNumberField({ unit: 'ms', min: 1, max: DURATION_MS_MAX, fallback: 200 }),
     WATCHED_CONSUMERS: consumersField(),
   } satisfies SettingFields;
@@ -219,6 +224,14 @@ export function nodeFields(fallback: { readonly nodeId?: string; readonly httpPo
 export const NODE_RELATIONS: readonly SettingRelation<ReturnType<typeof nodeFields>>[] = [
   ...TOKEN_RELATIONS,
   ...CERTIFICATE_RELATIONS,
+  {
+    variable: 'ELECTION_TIMEOUT_MS',
+    needs: ['HEARTBEAT_INTERVAL_MS'],
+    fault: ({ ELECTION_TIMEOUT_MS: timeoutMs, HEARTBEAT_INTERVAL_MS: intervalMs }) =>
+      timeoutMs === null || timeoutMs >= 2 * intervalMs
+        ? null
+        : `must be at least twice HEARTBEAT_INTERVAL_MS (${intervalMs}), not ${timeoutMs}: one late heartbeat must not cause an election`,
+  },
   {
     variable: 'FORWARD_TO_MASTER',
     needs: ['PEER_URLS', ...HTTP_TLS_VARIABLES],
@@ -289,6 +302,7 @@ export function nodeSettings(
     scrubBytesPerSecond: values.SCRUB_BYTES,
     scrubIntervalMs: values.SCRUB_INTERVAL_MS,
     heartbeatIntervalMs: values.HEARTBEAT_INTERVAL_MS,
+    electionTimeoutMs: values.ELECTION_TIMEOUT_MS ?? undefined,
     gapTimeoutMs: values.GAP_TIMEOUT_MS,
     watchedConsumers: Object.freeze(values.WATCHED_CONSUMERS.map(watchedConsumer)),
     misspelt: Object.freeze(misspelt(from.environment, from.fields)),

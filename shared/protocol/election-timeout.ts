@@ -1,14 +1,20 @@
 /** Derives the election timeout, on which all timers of a failover are based. */
 
-/** Below this, a garbage collection or a busy machine would cause elections. */
-const ELECTION_TIMEOUT_MS_MIN = 1_000;
+/** The default outlasts a garbage collection on a busy machine. */
+const DEFAULT_MS_MIN = 1_000;
+
+export interface Timers {
+  readonly heartbeatIntervalMs: number;
+  /** Left out: it follows from the heartbeats. */
+  readonly electionTimeoutMs?: number | undefined;
+}
 
 /** Silence of the master, in milliseconds, after which a voter asks for pre-votes. */
-export function electionTimeoutMs(heartbeatIntervalMs: number): number {
-  return Math.max(ELECTION_TIMEOUT_MS_MIN, 2 * heartbeatIntervalMs);
+export function electionTimeoutMs(timers: Timers): number {
+  return timers.electionTimeoutMs ?? Math.max(DEFAULT_MS_MIN, 2 * timers.heartbeatIntervalMs);
 }
 
 /** Interval of the messages that a failover waits for: direct announcements, pre-votes and claims. */
-export function repeatMs(heartbeatIntervalMs: number): number {
-  return electionTimeoutMs(heartbeatIntervalMs) / 8;
+export function repeatMs(timers: Timers): number {
+  return electionTimeoutMs(timers) / 8;
 }

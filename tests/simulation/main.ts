@@ -44,6 +44,11 @@ const PROGRAM = defineProgram({
     '--wild': flag('wild profiles only'),
     '--tame': flag('tame profiles only'),
     '--promotable': flag('only clusters in which any node may lead'),
+    '--timers': option(
+      'KIND',
+      'fast: an election timeout of 350 ms; mixed: nodes differ',
+      wordField(['fast', 'mixed'], null),
+    ),
     '--slow': flag('each run on disks that converges ends with slow disks and links'),
     '--twice': flag('run each seed again and compare the traces'),
     '--trace': flag('print every step'),
@@ -70,6 +75,7 @@ function main(values: Values): number {
       ...(schedule === null ? {} : { schedule }),
       ...(wild === null ? {} : { wild }),
       ...(values['--promotable'] ? { promotable: true } : {}),
+      ...(values['--timers'] === null ? {} : { timers: values['--timers'] }),
       ...(values['--slow'] ? { slow: true } : {}),
     };
     const result = simulate(options);
@@ -85,16 +91,16 @@ function main(values: Values): number {
 }
 
 /** The commands that show this run again, with the wishes that it was drawn with. */
-function howToSee({ seed, schedule, wild, promotable, slow }: SimulationOptions): string {
+function howToSee({ seed, schedule, wild, promotable, slow, timers }: SimulationOptions): string {
   const wishes = [
     `--seed ${seed}`,
     ...(schedule === undefined ? [] : [`--schedule "${schedule}"`]),
     ...(wild === undefined ? [] : [wild ? '--wild' : '--tame']),
     ...(promotable === undefined ? [] : ['--promotable']),
   ].join(' ');
-  const replay = `replay: npm run sim -- ${wishes}${slow ? ' --slow' : ''} --runs 1 --trace`;
+  const replay = `replay: npm run sim -- ${wishes}${slow ? ' --slow' : ''}${timers ? ` --timers ${timers}` : ''} --runs 1 --trace`;
   // The lab draws no such runs.
-  return slow ? replay : `${replay}\nwatch:  npm run lab -- ${wishes}`;
+  return slow || timers ? replay : `${replay}\nwatch:  npm run lab -- ${wishes}`;
 }
 
 function say(text: string): void {

@@ -13,6 +13,10 @@ test('30 seeds of promotable nodes keep every guarantee on slow disks and links'
   expect(failureOf('--seed', FIRST_SEED, '--runs', 30, '--promotable', '--slow')).toBeNull();
 });
 
+test.each(['fast', 'mixed'])('20 seeds of promotable nodes keep every guarantee with %s timers', (timers) => {
+  expect(failureOf('--seed', FIRST_SEED, '--runs', 20, '--promotable', '--timers', timers)).toBeNull();
+});
+
 test.each(['restarts', 'restarts after failover', 'bit rot'])(
   '40 seeds of the schedule "%s" keep every guarantee',
   (schedule) => {

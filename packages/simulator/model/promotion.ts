@@ -20,9 +20,9 @@ export class Promotion {
   constructor(
     private readonly world: ProcessHost & { nextRequest(): number },
     private readonly control: ControlSession,
-    settings: Omit<SuccessionSettings, 'heartbeatIntervalMs'>,
+    settings: SuccessionSettings,
   ) {
-    this.succession = new Succession({ ...settings, heartbeatIntervalMs: 500 });
+    this.succession = new Succession(settings);
     if (settings.isFounder) this.succession.becomeMaster();
   }
 

@@ -3,10 +3,12 @@
  * the simulator share. It does nothing by itself: whoever has it starts and stops nodes, and lets
  * time pass.
  */
+
 import type { ForcePlan } from '#master/core/election/force';
 import type { Reply, Transfer } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings, MasterStart } from '#master/core/settings';
+import type { Timers } from '#protocol/election-timeout';
 import type { EntryContent } from '#protocol/entry';
 import type { LogFormat, LogRecord } from '#protocol/record';
 import { secondaryParts } from '#secondary/core/parts';
@@ -59,6 +61,8 @@ interface WorldOptions {
   readonly messageBytesMax?: number | undefined;
   readonly inFlightBytesMax: number;
   readonly tickMs: number;
+  /** By node; left out: the defaults. */
+  readonly timers?: Readonly<Record<string, Timers>>;
   /** Every wire message goes through the codec. */
   readonly asBytes: boolean;
   readonly cores: Cores;
@@ -163,7 +167,10 @@ export class World {
     const { masters, quorumAppend: hasPreVotes, isPromotable = false } = this.options;
     const isFounder = node === masters[0];
     if (isPromotable)
-      this.promotions.set(node, new Promotion(this, this.controlOf(node), { node, isFounder, hasPreVotes }));
+      this.promotions.set(
+        node,
+        new Promotion(this, this.controlOf(node), { node, isFounder, hasPreVotes, ...this.timersOf(node) }),
+      );
     this.startAs(node, masters.includes(node) && (isFounder || !isPromotable) ? 'master' : 'secondary');
   }
 
@@ -363,15 +370,20 @@ export class World {
     return control;
   }
 
+  private timersOf(node: string): Timers {
+    return this.options.timers?.[node] ?? { heartbeatIntervalMs: 500 };
+  }
+
   private secondarySettings(node: string, store: string): SecondarySettings {
     const inMemory = this.options.inMemory ?? false;
     const { isPromotable: promotable = false } = this.options;
-    return { node, store, inMemory, logId: this.logId, promotable, heartbeatIntervalMs: 500, gapTimeoutMs: 200 };
+    return { node, store, inMemory, logId: this.logId, promotable, ...this.timersOf(node), gapTimeoutMs: 200 };
   }
 
   private masterSettings(node: string, store: string): MasterCoreSettings {
     const { secondaries, openMembership, quorumAppend, inFlightBytesMax, isPromotable = false } = this.options;
     const { idRetention = null, logFormat = 2 } = this.options;
+    const timers = this.timersOf(node);
     return {
       node,
       store,
@@ -385,9 +397,9 @@ export class World {
       quorumAppend,
       idRetention,
       logFormat,
-      heartbeatIntervalMs: 500,
-      suspectAfterMs: 1_500,
-      unhealthyAfterMs: 3_000,
+      ...timers,
+      suspectAfterMs: 3 * timers.heartbeatIntervalMs,
+      unhealthyAfterMs: 6 * timers.heartbeatIntervalMs,
       inFlightBytesMax,
     };
   }

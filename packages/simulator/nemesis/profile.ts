@@ -2,6 +2,7 @@
  * What a run is like: how many nodes, how much goes wrong, which schedule the nemesis follows. All
  * of it is drawn from the seed.
  */
+import type { Timers } from '#protocol/election-timeout';
 import type { LogFormat } from '#protocol/record';
 import { messageBytesOf } from '#protocol/wire/batch-size';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -81,6 +82,7 @@ export interface Profile {
   readonly actions: readonly Action[];
   readonly faults: Faults;
   readonly tickMs: number;
+  readonly timers?: Readonly<Record<string, Timers>>;
   readonly asBytes: boolean;
   readonly inFlightBytesMax: number;
   readonly bufferBytesMax: number;
@@ -109,6 +111,8 @@ export interface ProfileWish {
   readonly streams?: boolean;
   /** Whether the run ends on slow disks and links. True also makes room for large appends. */
   readonly slow?: boolean;
+  /** All nodes have the timers of a fast failover, or each has its own. Left out: the defaults. */
+  readonly timers?: 'fast' | 'mixed';
 }
 
 /** The rest stays as it is, so that the borders cost the rest no depth. */
@@ -123,7 +127,7 @@ const STREAMS_SHARE = 0.6;
 const ROOMY = { inFlightBytesMax: 1 << 26, bufferBytesMax: 1 << 24 };
 
 export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profile {
-  const profile = drawCluster(random, wish);
+  const profile = withTimers(drawCluster(random, wish), wish, random);
   const streams = random.split('streams');
   const hasStreams = streams.chance(STREAMS_SHARE);
   const drawn = (wish.streams ?? hasStreams) ? withStreams(profile, streams) : profile;
@@ -134,6 +138,16 @@ export function drawProfile(random: SeededRandom, wish: ProfileWish = {}): Profi
 export function takesLargeAppends({ inFlightBytesMax, bufferBytesMax, messageBytesMax }: Profile): boolean {
   const isRoomy = inFlightBytesMax === ROOMY.inFlightBytesMax && bufferBytesMax === ROOMY.bufferBytesMax;
   return isRoomy && messageBytesMax === undefined;
+}
+
+const FAST = { heartbeatIntervalMs: 175, electionTimeoutMs: 350 };
+
+function withTimers(profile: Profile, { timers }: ProfileWish, random: SeededRandom): Profile {
+  if (timers === undefined) return profile;
+  const choices = timers === 'fast' ? [FAST] : [FAST, { heartbeatIntervalMs: 175 }, { heartbeatIntervalMs: 500 }];
+  const [nodes, own] = [[...profile.masters, ...profile.secondaries], random.split('timers')];
+  // The product's tick. At the longer ones that save steps, each tick would look like a stopped process.
+  return { ...profile, tickMs: 20, timers: Object.fromEntries(nodes.map((node) => [node, own.pick(choices)])) };
 }
 
 function withStreams(profile: Profile, random: SeededRandom): Profile {

@@ -51,7 +51,7 @@ export class Elections {
   recordLock(now: number): void {
     const { hasPreVotes, needsLock, declaration, settings } = this.state;
     const mayHaveRival = hasPreVotes && needsLock && !declaration.isBrokerFresh && this.view.voters.length !== 1;
-    this.listensUntil = mayHaveRival ? now + electionTimeoutMs(settings.heartbeatIntervalMs) : 0;
+    this.listensUntil = mayHaveRival ? now + electionTimeoutMs(settings) : 0;
   }
 
   /** Does this node still listen for a master that leads without the lock? */
@@ -78,8 +78,8 @@ export class Elections {
     const epoch = Math.max(promised.epoch, this.highestSeen, log.outline.lastEpoch, ...written) + 1;
     const { identity } = this.view;
     const claim: Sender = { epoch, reign, log: identity };
-    const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
-    const options = { claim, self, secondaries, needsVotes, forced, heartbeatIntervalMs };
+    const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs, electionTimeoutMs } = settings;
+    const options = { claim, self, secondaries, needsVotes, forced, heartbeatIntervalMs, electionTimeoutMs };
     const candidacy = new Candidacy(log, { ...options, isNominated: !this.state.needsLock, stalls: this.stalls });
     this.state.becomeCandidate(candidacy);
     this.promise({ epoch, reign, votedFor: `${self.node}/${self.store}`, identity }, step);

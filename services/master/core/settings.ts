@@ -1,4 +1,5 @@
 /** Defines the settings and the saved state that a master's machine starts with. */
+import type { Timers } from '#protocol/election-timeout';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogFormat, LogRecord, Voter } from '#protocol/record';
@@ -7,7 +8,7 @@ import type { HadText, SeqOfId } from './admission/idempotency';
 import type { BirthMode } from './election/birth';
 
 /** Settings of a master's core, with its node name and store id. Durations are milliseconds. */
-export interface MasterCoreSettings extends Voter {
+export interface MasterCoreSettings extends Timers, Voter {
   /** Members from the start, up or not. */
   readonly secondaries: readonly string[];
   /** May a node that the settings do not name become a member by joining? */
@@ -34,7 +35,6 @@ export interface MasterCoreSettings extends Voter {
   readonly idRetention?: number | null;
   /** False: this master reigns without votes and accepts appends without a quorum. */
   readonly quorumAppend: boolean;
-  readonly heartbeatIntervalMs: number;
   readonly suspectAfterMs: number;
   readonly unhealthyAfterMs: number;
   /** Largest number of bytes of entries that are not yet durable or not yet confirmed. */

@@ -70,7 +70,7 @@ export class MasterState {
     readonly settings: MasterCoreSettings,
     { outline, promised, checksum, lastPart, baseIndex = 0 }: MasterStart,
   ) {
-    const { node, store, heartbeatIntervalMs, unhealthyAfterMs } = settings;
+    const { node, store, unhealthyAfterMs } = settings;
     this.self = { node, store };
     this.log = new ReplicaLog({
       outline,
@@ -87,8 +87,8 @@ export class MasterState {
     this.membership = new Membership(settings, this.log.outline);
     this.readmission = new Readmission(settings, this.broker, this.membership);
     const { self, log, membership: members } = this;
-    this.stalls = this.hasPreVotes ? new StallWatch({ log, members }, heartbeatIntervalMs) : null;
-    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: this }, heartbeatIntervalMs);
+    this.stalls = this.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
+    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: this }, settings);
   }
 
   /** Do the nodes of this log elect a master by pre-vote, without waiting for the lock? */

@@ -24,7 +24,7 @@
  * - A node that has a full disk or no vote leaves the others some time. So does one
  *   that met another log: of two logs, the one that most nodes hold gets a master.
  */
-import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
+import { electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
 /** How a node stands as a secondary; the fields are those of secondary/core/voting/standing.ts. */
 export interface Following {
@@ -56,10 +56,8 @@ export interface Leading {
 /** What a secondary does: look at the lock and report it to `recordLook`, ask for pre-votes, or change its role. */
 export type Move = 'look' | 'ask' | 'lead';
 
-export interface SuccessionSettings {
+export interface SuccessionSettings extends Timers {
   readonly node: string;
-  /** Interval of the master's announcements, in milliseconds. */
-  readonly heartbeatIntervalMs: number;
   /** This node may begin the log, and leads without a vote if nobody else does. */
   readonly isFounder: boolean;
   /** False with QUORUM_APPEND=false: there are no votes, so only the lock can choose one node. */
@@ -108,7 +106,7 @@ export class Succession {
   private step: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
-    this.timeoutMs = electionTimeoutMs(settings.heartbeatIntervalMs);
+    this.timeoutMs = electionTimeoutMs(settings);
   }
 
   /**
@@ -210,8 +208,7 @@ export class Succession {
     if (now < Math.max(lostAt, yieldsUntil ?? lostAt) + rank * ASK_RANK_MS) return false;
     this.askingSince ??= now;
     // Broadcasts also go to the queues of a dead broker, which take only so many.
-    const { heartbeatIntervalMs } = this.settings;
-    this.nextAskAt = now + (now - this.askingSince < 2 * timeoutMs ? repeatMs(heartbeatIntervalMs) : timeoutMs / 2);
+    this.nextAskAt = now + (now - this.askingSince < 2 * timeoutMs ? repeatMs(this.settings) : timeoutMs / 2);
     return true;
   }
 

@@ -1,17 +1,17 @@
 /** Defines what a secondary's machine is given when it is created. */
+import type { Timers } from '#protocol/election-timeout';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import type { LogRecord, Voter } from '#protocol/record';
 
 /** `node` and `store` name this node and its store. */
-export interface SecondarySettings extends Voter {
+export interface SecondarySettings extends Timers, Voter {
   /** The store ends with the process. */
   readonly inMemory: boolean;
   /** The one log that this node may follow; null: any, while it holds none. */
   readonly logId: string | null;
   /** This node may become the master. Left out: it may not. */
   readonly promotable?: boolean;
-  readonly heartbeatIntervalMs: number;
   /** How long a gap may stay open before the missing records are fetched. */
   readonly gapTimeoutMs: number;
   /** Bytes of records in the reorder buffer; left out: `REORDER_BYTES_MAX`. */

@@ -106,8 +106,13 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   },
   SCRUB_INTERVAL_MS: { does: 'Pause between two passes of the scrub. The first one follows the start.', unit: 'ms' },
   HEARTBEAT_INTERVAL_MS: {
-    does: 'Interval between heartbeats. Must be the same on all nodes. The election timeout is twice this, and at least 1 s.',
+    does: 'Interval between heartbeats. Must be the same on all nodes.',
     unit: 'ms',
+  },
+  ELECTION_TIMEOUT_MS: {
+    does: 'Silence of the master after which promotable nodes [elect another](../operations/availability.md#a-faster-failover). At least 200 ms, and twice `HEARTBEAT_INTERVAL_MS`.',
+    unit: 'ms',
+    unset: 'two heartbeats, and at least 1 s',
   },
   WATCHED_CONSUMERS: {
     does: 'Consumers that get [lag metrics](../operations/monitoring.md#consumer-lag), comma-separated: `name`, or `name=stream` for a consumer of one stream.',

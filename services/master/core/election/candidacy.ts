@@ -16,7 +16,7 @@
  * the voters hear from it meanwhile. It counts no vote before its own is durable.
  */
 
-import { electionTimeoutMs, repeatMs } from '#protocol/election-timeout';
+import { electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
 import type { Voter } from '#protocol/record';
@@ -30,7 +30,7 @@ import { Election, type Refuser } from './election';
 import { VotePace } from './vote-pace';
 
 /** The facts that a candidacy begins with. */
-interface CandidacyOptions {
+interface CandidacyOptions extends Timers {
   /** The claim. Its `log` is the claimed log; null: this node knows of none. */
   readonly claim: Sender;
   readonly self: Voter;
@@ -40,7 +40,6 @@ interface CandidacyOptions {
   readonly needsVotes: boolean;
   /** An operator has given up a lost majority: the best log that was heard is enough. */
   readonly forced: boolean;
-  readonly heartbeatIntervalMs: number;
   /** A majority stands behind this node. Left out: it has the lock instead. */
   readonly isNominated?: boolean;
   /** Catch-ups in a row that have stalled before. Left out: none. */
@@ -87,7 +86,7 @@ export class Candidacy {
     this.election = new Election(options.claim, options.self, outline.last, voters);
     this.claimedIndex = outline.lastIndex;
     this.isForced = options.forced;
-    this.pace = new VotePace(repeatMs(options.heartbeatIntervalMs));
+    this.pace = new VotePace(repeatMs(options));
   }
 
   get claim(): Sender {
@@ -187,8 +186,8 @@ export class Candidacy {
     // A node whose disk has stopped falls silent, and lets another one stand.
     const isAwaited = isNominated && this.waitsForDisks;
     if (!this.isPromised && !isAwaited) return;
-    const isRecent = isAwaited || now - this.claimedAt < electionTimeoutMs(intervalMs);
-    this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(intervalMs) : intervalMs);
+    const isRecent = isAwaited || now - this.claimedAt < electionTimeoutMs(this.options);
+    this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
 

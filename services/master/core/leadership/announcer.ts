@@ -10,7 +10,7 @@
  *
  * Linearizable reads send theirs at once.
  */
-import { repeatMs } from '#protocol/election-timeout';
+import { repeatMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -50,7 +50,7 @@ export class Announcer {
 
   constructor(
     private readonly parts: AnnouncerParts,
-    private readonly intervalMs: number,
+    private readonly timers: Timers,
   ) {}
 
   /**
@@ -64,13 +64,13 @@ export class Announcer {
     if (now >= this.broadcastAt) return this.announceToAll(now, reign, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
     const isQueueLate = durableIndex > this.last.headIndex && (!isPublishing || reign.replicatedIndex < older);
-    const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + repeatMs(this.intervalMs);
+    const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + repeatMs(this.timers);
     if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, reign, out);
   }
 
   announceToAll(now: number, reign: Reign, out: MasterEffect[]): void {
     if (!reign.isFounded) return;
-    this.broadcastAt = now + this.intervalMs;
+    this.broadcastAt = now + this.timers.heartbeatIntervalMs;
     out.push({ do: 'broadcast', message: this.next(now, reign) });
   }
 

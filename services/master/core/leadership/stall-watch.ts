@@ -6,7 +6,7 @@
  * its announcements instead, so that the election timers of the other nodes run out. It cannot tell
  * a slow disk from a stopped one, so it leaves that to them (secondary/core/voting/disk-comparison.ts).
  */
-import { electionTimeoutMs } from '#protocol/election-timeout';
+import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { SLICE_BYTES_MAX } from '#protocol/log/slices';
 import { trace } from '#protocol/trace';
@@ -40,9 +40,9 @@ export class StallWatch {
 
   constructor(
     private readonly parts: Watched,
-    heartbeatIntervalMs: number,
+    timers: Timers,
   ) {
-    this.timeoutMs = electionTimeoutMs(heartbeatIntervalMs);
+    this.timeoutMs = electionTimeoutMs(timers);
   }
 
   get isStalled(): boolean {

@@ -5,7 +5,7 @@
  * nodes would be overdue at once, so the timer restarts. Time in which the process itself did not run
  * is left out.
  */
-import { electionTimeoutMs } from '#protocol/election-timeout';
+import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { MessageOf } from '#protocol/wire/messages';
 
 /** A longer time between two steps, as a share of the election timeout, means that the process was stopped. */
@@ -26,8 +26,8 @@ export class ElectionTimer {
   private steppedAt: number | null = null;
   private readonly timeoutMs: number;
 
-  constructor(heartbeatIntervalMs: number) {
-    this.timeoutMs = electionTimeoutMs(heartbeatIntervalMs);
+  constructor(timers: Timers) {
+    this.timeoutMs = electionTimeoutMs(timers);
   }
 
   /** Has to be called at the start of each step. */

@@ -8,7 +8,7 @@
  * It also answers the others. A node that is ahead of the asking one and may lead refuses for some time,
  * so that it is elected itself. After that time a candidate that is behind catches up.
  */
-import { electionTimeoutMs } from '#protocol/election-timeout';
+import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -22,6 +22,8 @@ interface Round {
 
 /** Election timeouts for which a better successor refuses. */
 const REFUSAL_TIMEOUTS = 2;
+/** For the asking node to change its role and claim, which a short election timeout makes no quicker. */
+const TRY_MS_MIN = 500;
 /** As many as a log can have voters. */
 const ASKERS_MAX = 1_024;
 
@@ -41,7 +43,7 @@ export class PreVote {
 
   constructor(
     private readonly self: Voter,
-    private readonly heartbeatIntervalMs: number,
+    private readonly timers: Timers,
   ) {}
 
   get isOpen(): boolean {
@@ -51,7 +53,7 @@ export class PreVote {
   /** Returns the id of the round to ask in. `random` in [0, 1). */
   ask(now: number, random: number): number {
     if (this.round === null || now >= this.round.endsAt) {
-      const endsAt = now + electionTimeoutMs(this.heartbeatIntervalMs);
+      const endsAt = now + electionTimeoutMs(this.timers);
       this.round = { id: Math.floor(random * 2 ** 48), endsAt, granted: [] };
     }
     return this.round.id;
@@ -79,16 +81,17 @@ export class PreVote {
    * @param isBetter this node may lead, and its log is ahead of that node's
    */
   grants(now: number, node: string, isBetter: boolean): boolean {
-    const timeoutMs = electionTimeoutMs(this.heartbeatIntervalMs);
+    const timeoutMs = electionTimeoutMs(this.timers);
     const asker = this.askers.get(node) ?? { askedAt: now, triesUntil: null };
     if (this.askers.size < ASKERS_MAX) this.askers.set(node, asker);
     const [first = asker] = this.askers.values();
     if (isBetter && now < first.askedAt + REFUSAL_TIMEOUTS * timeoutMs) return false;
     // Of two nodes that ask at once, only the first by name goes on.
     if (asker.triesUntil === null && node < this.self.node) this.round = null;
-    asker.triesUntil ??= now + timeoutMs / 2;
+    const tryMs = Math.max(timeoutMs / 2, TRY_MS_MIN);
+    asker.triesUntil ??= now + tryMs;
     // A node that still asks long after the grant has not won: it may be unable to receive.
-    if (now >= asker.triesUntil - timeoutMs / 4) asker.triesUntil = Math.min(asker.triesUntil, now);
+    if (now >= asker.triesUntil - tryMs / 2) asker.triesUntil = Math.min(asker.triesUntil, now);
     return true;
   }
 

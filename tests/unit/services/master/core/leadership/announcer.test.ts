@@ -14,7 +14,10 @@ const TS = '2026-01-01T00:00:00.000Z';
 function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: object } | null = null) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const edge = { httpUrl: '' };
-  const announcer = new Announcer({ self: SELF, log: harness.log, members, stalls, edge }, INTERVAL_MS);
+  const announcer = new Announcer(
+    { self: SELF, log: harness.log, members, stalls, edge },
+    { heartbeatIntervalMs: INTERVAL_MS },
+  );
   announcer.inboxes.record('s1', 'q1', true);
   announcer.inboxes.record('s2', 'q2', true);
   const announce = (now = 0): MasterEffect[] => {
@@ -190,7 +193,7 @@ test('the checksum at the head is added where it is known, and left out where it
   } as unknown as Reign;
   const announcer = new Announcer(
     { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, edge: { httpUrl: '' } },
-    INTERVAL_MS,
+    { heartbeatIntervalMs: INTERVAL_MS },
   );
   const out: MasterEffect[] = [];
   announcer.announceTo('q1', reign, out);

@@ -4,7 +4,7 @@ function watching() {
   const log = { isIdle: false, durableIndex: 1, pendingBytes: 100 };
   const store = { syncs: 0 };
   const heard = { at: 0 };
-  const watch = new StallWatch({ log, members: { majorityHeardAt: () => heard.at } }, 500);
+  const watch = new StallWatch({ log, members: { majorityHeardAt: () => heard.at } }, { heartbeatIntervalMs: 500 });
   const out = [];
   const stalledAt = (...ticks) =>
     ticks.filter((now) => {

@@ -5,7 +5,7 @@ const waiting = (ms: number) => ({ type: 'announce', stalled: true, storing: { m
 
 /** The master's write begins at 1,000, and it still announces itself as healthy at 1,200. */
 function timer() {
-  const made = new ElectionTimer(500);
+  const made = new ElectionTimer({ heartbeatIntervalMs: 500 });
   made.hear(1_200, healthy);
   return made;
 }

@@ -4,7 +4,7 @@ const [A, B, C, D, E] = ['a', 'b', 'c', 'd', 'e'].map((node) => ({ node, store: 
 const FIVE = [A, B, C, D, E];
 
 function asking() {
-  const preVote = new PreVote(A, 500);
+  const preVote = new PreVote(A, { heartbeatIntervalMs: 500 });
   const round = preVote.ask(0, 0.5);
   const answer = (voter, changes = {}, now = 10) =>
     preVote.recordAnswer(now, {
@@ -79,7 +79,7 @@ test.each([
   ['a', false],
   ['c', true],
 ])('after b has granted %s, its own round is open: %s', (node, isOpen) => {
-  const preVote = new PreVote(B, 500);
+  const preVote = new PreVote(B, { heartbeatIntervalMs: 500 });
   preVote.ask(0, 0.5);
   preVote.grants(10, node, false);
   expect(preVote.isOpen).toBe(isOpen);
