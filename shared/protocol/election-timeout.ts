@@ -1,7 +1,7 @@
 /** Derives the election timeout, on which all timers of a failover are based. */
 
 /** The default outlasts a garbage collection on a busy machine. */
-const DEFAULT_MS_MIN = 1_000;
+export const DEFAULT_MS_MIN = 1_000;
 
 export interface Timers {
   readonly heartbeatIntervalMs: number;

@@ -17,6 +17,12 @@ test.each(['fast', 'mixed'])('20 seeds of promotable nodes keep every guarantee 
   expect(failureOf('--seed', FIRST_SEED, '--runs', 20, '--promotable', '--timers', timers)).toBeNull();
 });
 
+test('a master stays, on slow and full disks, among members with other timers', () => {
+  expect(
+    failureOf('--seeds', '1000004,1000021,1000077,1000082', '--promotable', '--slow', '--timers', 'mixed'),
+  ).toBeNull();
+});
+
 test.each(['restarts', 'restarts after failover', 'bit rot'])(
   '40 seeds of the schedule "%s" keep every guarantee',
   (schedule) => {

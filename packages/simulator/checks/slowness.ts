@@ -8,6 +8,7 @@
  *
  * The bounds are computed from the model's rates, not from anything that the nodes measure.
  */
+import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Clients } from '../model/clients';
 import { CALM, msFor } from '../model/faults';
@@ -46,10 +47,12 @@ export class Slowness {
   /** Throws a `Violation`. */
   *check(master: MasterProcess): Course {
     const { world, random } = this.parts;
+    // A round trip has to stay well below the shortest election timeout (docs/operations/availability.md).
+    const timeoutMs = Math.min(1_000, ...Object.values(world.options.timers ?? {}).map(electionTimeoutMs));
     Object.assign(world.faults, {
       syncMs: random.pick([0, 0, 100, 500, 1_500]),
       diskMsPerMb: random.pick([0, 100, 1_000]),
-      linkMs: random.pick([0, 10, 50]),
+      linkMs: random.pick([0, 10, Math.floor(timeoutMs / 20)]),
       linkMsPerMb: random.pick([0, 400, 800, 2_000]),
     });
     world.trace.note(world.now, `slow: ${this.pace}`);

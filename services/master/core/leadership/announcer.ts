@@ -32,7 +32,7 @@ interface AnnouncerParts {
     readonly lacksRoom: boolean;
   };
   /** Null: no other node stands for election while this one holds the lock. */
-  readonly stalls: Pick<StallWatch, 'said'> | null;
+  readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
   /** URL of this node's HTTP edge; '' until it listens. */
   readonly edge: { readonly httpUrl: string };
 }
@@ -95,7 +95,7 @@ export class Announcer {
   private next(now: number, reign: Reign): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };
-    return this.announcement(reign, reign.reads.nextRound());
+    return this.announcement(reign, reign.reads.nextRound(this.parts.stalls?.needsAnswers));
   }
 
   private announcement(reign: Reign, round: number | null = null): MessageOf<'announce'> {

@@ -78,9 +78,9 @@ export class ReadRounds {
     return true;
   }
 
-  /** The round of the announcement that is sent now; null: nothing waits. */
-  nextRound(): number | null {
-    if (this.isEmpty && !this.isHearing) return null;
+  /** The round of the announcement that is sent now; null: nothing waits for an answer. */
+  nextRound(needsAnswers: boolean = false): number | null {
+    if (this.isEmpty && !this.isHearing && !needsAnswers) return null;
     this.announced += 1;
     return this.announced;
   }

@@ -6,7 +6,7 @@
  * its announcements instead, so that the election timers of the other nodes run out. It cannot tell
  * a slow disk from a stopped one, so it leaves that to them (secondary/core/voting/disk-comparison.ts).
  */
-import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
+import { DEFAULT_MS_MIN, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { SLICE_BYTES_MAX } from '#protocol/log/slices';
 import { trace } from '#protocol/trace';
@@ -29,6 +29,11 @@ interface Watched {
 export class StallWatch {
   /** No majority was heard for an election timeout, so another master may have been elected. */
   isUnheard = false;
+  /**
+   * The members are to answer the announcements. During a rolling change to a short timeout, their heartbeats
+   * can be too rare for it.
+   */
+  needsAnswers = false;
   /** Time for which a write has waited without any progress of the store. */
   private storingMs = 0;
   /** The members need not be looked at before this time. */
@@ -58,8 +63,10 @@ export class StallWatch {
 
   /** Has to be called before each step of a reign: the process may have been stopped since the last. */
   checkMajority(now: number, out: MasterEffect[]): void {
-    if (now < this.heardUntil) return;
+    const leadMs = this.timeoutMs < DEFAULT_MS_MIN ? this.timeoutMs / 2 : 0;
+    if (now < this.heardUntil - leadMs) return;
     this.heardUntil = this.parts.members.majorityHeardAt(now) + this.timeoutMs;
+    this.needsAnswers = leadMs > 0 && now >= this.heardUntil - leadMs;
     const wasUnheard = this.isUnheard;
     this.isUnheard = now >= this.heardUntil;
     if (this.isUnheard && !wasUnheard) out.push(trace('warn', 'leader.unheard', {}));

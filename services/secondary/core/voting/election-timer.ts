@@ -49,8 +49,9 @@ export class ElectionTimer {
       this.hasHeard = true;
       this.wasHealthy = !stalled;
     } else if (this.wasHealthy && storing !== undefined) {
-      // The master's last announcements were sent before it knew that its write had stopped.
-      this.quietSince = Math.min(this.quietSince, now - storing.ms);
+      // The master's last announcements were sent before it knew that its write had stopped. One with a
+      // longer timeout says so later, and this node still needs time to compare its own disk.
+      this.quietSince = Math.min(this.quietSince, now - Math.min(storing.ms, this.timeoutMs / 2));
       this.wasHealthy = false;
     }
   }

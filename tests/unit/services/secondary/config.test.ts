@@ -1,6 +1,15 @@
+import { electionTimeoutMs } from '#protocol/election-timeout';
 import { readSecondarySettings } from '#secondary/config';
 
 describe('the settings of a secondary', () => {
+  it('take an election timeout of at least 200 ms and two heartbeats', () => {
+    const read = (ELECTION_TIMEOUT_MS, HEARTBEAT_INTERVAL_MS) =>
+      electionTimeoutMs(readSecondarySettings({ NODE_ID: 's', ELECTION_TIMEOUT_MS, HEARTBEAT_INTERVAL_MS }));
+    expect([read('350', '175'), read('3s'), read('', '175'), read('', '800')]).toEqual([350, 3_000, 1_000, 1_600]);
+    expect(() => read('350')).toThrow(/ELECTION_TIMEOUT_MS .*twice HEARTBEAT_INTERVAL_MS \(500\)/);
+    expect(() => read('100', '20')).toThrow(/ELECTION_TIMEOUT_MS .*200/);
+  });
+
   it('need its id', () => {
     expect(() => readSecondarySettings({})).toThrow(/NODE_ID {2}must be set/);
     expect(readSecondarySettings({ NODE_ID: 's-1' })).toMatchObject({

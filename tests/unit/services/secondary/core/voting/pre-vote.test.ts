@@ -84,3 +84,8 @@ test.each([
   preVote.grants(10, node, false);
   expect(preVote.isOpen).toBe(isOpen);
 });
+
+test('a short election timeout leaves the asking node half a second to claim', () => {
+  const preVote = new PreVote(B, { heartbeatIntervalMs: 175, electionTimeoutMs: 350 });
+  expect([preVote.grants(1_000, A.node, false), preVote.yieldsUntil]).toEqual([true, 1_500]);
+});
