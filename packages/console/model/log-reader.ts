@@ -109,3 +109,5 @@ export async function readOne(reader: LogReader, query: Omit<ReadQuery, 'limit'>
   for await (const entry of reader.read({ ...query, limit: 1 })) found = entry;
   return found;
 }
+
+export { isErased } from '#protocol/entry';

@@ -2,9 +2,8 @@
 
 import { Fragment } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { type Entry, readOne } from '#console/model/log-reader';
+import { type Entry, isErased, readOne } from '#console/model/log-reader';
 import type { ClusterView, NodeView } from '#console/model/view';
-import { isErased } from '#protocol/entry';
 import { count, timestamp } from '../format';
 import { Acks } from '../parts/acks';
 import { History } from '../parts/history';

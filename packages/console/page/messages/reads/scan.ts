@@ -4,8 +4,8 @@
  */
 
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
+import { isErased } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
-import { isErased } from '#protocol/entry';
 
 const ROWS_MAX = 50;
 const PREVIEW_LENGTH = 200;
