@@ -33,6 +33,7 @@ export interface ClusterOptions {
 
 interface Health {
   readonly role?: string;
+  readonly epoch?: number;
   readonly head?: number;
   readonly applied?: number;
   readonly status: string;

@@ -81,7 +81,7 @@ function summaryOf({ group, samples, failures }: HostRowResult): Summary {
 
 function ofHangs(samples: readonly HangSample[]): Summary {
   const [own, etcd] = [median(samples.map(({ ownMs }) => ownMs)), median(samples.map(({ etcdMs }) => etcdMs))];
-  const result = `${(own / etcd).toFixed(2)} × (${seconds(own)} s; etcd ${samples[0]?.etcdVersion}: ${seconds(etcd)} s)`;
+  const result = `${seconds(own)} s (etcd ${samples[0]?.etcdVersion}: ${seconds(etcd)} s)`;
   return { result, value: own / etcd };
 }
 

@@ -34,17 +34,23 @@ function memoryRows({ systems }: PeersRun): RowResult[] {
   );
 }
 
-/** These rows against PostgreSQL, without targets. Words say which side is ahead: a low p50 is good. */
-export function ratiosTable({ systems }: PeersRun, ids: readonly string[]): string {
+/** Above 1 is better than the baseline, for times as for rates. */
+export function speedOf({ ratio = 1, lessIsBetter = false }: RowResult): string {
+  const speed = lessIsBetter ? 1 / ratio : ratio;
+  return speed.toFixed(speed < 10 ? 2 : 1);
+}
+
+/** These rows against PostgreSQL, without targets. */
+export function ratiosTable({ systems }: PeersRun, ids: readonly string[], hasFigures: boolean = true): string {
   const major = systems.find(({ title }) => title === BASELINE)?.version?.split('.')[0];
-  const rows = ratiosOf(systems).flatMap(({ id, title, value, unit, limit, ratio = 1, lessIsBetter = false }) => {
+  const figures = (...cells: string[]): string[] => (hasFigures ? cells : []);
+  const rows = ratiosOf(systems).flatMap((row) => {
+    const [{ id, title, value, unit, limit }, speed] = [row, speedOf(row)];
     if (limit?.what !== BASELINE || !ids.includes(id)) return [];
-    const rounded = ratio.toFixed(ratio < 10 ? 2 : 1);
-    const speed = lessIsBetter ? 1 / Number(rounded) : Number(rounded);
-    const verdict = speed < 1 ? 'slower' : speed > 1 + SPREAD ? 'faster' : 'level';
-    return [[title, `${shown(value)} ${unit}`, shown(limit.value), `${rounded}, ${verdict}`]];
+    const verdict = Number(speed) < 1 ? 'slower' : Number(speed) > 1 + SPREAD ? 'faster' : 'level';
+    return [[title, ...figures(`${shown(value)} ${unit}`, shown(limit.value)), `${speed}, ${verdict}`]];
   });
-  return tableLines(['Measurement', 'replicated-log', `${BASELINE} ${major}`, 'Ratio'], rows);
+  return tableLines(['Measurement', ...figures('replicated-log', `${BASELINE} ${major}`), 'Speed'], rows);
 }
 
 /** The nodes' peak memory, and the reads in the large log if they were measured. */

@@ -3,12 +3,12 @@
  * comparison with peers each have a block, and the README repeats the table against PostgreSQL. Targets,
  * per-round details and rows that say the same as another appear only in the terminal report.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
 import { type HostsRun, hostsSummary } from '../hosts/report';
 import type { PeersRun } from '../peers/peer';
-import { BASELINE, PEER_ROWS, ratiosOf } from '../peers/ratios';
+import { BASELINE, PACED_ROWS, PEER_ROWS, ratiosOf } from '../peers/ratios';
 import {
   BATCHING_NOTE,
   otherPeersOf,
@@ -17,6 +17,7 @@ import {
   peersTable,
   ratiosTable,
   readsAndMemory,
+  speedOf,
 } from '../peers/report';
 import type { RowResult } from '../row';
 import { budgetPlot, budgetTable } from './budget';
@@ -36,6 +37,7 @@ const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs
 
 /** HTTP and the client library do about the same in these. */
 const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
+const TURNS_SHOWN = 3;
 
 /**
  * @param saved a run to show the budget beside; null: none
@@ -46,7 +48,10 @@ export function writeDocs(run: Run, saved: Run | null, root: string): void {
   if (run.rows.some(({ id }) => id.startsWith('lists-')))
     return replace(join(root, 'docs', 'performance.md'), LISTS_PLACE, [factsOf(run), resultsTable(run.rows)]);
   if (run.rows.some(({ id }) => id.startsWith('turns-')))
-    return replace(join(root, 'docs', 'performance.md'), PAUSES_PLACE, [factsOf(run), resultsTable(run.rows)]);
+    return replace(join(root, 'docs', 'performance.md'), PAUSES_PLACE, [
+      factsOf(run),
+      resultsTable(withWorstTurns(run.rows)),
+    ]);
   const images = join(root, 'docs', 'images');
   mkdirSync(images, { recursive: true });
   const plots = allPlots(run, saved);
@@ -61,6 +66,11 @@ export function writeDocs(run: Run, saved: Run | null, root: string): void {
   ]);
 }
 
+function withWorstTurns(rows: readonly RowResult[]): RowResult[] {
+  const turns = rows.filter(({ id }) => id.startsWith('turns-')).sort((a, b) => b.value - a.value);
+  return [...rows.filter((row) => !turns.includes(row)), ...turns.slice(0, TURNS_SHOWN)];
+}
+
 function isOfScale({ id }: RowResult): boolean {
   return id.startsWith('scale:');
 }
@@ -68,11 +78,12 @@ function isOfScale({ id }: RowResult): boolean {
 /** One line for each operation, whose three quantities are consecutive rows. Other rows follow in a table of their own. */
 function writeScaleDocs(run: Run, root: string): void {
   const [rows, others] = [run.rows.filter(isOfScale), run.rows.filter((row) => !isOfScale(row))];
-  const cellOf = ({ limit, value }: RowResult): string => `${shown(limit?.value ?? 0)} → ${shown(value)}`;
+  const cellOf = ({ limit, value }: RowResult): string =>
+    [limit?.value ?? 0, value].map((each) => shown(each / 1_000)).join(' → ');
   const body = rows.flatMap(({ id }, at) =>
     at % 3 === 0 ? [[id.split(':')[1] ?? '', ...rows.slice(at, at + 3).map(cellOf)]] : [],
   );
-  const tables = [tableLines(['Operation', 'CPU, ms', 'Read, kB', 'Written, kB'], body)];
+  const tables = [tableLines(['Operation', 'CPU, s', 'Read, MB', 'Written, MB'], body)];
   if (others.length > 0) tables.push(resultsTable(others));
   replace(join(root, 'docs', 'performance.md'), SCALE_PLACE, [factsOf(run), ...tables]);
 }
@@ -92,8 +103,9 @@ export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly
 export function writePeersDocs(run: PeersRun, root: string): void {
   const rows = ratiosOf(run.systems);
   const isDelayed = run.syncDelayMs !== undefined;
+  const paced = PACED_ROWS.map(({ id }) => id);
   // Reads do not sync.
-  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !(isDelayed && id.startsWith('read')));
+  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !(isDelayed ? id.startsWith('read') : paced.includes(id)));
   const ids = all.filter((id) => !NOT_IN_DOCS.includes(id));
   const missing = (isDelayed ? ids : all).filter((id) => !rows.some((row) => row.id === id));
   if (missing.length > 0)
@@ -101,7 +113,13 @@ export function writePeersDocs(run: PeersRun, root: string): void {
   if (isDelayed)
     return replace(join(root, 'docs', 'performance.md'), SYNC_PLACE, [
       `${commitOf(run)}, ${peersFacts(run)}`,
-      ratiosTable(run, ids),
+      ratiosTable(run, paced),
+      // Rates of different runs would invite a comparison that they do not bear.
+      ratiosTable(
+        run,
+        ids.filter((id) => !paced.includes(id)),
+        false,
+      ),
     ]);
   const table = [ratiosTable(run, ids), BATCHING_NOTE];
   const systems = otherPeersOf(run);
@@ -118,7 +136,11 @@ export function writeHostsDocs(run: HostsRun, root: string): void {
   replace(join(root, 'docs', 'performance.md'), HOSTS_PLACE, parts);
 }
 
-function replace(path: string, marks: readonly [string, string], parts: readonly string[]): void {
+/** A block's facts become a comment if the comparison names the same commit, day and machine. */
+function replace(path: string, marks: readonly [string, string], [facts = '', ...rest]: readonly string[]): void {
+  const setup = `${PEERS_PLACE[0]}\n\n${facts.split(';')[0]};`;
+  const isRepeated = marks !== PEERS_PLACE && readFileSync(path, 'utf8').includes(setup);
+  const parts = [isRepeated ? `<!-- ${facts} -->` : facts, ...rest];
   putBetween(path, marks, `\n\n${parts.join('\n\n').replace(LONG_PROSE, wrapped)}\n\n`);
 }
 
@@ -143,15 +165,25 @@ function factsOf(run: Run | HostsRun): string {
 const COMPARED_RATES = ['single', 'bulk'];
 const SEE_COMPARISON = 'in the comparison';
 
+function isCompared({ id, title }: RowResult): boolean {
+  return COMPARED_RATES.includes(id) || title.startsWith('one `append()`');
+}
+
 function isOwnFigure({ id }: RowResult): boolean {
   return id !== 'batched';
 }
 
 const COLUMNS: readonly (readonly [title: string, cell: (row: RowResult) => string])[] = [
   ['Measurement', ({ title }) => title],
-  ['Result', ({ id, value, unit }) => (COMPARED_RATES.includes(id) ? SEE_COMPARISON : `${shown(value)} ${unit}`)],
-  ['Baseline', ({ limit }) => (limit === undefined ? '' : `${limit.what}: ${shown(limit.value)}`)],
-  ['Ratio', ({ limit, ratio }) => (limit === undefined || ratio === undefined ? '' : ratio.toFixed(2))],
+  ['Result', (row) => (isCompared(row) ? SEE_COMPARISON : `${shown(row.value)} ${row.unit}`)],
+  [
+    'Baseline',
+    (row) =>
+      row.limit === undefined || isCompared(row)
+        ? (row.limit?.what ?? '')
+        : `${row.limit.what}: ${shown(row.limit.value)}`,
+  ],
+  ['Speed', (row) => (row.limit === undefined || row.ratio === undefined ? '' : speedOf(row))],
   ['p50 / p99 / p99.9 ms', ({ latencyMs: ms }) => (ms === undefined ? '' : `${ms.p50} / ${ms.p99} / ${ms.p999}`)],
   ['CPU per entry, all nodes', ({ cpuMicros }) => (cpuMicros === undefined ? '' : `${shown(cpuMicros)} µs`)],
 ];

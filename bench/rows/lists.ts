@@ -33,21 +33,21 @@ export const lists: Row = {
       await appendLines(cluster, streams * ENTRIES_PER_STREAM, { members });
       const entries = await cluster.agreed();
       const whole = (signal?: AbortSignal): Promise<number> => countOf(log.streams({ prefix: 'order-', signal }));
-      const some = rateFor(READ, () => countOf(log.read({ from: Math.floor(entries / 2), limit: READ })));
+      const some = timeOf(READ, () => countOf(log.read({ from: Math.floor(entries / 2), limit: READ })));
       const compared = [
-        ['page', `first ${PAGE} streams`, rateFor(PAGE, () => countOf(log.streams({ limit: PAGE }))), some],
+        ['page', `first ${PAGE} streams`, timeOf(PAGE, () => countOf(log.streams({ limit: PAGE }))), some],
         [
           'consumers',
           `${CONSUMERS} idle consumers`,
-          rateFor(CONSUMERS, async () => (await log.consumers()).length),
+          timeOf(CONSUMERS, async () => (await log.consumers()).length),
           some,
         ],
-        ['all', 'all streams', rateFor(streams, whole), rateFor(0, () => countOf(log.read({ prefix: 'none' })))],
+        ['all', 'all streams', timeOf(streams, whole), timeOf(0, () => countOf(log.read({ prefix: 'none' })))],
       ] as const;
       for (const [id, title, measure, other] of compared) {
         const pair = await inPairs(context, measure, other === some ? `reading ${READ} entries` : 'a scan', other);
-        const row = { id: `lists-${layout}-${id}`, title: `${title}, ${layout}`, unit: 'per hour' };
-        rows.push({ ...row, ...pair, floor: other === some ? 1 : 0.5 });
+        const row = { id: `lists-${layout}-${id}`, title: `${title}, ${layout}`, unit: 'ms', lessIsBetter: true };
+        rows.push({ ...row, ...pair, floor: other === some ? 1 : 2 });
       }
       for (const [title, lines] of [
         ['single', 1],
@@ -72,8 +72,8 @@ async function addIdleConsumers(log: RlogClient): Promise<void> {
   }
 }
 
-/** Runs in an hour, each of which must return `expected`. */
-function rateFor(expected: number, run: () => Promise<number>): Measure {
+/** Milliseconds of a run, which must return `expected`. */
+function timeOf(expected: number, run: () => Promise<number>): Measure {
   return async (seconds) => {
     const startMs = performance.now();
     let runs = 0;
@@ -82,6 +82,6 @@ function rateFor(expected: number, run: () => Promise<number>): Measure {
       if (count !== expected) throw new Error(`a request returned ${count} items instead of ${expected}`);
       runs += 1;
     } while (performance.now() - startMs < seconds * 1_000);
-    return Math.round((runs * 3_600_000) / (performance.now() - startMs));
+    return (performance.now() - startMs) / runs;
   };
 }

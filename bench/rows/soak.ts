@@ -119,7 +119,7 @@ function latencyRow(samples: readonly Sample[], notes: readonly string[]): RowRe
   const { minute, p99 } = worstOf(samples);
   const value = digits(p99 / Math.max(middle, Number.EPSILON));
   const worst = `the worst ended at minute ${minute}: p99 ${p99} ms; the median of the p99s is ${digits(middle)} ms`;
-  const [id, title] = ['soak-p99', 'p99 of the worst minute, relative to the median minute'];
+  const [id, title] = ['soak-p99', 'p99 of the worst interval, relative to the median one'];
   return {
     id,
     title,

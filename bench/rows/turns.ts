@@ -6,16 +6,19 @@ import { recorderEnv, recordOf } from '../recorders/preload';
 import type { Turn } from '../recorders/turns';
 import type { Row, RowResult } from '../row';
 
-/** A fifth of the election timeout. */
+/** A fifth of the default election timeout. */
 const GOAL_MS = 200;
 const FLOOR_MS = 500;
+/** The timers of a fast failover, under which no body may cause an election. */
+const FAST = { PROMOTABLE: 'true', ELECTION_TIMEOUT_MS: '350', HEARTBEAT_INTERVAL_MS: '175' };
 
 export const longestTurn: Row = {
   id: 'turns',
   title: 'longest turn of the event loop',
   async measure(context) {
     const directory = context.directory('turns');
-    const cluster = await context.newCluster(2, recorderEnv('turns', directory));
+    const cluster = await context.newCluster(2, { ...FAST, ...recorderEnv('turns', directory) });
+    const { epoch } = await cluster.master.health();
     const rows: RowResult[] = [];
     let bytes: Buffer = Buffer.alloc(0);
     for (const [at, body] of WORST_BODIES.entries()) {
@@ -23,6 +26,7 @@ export const longestTurn: Row = {
       bytes = body.build?.(String.fromCharCode(0x61 + at)) ?? bytes;
       const since = Number(process.hrtime.bigint()) / 1e6;
       await appendAndRead(cluster, body, bytes);
+      if ((await cluster.master.health()).epoch !== epoch) throw new Error(`${body.title}: it caused an election`);
       const [master = [], ...others] = cluster.nodes.map(({ id }) => turnsSince(recordOf(directory, id), since));
       rows.push(rowOf(body, master, others.flat()));
     }

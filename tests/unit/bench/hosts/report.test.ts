@@ -44,7 +44,7 @@ test('a row with a failed repetition shows no time', () => {
 test('hangs are judged by the ratio of their medians', () => {
   const samples = [1000, 1500, 9000].map((ownMs) => ({ ownMs, etcdMs: 1250, etcdVersion: '3.4' }));
   expect(cells({ group: 'hung', floor: 1.5, goal: 1, samples })).toEqual([
-    '1.20 × (1.50 s; etcd 3.4: 1.25 s)',
+    '1.50 s (etcd 3.4: 1.25 s)',
     '',
     '3',
     '1.5 / 1',

@@ -9,8 +9,17 @@ const PAGES = ['README.md', 'docs/performance.md'];
 const BLOCK = /(?<=<!-- peers:.*?-->).*(?=<!-- \/peers )/s;
 
 const access = (name: string, round: RoundMeasured) => ({ name, durable: 'synced', rounds: [round] });
-const OURS = { read: 500, readOne: 2, update: 3_000, updateOne: 1, single: 8_000, one: 2, bulk: 40_000 };
-const THEIRS = { read: 5_000, readOne: 0.5, update: 2_000, updateOne: 2, single: 4_000, one: 2, bulk: 50_000 };
+const OURS = { read: 500, readLong: 90, readOne: 2, update: 3_000, updateOne: 1, single: 8_000, one: 2, bulk: 40_000 };
+const THEIRS = {
+  read: 5_000,
+  readLong: 60,
+  readOne: 0.5,
+  update: 2_000,
+  updateOne: 2,
+  single: 4_000,
+  one: 2,
+  bulk: 50_000,
+};
 const ours = {
   title: 'replicated-log',
   version: '1',
@@ -49,11 +58,12 @@ test('both pages get their rows against PostgreSQL, the losses too, and keep the
   const tableIn = (block: string) => block.split('\n').filter((line) => /^(\| [^-]|†)/.test(line));
   const table = tableIn(performance);
   expect(table).toEqual([
-    '| Measurement | replicated-log | PostgreSQL 15 | Ratio |',
+    '| Measurement | replicated-log | PostgreSQL 15 | Speed |',
     '| `read({ stream })`, 64 callers † | 500 reads/s | 5,000 | 0.10, slower |',
-    '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 4.00, slower |',
+    '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 0.25, slower |',
+    '| `read({ stream })` of 200 events, 64 callers † | 90 reads/s | 60 | 1.50, faster |',
     '| `update()`, 64 callers † | 3,000 updates/s | 2,000 | 1.50, faster |',
-    '| `update()`, one caller, p50 | 1 ms | 2 | 0.50, faster |',
+    '| `update()`, one caller, p50 | 1 ms | 2 | 2.00, faster |',
     '| `appendMany()` of 100, 64 callers † | 40,000 entries/s | 50,000 | 0.80, slower |',
     '| `append()`, 64 callers † | 8,000 entries/s | 4,000 | 2.00, faster |',
     '| HTTP appends, 64 clients | 3,000 entries/s | 4,000 | 0.75, slower |',
@@ -86,7 +96,20 @@ test('long prose is wrapped, and loses no word', () => {
 
 test('a lead within the spread of the rounds is called level', () => {
   const close = { ...postgres, accesses: [access('pg', { ...THEIRS, read: 400, readOne: 2.5 })] };
-  expect(blocksOf({ ...RUN, systems: [ours, close] })[0]).toMatch(/1\.25, level.*0\.80, level/s);
+  expect(blocksOf({ ...RUN, systems: [ours, close] })[0]).toMatch(/1\.25, level.*1\.25, level/s);
+});
+
+test('a slower disk gets times for independent arrivals, and otherwise only speeds', () => {
+  const withPaced = (system, p50, p99) => {
+    const paced = { at300: p50, 'at300 p99': p99, at1200: p50, 'at1200 p99': p99 };
+    return { ...system, accesses: system.accesses.map(({ name, rounds }) => access(name, { ...rounds[0], ...paced })) };
+  };
+  writePeersDocs(RUN, root);
+  writePeersDocs({ ...RUN, syncDelayMs: 1, systems: [withPaced(ours, 8, 20), withPaced(postgres, 4, 5)] }, root);
+  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[1] ?? '')?.[0].replace(/ +/g, ' ');
+  expect(block).toContain('<!-- Commit abc1234');
+  expect(block).toContain('| HTTP appends at 300/s, p99 | 20 ms | 5 | 0.25, slower |');
+  expect(block).toContain('| HTTP appends, 64 clients | 0.75, slower |');
 });
 
 test('a quick run is named as one', () => {
