@@ -93,7 +93,7 @@ function chaosResult(report: string): Result {
   const faults = Object.values(summary.faults).reduce((sum, { seen }) => sum + seen, 0);
   const extent = [
     `${summary.elapsedS} s with seed ${summary.seed}: ${faults} faults`,
-    `${summary.masterChanges} failovers`,
+    `${summary.masterChanges} failover${summary.masterChanges === 1 ? '' : 's'}`,
     `${count(summary.entries)} entries`,
     `${count(summary.answers.updates.stored)} updates`,
   ];

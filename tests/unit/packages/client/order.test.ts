@@ -63,6 +63,26 @@ describe('the appends of a client are stored in call order', () => {
     expect(await master.messages()).toEqual(['a', 'b', 'c', 'd']);
   });
 
+  it('when up to six single calls overlap, and arrive in reverse', async () => {
+    let held = null;
+    const log = connect((send) => (held === null ? send() : new Promise((go) => held.push(go)).then(send)));
+    await log.append('first');
+    held = [];
+    // No hold ends by time.
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
+    const calls = [];
+    for (const message of numbered(8)) {
+      calls.push(log.append(message));
+      for (const _ of [1, 2]) await new Promise(setImmediate);
+    }
+    clock.mockRestore();
+    const sent = held.reverse();
+    held = null;
+    for (const go of sent) go();
+    await Promise.all(calls);
+    expect([sent.length, await master.messages()]).toEqual([6, ['first', ...numbered(8)]]);
+  });
+
   it('when early requests overtake each other', async () => {
     const link = overtaking();
     const log = connect((send, number) => (number === 1 ? send() : link(send, number - 1)));

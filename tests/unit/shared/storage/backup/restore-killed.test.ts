@@ -3,6 +3,7 @@
  * killed process leaves exactly that, since what it has written is the kernel's.
  */
 
+import { existsSync } from 'node:fs';
 import { cp, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -111,7 +112,12 @@ it.each([
     copies.push(copy);
     // The locks of a process that has ended are taken over; this one goes on.
     const filter = (path: string) => basename(path) !== 'lock';
-    await cp(directory, copy, { recursive: true, filter }).catch(ignoreMissing);
+    // A file that a background write renames meanwhile would end the copy halfway.
+    while (
+      existsSync(directory) &&
+      !(await cp(directory, copy, { recursive: true, filter }).then(() => true, ignoreMissing))
+    )
+      await rm(copy, { recursive: true, force: true });
   };
   watchChanges(look);
   await restore(directory, sameLog);

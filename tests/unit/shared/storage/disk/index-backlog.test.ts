@@ -26,7 +26,7 @@ async function begun() {
 
 afterEach(() => jest.restoreAllMocks());
 
-test('a large unit is indexed one batch per turn, in log order, before it is durable', async () => {
+test('a large unit is indexed one slice per turn, in log order, before it is durable', async () => {
   const store = await begun();
   const [turns, indexes]: [number[], number[]] = [[], []];
   const { add } = StoreIndexes.prototype;
@@ -41,7 +41,7 @@ test('a large unit is indexed one batch per turn, in log order, before it is dur
     expect([store.seqOfId('a1'), store.seqOfId(`a${COUNT}`)]).toEqual([1, COUNT]);
     await next;
   });
-  expect(mostInOneTurn(turns)).toBe(BATCH_RECORDS_MAX);
+  expect(mostInOneTurn(turns)).toBe(1_024);
   expect(indexes).toEqual(Array.from({ length: COUNT + 1 }, (_, at) => at + 2));
   await store.close();
 });
@@ -51,4 +51,12 @@ test('records that are truncated while they wait are never indexed', async () =>
   await Promise.all([store.append(named('a', 1, COUNT)), store.truncateAfter(2), store.append(named('b', 2, 1))]);
   expect(['a1', 'a2', 'b2'].map((id) => store.seqOfId(id))).toEqual([1, null, 2]);
   await store.close();
+});
+
+test('each slice counts as progress, so that the disk is not taken for stalled', async () => {
+  const store = await begun();
+  const counts = [];
+  jest.spyOn(StoreIndexes.prototype, 'add').mockImplementation(() => void counts.push(store.syncCount));
+  await store.append(named('a', 1, COUNT));
+  expect(new Set(counts).size).toBe(Math.ceil(COUNT / 1_024));
 });

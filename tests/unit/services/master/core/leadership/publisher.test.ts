@@ -9,8 +9,11 @@ import { RecordSource } from '#tests/contract/log-records';
 
 const IN_FLIGHT_BYTES_MAX = 2 ** 26;
 
-/** A publisher whose reign is nothing but a majority index, and whether somebody waits for other nodes. */
-function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX } = {}) {
+/**
+ * A publisher whose reign is nothing but a majority index, and whether somebody waits for other nodes.
+ * `backlog`: further durable records, as under load.
+ */
+function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX, backlog = 10 } = {}) {
   const broker = new BrokerLink();
   broker.becomeUp();
   const counters = noCounts();
@@ -34,6 +37,7 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX 
   };
   const add = (count: number): number[][] => {
     publisher.window.add(source.entries(count));
+    Object.assign(reign, { durableIndex: source.index + backlog });
     return publish();
   };
   return { broker, publisher, counters, reign, sent, publish, add };
@@ -49,6 +53,15 @@ test('one batch travels; what comes meanwhile goes out as one when a majority ha
   expect(publish()).toEqual([[3, 4, 5]]);
   Object.assign(reign, { replicatedIndex: 5 });
   expect(add(1)).toEqual([[6]]);
+});
+
+test('awaited batches overlap while at most six records lack a majority', () => {
+  const { reign, publish, add } = publisherUp({ backlog: 0 });
+  expect([add(1), add(5), add(1)]).toEqual([[[1]], [[2, 3, 4, 5, 6]], []]);
+  Object.assign(reign, { replicatedIndex: 1 });
+  expect(publish()).toEqual([[7]]);
+  const unawaited = publisherUp({ backlog: 0, isAwaited: false });
+  expect([unawaited.add(1), unawaited.add(1)]).toEqual([[[1]], []]);
 });
 
 test('a confirm of the broker alone lets no further batch go, a full tick does', () => {

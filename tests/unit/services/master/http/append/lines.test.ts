@@ -64,7 +64,7 @@ describe('a large body', () => {
     ['1,025 short lines', '""\n'.repeat(1_025), 2],
     ['invalid lines', 'x\n'.repeat(3_000), 3],
     ['long lines', `"${'é'.repeat(150_000)}"\n`.repeat(3), 3],
-    ['blank lines', '\u00a0\n'.repeat(200_000), 3],
+    ['blank lines', '\u00a0\n'.repeat(200_000), 10],
   ])('of %s is parsed in slices', (_, body, slices) => {
     expect(inBulk(body).slices).toBe(slices);
     expect(runSlices(unitsOfNdjson(Buffer.from(body), DEFAULTS, DEFAULTS)).slices).toBe(slices);
