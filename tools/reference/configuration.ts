@@ -27,6 +27,8 @@ function defaultOf(field: SettingFields[string], { unset, unit }: SettingText): 
   if (!read.success) return 'must be set';
   const isEmpty = read.data === null || (typeof read.data === 'object' && Object.keys(read.data).length === 0);
   if (isEmpty) return unset ?? 'none';
+  const minutes = unit === 'ms' ? Number(read.data) / 60_000 : 0;
+  if (minutes > 0 && minutes % 60 === 0) return `\`${minutes / 60}h\``;
   if (unit === 'bytes') return `\`${sizeOf(Number(read.data))}\``;
   return `\`${String(read.data)}\`${unit === undefined ? '' : ` ${unit}`}`;
 }
