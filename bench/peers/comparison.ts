@@ -124,7 +124,13 @@ export class PeerComparison {
 
   private async measure(load: LoadName): Promise<void> {
     const operations =
-      this.terms.warmUp[load === 'bulk' || load === 'readLong' ? 'bulk' : LOADS[load].clients === 1 ? 'one' : 'many'];
+      this.terms.warmUp[
+        load === 'bulk' || load === 'readLong'
+          ? 'bulk'
+          : LOADS[load].clients === 1 || 'perSecond' in LOADS[load]
+            ? 'one'
+            : 'many'
+      ];
     const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
     this.say(`${LOADS[load].title} …`);
     if (load === 'read')

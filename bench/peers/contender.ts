@@ -27,6 +27,8 @@ const FILL_PER_SECOND_MIN = 1_000;
 const WARM_UP_PER_SECOND_MIN = 20;
 /** The unmeasured start of a turn, relative to its length: all clients begin at the same moment. */
 const LEAD_IN = 0.1;
+/** About as many as are open at a time under independent arrivals. 64 callers would warm other code. */
+const PACED_WARMERS = 4;
 const LONG = { streams: 200, events: 200 };
 
 /** An access with its clients, and what was measured through it. */
@@ -103,7 +105,8 @@ export class Contender {
   }
 
   async warmUp(side: Side, name: LoadName, operations: number): Promise<void> {
-    await this.inBound(warmUp(this.asksOf(side, name), operations), operations / WARM_UP_PER_SECOND_MIN);
+    const asks = this.asksOf(side, name).slice(0, 'perSecond' in LOADS[name] ? PACED_WARMERS : CLIENTS);
+    await this.inBound(warmUp(asks, operations), operations / WARM_UP_PER_SECOND_MIN);
   }
 
   private asksOf({ clients }: Side, name: LoadName): (() => Promise<unknown>)[] {
