@@ -143,7 +143,7 @@ async function streams(camera: Camera, page: Page): Promise<void> {
   try {
     await billing.caughtUp();
     await openView(page, 'Streams');
-    await page.getByRole('row', { name: /^billing.* 0 yes$/ }).waitFor();
+    await page.getByRole('row', { name: /^billing.* 0 yes none$/ }).waitFor();
     await camera.take(page, { x: 0, y: 0, width: WIDE.width, height: 520 }, file('console-streams'));
   } finally {
     await billing.stop();
