@@ -27,7 +27,8 @@ import { type Run, shown, tableLines } from './report';
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
-const LISTS_PLACE = ['<!-- lists: written by npm run bench -- --rows lists --docs -->', '<!-- /lists -->'] as const;
+/** The rows with a block of their own, which has their name. */
+const OWN_BLOCKS = ['lists', 'backup', 'bad-node'];
 const PAUSES_PLACE = [
   '<!-- pauses: written by npm run bench -- --rows soak,turns --docs -->',
   '<!-- /pauses -->',
@@ -45,8 +46,11 @@ const TURNS_SHOWN = 3;
  */
 export function writeDocs(run: Run, saved: Run | null, root: string): void {
   if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
-  if (run.rows.some(({ id }) => id.startsWith('lists-')))
-    return replace(join(root, 'docs', 'performance.md'), LISTS_PLACE, [factsOf(run), resultsTable(run.rows)]);
+  const own = OWN_BLOCKS.find((name) => run.rows[0]?.id.startsWith(name));
+  if (own !== undefined) {
+    const place = [`<!-- ${own}: written by npm run bench -- --rows ${own} --docs -->`, `<!-- /${own} -->`] as const;
+    return replace(join(root, 'docs', 'performance.md'), place, [factsOf(run), resultsTable(run.rows)]);
+  }
   if (run.rows.some(({ id }) => id.startsWith('turns-')))
     return replace(join(root, 'docs', 'performance.md'), PAUSES_PLACE, [
       factsOf(run),
