@@ -38,7 +38,12 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
     async force(begin, approved) {
       const ordinary = intact.forcePlan(begin);
       const obstacle = obstacleTo(ordinary, begin);
-      if (obstacle === null) return intact.force(begin, approved);
+      if (obstacle === null) {
+        const result = await intact.force(begin, approved);
+        // While the order waited, this node may have been elected with its hole.
+        const late = result.state === 'refused' ? obstacleTo(result, begin) : null;
+        return late === null ? result : ifApproved(planWithout(late), 'none');
+      }
       const plan = ifApproved(planWithout(obstacle), approved);
       if (plan.state !== 'ready') return plan;
       // Either keeps the lock. The first also lets a blank master adopt the log, and neither forces anything.
