@@ -4,12 +4,13 @@ import { RlogClient } from '#client/client';
 import { freePortRow } from '#testing/free-port-row';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { missingTools, startTcpBalancer } from '#tests/support/real/reverse-proxies';
+import { missingTools, startLink, startTcpBalancer } from '#tests/support/real/reverse-proxies';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
-import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 40_000 };
+/** These also go to the balancer through the option `fetch`, whose connections the client does not own. */
+const THROUGH_FETCH = ['read', 'get', 'append', 'tail'];
 const MAJORITY = { w: 'majority' } as const;
 
 const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
@@ -80,14 +81,15 @@ const FOLLOWERS: Record<
 };
 
 (missing === null ? describe : describe.skip)('three equal nodes that forward to their master', () => {
-  const links = new Map<string, TcpProxy>();
+  const links = new Map<string, ReturnType<typeof startLink>>();
   const disks = new Map<string, SmallDisk>();
   let cluster: RealCluster;
 
   beforeAll(async () => {
     cluster = new RealCluster({ env: { PROMOTABLE: 'true', FORWARD_TO_MASTER: 'true', DISK_FREE_MIN: '4MiB' } });
-    for (const id of NODES) {
-      links.set(id, await TcpProxy.open(brokerUrl()));
+    const port = await freePortRow(NODES.length);
+    for (const [at, id] of NODES.entries()) {
+      links.set(id, startLink(cluster.dataDirOf('links'), port + at, brokerUrl()));
       disks.set(id, SmallDisk.mount(`${cluster.dataDirOf(id)}-small`, 32 * 2 ** 20));
     }
     const envOf = (id: string) => ({ AMQP_URL: links.get(id)?.url, DATA_DIR: disks.get(id)?.dataDir });
@@ -98,7 +100,7 @@ const FOLLOWERS: Record<
 
   afterAll(async () => {
     await cluster.end();
-    for (const link of links.values()) await link.close();
+    for (const link of links.values()) link.child.kill('SIGKILL');
     SmallDisk.unmountAll();
   });
 
@@ -113,8 +115,8 @@ const FOLLOWERS: Record<
       return () => disks.get(id)?.makeRoom();
     },
     'cut-off'({ id }) {
-      links.get(id)?.partition();
-      return () => [links.get(id)?.cut('RST'), links.get(id)?.heal()];
+      links.get(id)?.child.kill('SIGSTOP');
+      return () => links.get(id)?.child.kill('SIGCONT');
     },
   };
 
@@ -131,7 +133,7 @@ const FOLLOWERS: Record<
       LONG,
     );
     const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(1)];
-    const addresses = Array.from({ length: 90 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
+    const addresses = Array.from({ length: 48 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
     return {
       bad: nodes[0] as RealNode,
       urls,
@@ -162,7 +164,7 @@ const FOLLOWERS: Record<
         const cellsOf = <Run>(kinds: Record<string, Run>, calls: readonly Terms['call'][]) =>
           Object.entries(kinds).flatMap(([kind, run]) =>
             calls.flatMap((call) =>
-              ['list', 'balancer', 'fetch'].map((way) => {
+              ['list', 'balancer', ...(THROUGH_FETCH.includes(kind) ? ['fetch'] : [])].map((way) => {
                 const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
                 const log = new RlogClient({
                   urls: way === 'list' ? urls : addresses.splice(0, 1),

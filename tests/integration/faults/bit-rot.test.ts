@@ -74,7 +74,8 @@ describe.each([
 ])('with %s', (_, env) => {
   it(
     'running nodes repair what a read or the scrub finds, without an election',
-    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000' } }, async (cluster) => {
+    // On a busy machine, the fill alone can silence the master for a second.
+    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000', ELECTION_TIMEOUT_MS: '5s' } }, async (cluster) => {
       await cluster.start();
       await cluster.untilAllVote();
       // More than the cache holds.

@@ -61,6 +61,20 @@ export function startTcpBalancer(
   return start('haproxy', ['-db', '-n', '450', '-f', join(folder, 'tcp.cfg')]);
 }
 
+/** A link to `url` in a process of its own, which a busy test does not slow. SIGSTOP partitions it. */
+export function startLink(folder: string, port: number, url: string) {
+  const { hostname, port: target } = new URL(url);
+  const lines = ['listen link', 'mode tcp', 'timeout connect 10s', 'timeout client 1h', 'timeout server 1h'];
+  const file = join(folder, `${port}.cfg`);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(
+    file,
+    [...lines, `bind 127.0.0.1:${port}`, `server to ipv4@${hostname}:${target || 5672}\n`].join('\n'),
+  );
+  const child = spawn('haproxy', ['-db', '-n', '100', '-f', file], { stdio: ['ignore', 'ignore', 'inherit'] });
+  return { url: Object.assign(new URL(url), { host: `127.0.0.1:${port}` }).href, child };
+}
+
 function start(tool: string, args: readonly string[]): () => Promise<unknown> {
   const child = spawn(tool, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   const output: Buffer[] = [];
