@@ -70,6 +70,6 @@ test('three readers at once list 10,000 consumers with the longest filters', asy
   };
   for (let round = 0; round < 10; round += 1)
     await post('separate', Array.from({ length: 1_000 }, (_, at) => position(`c-${round}-${at}`)).join('\n'));
-  for (const answer of await Promise.all([1, 2, 3].map(() => master.get('/consumers'))))
+  for (const answer of await Promise.all([1, 2, 3].map(() => master.ask({ path: '/consumers' }))))
     expect(answer.json().filter(({ input }) => input.types.length === 32).length).toBe(10_000);
 });
