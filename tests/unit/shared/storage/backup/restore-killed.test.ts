@@ -113,11 +113,11 @@ it.each([
     // The locks of a process that has ended are taken over; this one goes on.
     const filter = (path: string) => basename(path) !== 'lock';
     // A file that a background write renames meanwhile would end the copy halfway.
-    while (
-      existsSync(directory) &&
-      !(await cp(directory, copy, { recursive: true, filter }).then(() => true, ignoreMissing))
-    )
+    for (let attempt = 1; existsSync(directory); attempt += 1) {
+      if (await cp(directory, copy, { recursive: true, filter }).then(() => true, ignoreMissing)) return;
+      if (attempt === 20) throw new Error(`${directory} changed during each of ${attempt} copies`);
       await rm(copy, { recursive: true, force: true });
+    }
   };
   watchChanges(look);
   await restore(directory, sameLog);

@@ -61,11 +61,12 @@ test.each([
   await change(fileSystem);
   const store = await storeOn(fileSystem, SIZES);
   expect(store.consumers.unknownTo).toBeGreaterThanOrEqual(21);
+  const names = [...store.consumers.names, 'found'];
   store.consumers.note('found', 21);
   store.consumers.markSearched(10, 1_000);
   await store.close();
   expect((await storeOn(fileSystem)).consumers).toMatchObject({
-    names: expect.arrayContaining(['found']),
+    names,
     unknownTo: 10,
   });
 });
