@@ -143,6 +143,7 @@ export class Dropping {
       invalidateReads();
       await log.beginAfter(base);
       await keepSpare(place);
+      // A full disk may have refused the file above.
       await this.keepConsumers(base.index);
     });
   }
