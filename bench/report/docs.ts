@@ -27,8 +27,8 @@ import { type Run, shown, tableLines } from './report';
 const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!-- /measured -->'] as const;
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
-/** The rows with a block of their own, which has their name. */
-const OWN_BLOCKS = ['lists', 'backup', 'bad-node'];
+/** The rows with a block of their own, and the ids of their results. */
+const OWN_BLOCKS = { lists: /^lists-/, backup: /^(backup|restore)/, 'bad-node': /^bad-node/ };
 const PAUSES_PLACE = [
   '<!-- pauses: written by npm run bench -- --rows soak,turns --docs -->',
   '<!-- /pauses -->',
@@ -45,12 +45,19 @@ const TURNS_SHOWN = 3;
  * @param root of the checkout
  */
 export function writeDocs(run: Run, saved: Run | null, root: string): void {
-  if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
-  const own = OWN_BLOCKS.find((name) => run.rows[0]?.id.startsWith(name));
-  if (own !== undefined) {
-    const place = [`<!-- ${own}: written by npm run bench -- --rows ${own} --docs -->`, `<!-- /${own} -->`] as const;
-    return replace(join(root, 'docs', 'performance.md'), place, [factsOf(run), resultsTable(run.rows)]);
+  let rest = run.rows;
+  for (const [name, ids] of Object.entries(OWN_BLOCKS)) {
+    const own = rest.filter(({ id }) => ids.test(id));
+    if (own.length === 0) continue;
+    const place = [`<!-- ${name}: written by npm run bench -- --rows ${name} --docs -->`, `<!-- /${name} -->`] as const;
+    replace(join(root, 'docs', 'performance.md'), place, [factsOf(run), resultsTable(own)]);
+    rest = rest.filter((row) => !own.includes(row));
   }
+  if (rest.length > 0 || allPlots(run, saved).length > 0) writeSharedBlock({ ...run, rows: rest }, saved, root);
+}
+
+function writeSharedBlock(run: Run, saved: Run | null, root: string): void {
+  if (run.rows.some(isOfScale)) return writeScaleDocs(run, root);
   if (run.rows.some(({ id }) => id.startsWith('turns-')))
     return replace(join(root, 'docs', 'performance.md'), PAUSES_PLACE, [
       factsOf(run),

@@ -44,3 +44,25 @@ test('rates that the comparison with peers gives are not written a second time',
     rmSync(root, { recursive: true });
   }
 });
+
+test.each([
+  ['backup', 'restore', 'relay', 'lists-all'],
+  ['relay', 'lists-all', 'backup', 'restore'],
+])('a mixed run that starts with %s writes each row into its own block', (...ids) => {
+  const root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
+  const path = join(root, 'docs/performance.md');
+  const rows = ids.map((id) => ({ id, title: `row:${id}`, value: 1, unit: '/s' }));
+  const facts = { at: '2026-01-02T03:04Z', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
+  const rowsIn = (block) =>
+    new RegExp(`<!-- ${block}:.*<!-- /${block} `, 's').exec(readFileSync(path, 'utf8'))?.[0].match(/(?<=row:)\S+/g);
+  try {
+    mkdirSync(join(root, 'docs'));
+    writeFileSync(path, PAGE);
+    writeDocs({ ...facts, load: [0.1, 2], rows, series: [] }, null, root);
+    expect(['backup', 'lists', 'measured'].map(rowsIn)).toEqual([['backup', 'restore'], ['lists-all'], ['relay']]);
+    writeDocs({ ...facts, load: [0.1, 2], rows: rows.filter(({ id }) => id === 'backup'), series: [] }, null, root);
+    expect(['backup', 'lists', 'measured'].map(rowsIn)).toEqual([['backup'], ['lists-all'], ['relay']]);
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
