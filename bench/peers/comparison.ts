@@ -123,14 +123,7 @@ export class PeerComparison {
   }
 
   private async measure(load: LoadName): Promise<void> {
-    const operations =
-      this.terms.warmUp[
-        load === 'bulk' || load === 'readLong'
-          ? 'bulk'
-          : LOADS[load].clients === 1 || 'perSecond' in LOADS[load]
-            ? 'one'
-            : 'many'
-      ];
+    const operations = this.terms.warmUp[warmUpKindOf(load)];
     const turns = this.contenders.flatMap((contender) => this.turnsOf(contender, load));
     this.say(`${LOADS[load].title} …`);
     if (load === 'read')
@@ -185,4 +178,9 @@ export class PeerComparison {
       systems: this.contenders.map(({ result }) => result),
     };
   }
+}
+
+function warmUpKindOf(load: LoadName): 'one' | 'many' | 'bulk' {
+  if (load === 'bulk' || load === 'readLong') return 'bulk';
+  return LOADS[load].clients === 1 || 'perSecond' in LOADS[load] ? 'one' : 'many';
 }
