@@ -9,8 +9,6 @@ import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 40_000 };
-/** These also go to the balancer through the option `fetch`, whose connections the client does not own. */
-const THROUGH_FETCH = ['read', 'get', 'append', 'tail'];
 const MAJORITY = { w: 'majority' } as const;
 
 const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
@@ -133,7 +131,7 @@ const FOLLOWERS: Record<
       LONG,
     );
     const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(1)];
-    const addresses = Array.from({ length: 48 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
+    const addresses = Array.from({ length: 90 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
     return {
       bad: nodes[0] as RealNode,
       urls,
@@ -164,7 +162,7 @@ const FOLLOWERS: Record<
         const cellsOf = <Run>(kinds: Record<string, Run>, calls: readonly Terms['call'][]) =>
           Object.entries(kinds).flatMap(([kind, run]) =>
             calls.flatMap((call) =>
-              ['list', 'balancer', ...(THROUGH_FETCH.includes(kind) ? ['fetch'] : [])].map((way) => {
+              ['list', 'balancer', 'fetch'].map((way) => {
                 const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
                 const log = new RlogClient({
                   urls: way === 'list' ? urls : addresses.splice(0, 1),
