@@ -37,8 +37,10 @@ async function fill(cluster: RealCluster, { padding = 0, entries = ENTRIES, ids 
     }),
   );
   const headers = { 'Content-Type': 'application/x-ndjson' };
-  for (let at = 0; at < entries; at += 1_000) {
-    const body = lines.slice(at, at + 1_000).join('\n');
+  // On a busy machine, a request of several megabytes can cause an election.
+  const perRequest = padding === 0 ? 1_000 : 50;
+  for (let at = 0; at < entries; at += perRequest) {
+    const body = lines.slice(at, at + perRequest).join('\n');
     expect(
       (await cluster.master.ask({ method: 'POST', path: '/messages?w=all&atomic=false', headers, body })).status,
     ).toBeLessThan(202);
@@ -74,8 +76,7 @@ describe.each([
 ])('with %s', (_, env) => {
   it(
     'running nodes repair what a read or the scrub finds, without an election',
-    // On a busy machine, the fill alone can silence the master for a second.
-    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000', ELECTION_TIMEOUT_MS: '5s' } }, async (cluster) => {
+    onCluster({ env: { ...env, SCRUB_INTERVAL_MS: '1000' } }, async (cluster) => {
       await cluster.start();
       await cluster.untilAllVote();
       // More than the cache holds.
