@@ -31,7 +31,7 @@ export interface Sent {
 }
 
 interface Request extends Named {
-  /** Negative: a roll call has found it lost. */
+  /** Infinite during a roll call. Negative: a roll call has found it lost. */
   rollCallAt: number;
   readonly since: number;
   readonly mobility: Mobility;
@@ -146,9 +146,9 @@ class WatchedNode {
       [...this.requests].filter(({ name, rollCallAt }) => name !== '' && rollCallAt <= time);
     if (this.stopped === null || dueBy(now).length === 0) return;
     const due = dueBy(now + OWN_MS.other).slice(0, NAMES_MAX);
-    for (const request of due) request.rollCallAt = now + ROLL_CALL_AFTER_MS;
+    for (const request of due) request.rollCallAt = Number.POSITIVE_INFINITY;
     void lostAmong(due, this.senderFor(this.base), this.stopped.signal).then((lost) => {
-      for (const request of lost) request.rollCallAt = -1;
+      for (const request of due) request.rollCallAt = lost.includes(request) ? -1 : now + ROLL_CALL_AFTER_MS;
       this.move(lost, 'has no current node that works on the request');
     });
   }

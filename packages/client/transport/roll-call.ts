@@ -4,7 +4,6 @@
  * new connection after another, who has it. A node that rightly waits says so; a frozen one cannot.
  */
 import { type NodeState, stateIn } from './cluster';
-import { PROBE_MS_MAX } from './prober';
 import { pause } from './retries';
 import type { ResponseHeaders } from './transport';
 
@@ -14,6 +13,8 @@ export const ROLL_CALL_AFTER_MS = 2_300;
 export const NAMES_MAX = 64;
 /** A random balancer misses one of three nodes so often in under 1% of the roll calls. That costs a retry. */
 const ANSWERS = 12;
+/** A count, since a busy client would send too few probes within a fixed time. */
+const PROBES_MAX = 40;
 const PAUSE_MS = 50;
 
 export interface Named {
@@ -38,9 +39,9 @@ export async function lostAmong<Request extends Named>(
     const holder = holderOf(request);
     return holder !== undefined && (holder.stale === null || !request.isMobile);
   };
-  const [names, endsAt] = [requests.map(({ name }) => name).join(), performance.now() + PROBE_MS_MAX];
+  const names = requests.map(({ name }) => name).join();
   const probes: AbortController[] = [];
-  while (answers.length < ANSWERS && !requests.every(isServed) && performance.now() < endsAt && !stopped.aborted) {
+  while (answers.length < ANSWERS && !requests.every(isServed) && probes.length < PROBES_MAX && !stopped.aborted) {
     const probe = new AbortController();
     const answered = send(names, probes.push(probe) > 1, probe.signal).then(
       (headers) => answers.push({ ...stateIn(headers), names: headers.get('Rlog-Calls')?.split(',') }),
