@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { findRefused, freePorts } from '#launcher/broker/ports';
@@ -21,6 +22,20 @@ describe('free ports', () => {
     const ports = await freePorts(new Array(20).fill(undefined));
     expect(new Set(ports).size).toBe(20);
     for (const port of ports) expect(port).toBeLessThan(30_000);
+  });
+
+  it('skip a port that another process has drawn but not yet bound', async () => {
+    const [drawn] = await freePorts([undefined]);
+    const script = `
+      const crypto = require('node:crypto');
+      const { randomInt } = crypto;
+      const draws = [${drawn}];
+      crypto.randomInt = (from, to) => draws.pop() ?? randomInt(from, to);
+      require(${JSON.stringify(require.resolve('#launcher/broker/ports'))}).freePorts([undefined])
+        .then(([port]) => console.log(JSON.stringify({ port, draws })));`;
+    const other = JSON.parse(execFileSync(process.execPath, ['-r', 'tsx/cjs', '-e', script], { encoding: 'utf8' }));
+    expect(other).toEqual({ port: expect.any(Number), draws: [] });
+    expect(other.port).not.toBe(drawn);
   });
 
   it('are the preferred ones unless somebody has them', async () => {
