@@ -44,6 +44,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     stop: () => driver.stop(),
     append: (runs, client, listener) => requests.append(runs, client, listener),
     submitted: () => requests.submitted(),
+    setBusy: (isBusy) => driver.setBusy(isBusy),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
     confirmRead: () => pending.ask<'readIndex'>((request) => ({ type: 'readIndex', request })),
     replication: (seq) => view.replication(seq),

@@ -69,6 +69,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   private readonly pace = new CatchUpPace();
   private readonly persistence = new BatchPersistence(() => this.parts.machine.view.members);
   private isConfirming = false;
+  private isStopped = false;
   private alarm: NodeJS.Timeout | undefined;
 
   constructor(parts: MasterDriverParts) {
@@ -86,6 +87,7 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     this.parts.queues?.stop();
     this.parts.retention?.stop();
     await this.drain();
+    this.isStopped = true;
     clearTimeout(this.alarm);
     await super.stop();
   }
@@ -123,6 +125,11 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
   /** The control connection of a promotable node is up, or down. */
   setControl(isUp: boolean): void {
     this.dispatch(isUp ? { type: 'controlUp', reign: freshReign() } : { type: 'controlDown' });
+  }
+
+  /** A large request can outlive the role. */
+  setBusy(isBusy: boolean): void {
+    if (!this.isStopped) this.dispatch({ type: 'busy', isBusy });
   }
 
   /** @param mayBeOvertaken as in the event */

@@ -151,6 +151,8 @@ export interface MasterPort {
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void;
   /** Resolves when every append that was given so far has had a turn with the core. Never rejects. */
   submitted(): Promise<void>;
+  /** Whether large requests are in progress, which can pause the process. */
+  setBusy(isBusy: boolean): void;
   /**
    * As `append`, for an entry that is in the log: waits until the write concern is met.
    * @returns null for a seq that readers do not see

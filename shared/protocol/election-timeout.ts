@@ -14,6 +14,11 @@ export function electionTimeoutMs(timers: Timers): number {
   return timers.electionTimeoutMs ?? Math.max(DEFAULT_MS_MIN, 2 * timers.heartbeatIntervalMs);
 }
 
+/** What a timeout gains while the master is busy with a large request: it is then no shorter than the default. */
+export function busyGraceMs(timeoutMs: number): number {
+  return Math.max(0, DEFAULT_MS_MIN - timeoutMs);
+}
+
 /** Interval of the messages that a failover waits for: direct announcements, pre-votes and claims. */
 export function repeatMs(timers: Timers): number {
   return electionTimeoutMs(timers) / 8;

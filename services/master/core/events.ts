@@ -161,6 +161,8 @@ export type MasterEvent =
   | { readonly type: 'nacked'; readonly publish: number }
   | { readonly type: 'unconfirmed'; readonly publish: number; readonly random: number }
   | Received
+  /** Large requests have begun, or the last has ended. */
+  | { readonly type: 'busy'; readonly isBusy: boolean }
   /** Time has passed. `reign` as in `up`; `random` in [0, 1); `syncs`: how many the store has completed. */
   | { readonly type: 'tick'; readonly reign: string; readonly random: number; readonly syncs?: number }
   | ChangeMember

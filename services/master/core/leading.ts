@@ -58,6 +58,15 @@ export class Leading {
     return this.state.canSend && !this.view.isSilent(now);
   }
 
+  /** The members are told at once, because the pause may come before the next tick. */
+  setBusy(isBusy: boolean, step: Step): void {
+    const { stalls, reigning, announcer } = this.state;
+    if (stalls === null) return;
+    stalls.setBusy(isBusy);
+    if (isBusy && reigning !== null && this.mayAnnounce(step))
+      announcer.announceToMembers(step.now, reigning, step.out);
+  }
+
   announceTo(replyTo: string | null, reign: Reign, step: Step): void {
     if (replyTo === null || this.view.isSilent(step.now)) return;
     this.state.announcer.announceTo(replyTo, reign, step.out);

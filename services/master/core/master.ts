@@ -169,6 +169,8 @@ export class MasterMachine {
         return this.state.publisher.recordFailure(step.now, event, step.out);
       case 'wire':
         return this.receive(event, step);
+      case 'busy':
+        return this.leading.setBusy(event.isBusy, step);
       case 'tick':
         return this.tick(event, step);
       case 'remove':

@@ -23,6 +23,7 @@ import { addConsoleRoutes } from '#node/peers/routes';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import type { WriteConcern } from '#protocol/write-concern';
 import type { MasterPort } from '../ports';
+import { BusyPeriod } from './append/busy-period';
 import { addAppendRoute } from './append/route';
 import { confirmRead } from './confirm-read';
 import { addHistoryRoute } from './history-route';
@@ -62,7 +63,8 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const budget = new BodyBudget(Math.max(bodyBytesMax, settings.inFlightBytesMax ?? 4 * bodyBytesMax));
   const { readersMax, waitMsMax, stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
   const waits = waitingPlaces(readersMax);
-  addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs });
+  const busy = new BusyPeriod(master);
+  addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs, busy });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
   const isActive = (name: string): boolean | null => isConsumerActive(master, name);
   addReadingRoutes(router, {

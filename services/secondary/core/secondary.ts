@@ -187,7 +187,7 @@ export class SecondaryMachine {
     master.recordAddress(now, replyTo);
     const storing = message.type === 'announce' ? message.storing : undefined;
     timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
-    if (timer.quietSince === now) preVote.cancel();
+    if (timer.quietSince >= now) preVote.cancel();
   }
 
   private askForPreVotes(now: number, random: number, out: SecondaryEffect[]): void {

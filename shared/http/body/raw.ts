@@ -11,7 +11,7 @@ import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '../problem';
 import { SlicedBodies } from './sliced';
-import { ParseTurns } from './turns';
+import { ParseTurns, TURN_BYTES } from './turns';
 
 /** The bytes of the body, or the problem to answer with. */
 type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
@@ -53,6 +53,8 @@ export interface BodyBounds {
   readonly overdraftBytes?: number | undefined;
   /** A body that makes no progress for so long is given up; left out: the default. */
   readonly stalledMs?: number | undefined;
+  /** Called once, when the body grows beyond what one turn parses. */
+  readonly onLarge?: (request: IncomingMessage) => void;
 }
 
 /**
@@ -113,6 +115,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       if (settle === null) return;
       if (size > bytesMax) return end({ problem: tooLarge(bytesMax) });
       if (budget?.take(chunk.length, overdraftBytes) === false) return end({ problem: NO_ROOM });
+      if (taken <= TURN_BYTES && size > TURN_BYTES) bounds.onLarge?.(request);
       taken = size;
       chunks.push(chunk);
     });

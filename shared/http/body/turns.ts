@@ -7,7 +7,7 @@
  */
 
 /** A few milliseconds of work. A batch takes several turns, so it still has over a thousand entries. */
-const TURN_BYTES = 64 * 1024;
+export const TURN_BYTES = 64 * 1024;
 
 export class ParseTurns {
   private spent = 0;

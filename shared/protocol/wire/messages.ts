@@ -219,6 +219,8 @@ export const wireSchemas = {
      * restarts the timer of a node whose own disk is not much faster.
      */
     storing: z.object({ ms: position, bytes: position.max(SLICE_BYTES_MAX) }).optional(),
+    /** The master has a large request and may pause, so an election timeout below the default is raised to it. */
+    busy: z.literal(true).optional(),
   }),
   /**
    * promotable secondary → control: would the voters take part in an election (Raft thesis §9.6)?

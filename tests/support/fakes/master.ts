@@ -68,6 +68,8 @@ export class FakeMaster implements MasterPort {
     return { outcome: 'acknowledged', repeated: false, first, seq: last, w: 1, acks: ['master'] };
   }
 
+  setBusy: MasterPort['setBusy'] = () => undefined;
+
   submitted(): Promise<void> {
     return Promise.resolve();
   }

@@ -6,7 +6,7 @@
  * its announcements instead, so that the election timers of the other nodes run out. It cannot tell
  * a slow disk from a stopped one, so it leaves that to them (secondary/core/voting/disk-comparison.ts).
  */
-import { DEFAULT_MS_MIN, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
+import { busyGraceMs, DEFAULT_MS_MIN, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { SLICE_BYTES_MAX } from '#protocol/log/slices';
 import { trace } from '#protocol/trace';
@@ -34,6 +34,7 @@ export class StallWatch {
    * can be too rare for it.
    */
   needsAnswers = false;
+  private isBusy = false;
   /** Time for which a write has waited without any progress of the store. */
   private storingMs = 0;
   /** The members need not be looked at before this time. */
@@ -55,10 +56,15 @@ export class StallWatch {
   }
 
   /** The fields of an announcement. */
-  get said(): Pick<MessageOf<'announce'>, 'stalled' | 'storing'> {
-    if (!this.isStalled) return {};
+  get said(): Pick<MessageOf<'announce'>, 'stalled' | 'storing' | 'busy'> {
+    const busy = this.isBusy ? ({ busy: true } as const) : {};
+    if (!this.isStalled) return busy;
     const storing = { ms: this.storingMs, bytes: Math.min(this.parts.log.pendingBytes, SLICE_BYTES_MAX) };
-    return this.isUnheard ? { stalled: true } : { stalled: true, storing };
+    return this.isUnheard ? { stalled: true } : { stalled: true, storing, ...busy };
+  }
+
+  setBusy(isBusy: boolean): void {
+    this.isBusy = isBusy;
   }
 
   /** Has to be called before each step of a reign: the process may have been stopped since the last. */
@@ -68,7 +74,7 @@ export class StallWatch {
     this.heardUntil = this.parts.members.majorityHeardAt(now) + this.timeoutMs;
     this.needsAnswers = leadMs > 0 && now >= this.heardUntil - leadMs;
     const wasUnheard = this.isUnheard;
-    this.isUnheard = now >= this.heardUntil;
+    this.isUnheard = now >= this.heardUntil + (this.isBusy && !wasUnheard ? busyGraceMs(this.timeoutMs) : 0);
     if (this.isUnheard && !wasUnheard) out.push(trace('warn', 'leader.unheard', {}));
   }
 

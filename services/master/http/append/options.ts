@@ -2,6 +2,7 @@
 import type { BodyBounds, BodyBudget } from '#http/body/raw';
 import type { MasterPort } from '#master/ports';
 import type { WriteConcern } from '#protocol/write-concern';
+import type { BusyPeriod } from './busy-period';
 
 /** The parts of the append route. Sizes are bytes. */
 export interface AppendOptions {
@@ -14,9 +15,10 @@ export interface AppendOptions {
   readonly stalledMs: number;
   /** Of the bodies that arrive at once. */
   readonly budget: BodyBudget;
+  readonly busy: BusyPeriod;
 }
 
 /** The bounds of a body. */
-export function boundsOf({ bodyBytesMax: bytesMax, budget, stalledMs }: AppendOptions): BodyBounds {
-  return { bytesMax, budget, stalledMs };
+export function boundsOf({ bodyBytesMax: bytesMax, budget, stalledMs, busy }: AppendOptions): BodyBounds {
+  return { bytesMax, budget, stalledMs, onLarge: (request) => busy.enter(request) };
 }

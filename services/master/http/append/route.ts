@@ -6,6 +6,7 @@
  * its variables alive while it waits. So the request is read and given to the master in functions
  * that return before the wait begins, and no waiting function has a variable with the message.
  */
+import { finished, Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
@@ -45,6 +46,10 @@ async function answerAppend(ctx: Context, options: AppendOptions, readBody: Json
     if (head.framing !== 'single' && head.order?.isFailStop === true) setHeadToken(ctx, options.master);
   } catch (cause) {
     throw new ProblemError(isStoreClosed(cause) ? ROLE_ENDED : appendFailed(ctx), { cause });
+  } finally {
+    // The first receipts can be streamed long before the last lines are appended.
+    if (ctx.body instanceof Readable) finished(ctx.body, () => options.busy.leave(ctx.req));
+    else options.busy.leave(ctx.req);
   }
 }
 

@@ -5,7 +5,7 @@
  * nodes would be overdue at once, so the timer restarts. Time in which the process itself did not run
  * is left out.
  */
-import { electionTimeoutMs, type Timers } from '#protocol/election-timeout';
+import { busyGraceMs, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { MessageOf } from '#protocol/wire/messages';
 
 /** A longer time between two steps, as a share of the election timeout, means that the process was stopped. */
@@ -13,7 +13,7 @@ const STOPPED_SHARE = 0.25;
 
 /** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
 export class ElectionTimer {
-  /** Start of the present silence. */
+  /** Start of the present silence. The grace for a busy master can put it in the future. */
   quietSince = 0;
   /** Whether a master or candidate was heard since this node connected. */
   hasHeard = false;
@@ -42,16 +42,17 @@ export class ElectionTimer {
    * @param isExcused the master is stalled only by a disk that is about as slow as this node's
    */
   hear(now: number, message: MessageOf<'claim' | 'announce'>, isExcused = false): void {
-    const { successor = null, stalled = false, storing } = message.type === 'announce' ? message : {};
+    const { successor = null, stalled = false, storing, busy } = message.type === 'announce' ? message : {};
+    const from = busy && successor === null ? now + busyGraceMs(this.timeoutMs) : now;
     this.successor = successor;
     if (!stalled || successor !== null || isExcused) {
-      this.quietSince = now;
+      this.quietSince = from;
       this.hasHeard = true;
       this.wasHealthy = !stalled;
     } else if (this.wasHealthy && storing !== undefined) {
       // The master's last announcements were sent before it knew that its write had stopped. One with a
       // longer timeout says so later, and this node still needs time to compare its own disk.
-      this.quietSince = Math.min(this.quietSince, now - Math.min(storing.ms, this.timeoutMs / 2));
+      this.quietSince = Math.min(this.quietSince, from - Math.min(storing.ms, this.timeoutMs / 2));
       this.wasHealthy = false;
     }
   }

@@ -63,3 +63,17 @@ test('a master is unheard from one timeout after a majority was last heard, unti
   expect(isUnheardAt(5_001)).toBe(false);
   expect(out).toMatchObject([{ event: 'leader.unheard' }]);
 });
+
+test.each([
+  [0, [1_000]],
+  [400, [350, 400, 999, 1_000]],
+])('a master with a timeout of 350 ms that is busy from %d ms on is unheard at %j', (busyAt, unheardAt) => {
+  const parts = { log: watching().log, members: { majorityHeardAt: () => 0 } };
+  const watch = new StallWatch(parts, { heartbeatIntervalMs: 175, electionTimeoutMs: 350 });
+  const isUnheardAt = (now) => {
+    watch.setBusy(now >= busyAt);
+    watch.checkMajority(now, []);
+    return watch.isUnheard;
+  };
+  expect([0, 350, 400, 999, 1_000].filter(isUnheardAt)).toEqual(unheardAt);
+});

@@ -37,3 +37,22 @@ test('a master that hears no majority is silent from its last healthy announceme
   unheard.hear(1_325, { type: 'announce', stalled: true });
   expect(unheard.quietSince).toBe(1_200);
 });
+
+test.each([
+  [350, 1_000],
+  [1_000, 1_000],
+  [3_000, 3_000],
+])('a timeout of %d ms lasts %d ms while the master is busy, and no longer afterwards', (electionTimeoutMs, busyMs) => {
+  const made = new ElectionTimer({ heartbeatIntervalMs: 175, electionTimeoutMs });
+  made.hear(0, { ...healthy, busy: true });
+  expect(made.quietSince + electionTimeoutMs).toBe(busyMs);
+  made.hear(40, healthy);
+  expect(made.quietSince).toBe(40);
+});
+
+test('a busy master with a stopped disk times out one second after its write began', () => {
+  const made = new ElectionTimer({ heartbeatIntervalMs: 175, electionTimeoutMs: 350 });
+  made.hear(50, { ...healthy, busy: true });
+  for (const ms of [100, 500, 900]) made.hear(ms, { ...waiting(ms), busy: true });
+  expect(made.quietSince + 350).toBe(1_000);
+});
