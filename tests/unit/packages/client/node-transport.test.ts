@@ -4,6 +4,7 @@ import http, { createServer, type RequestListener, type Server, type ServerRespo
 import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Agent } from 'undici';
+import { RlogClient } from '#client/index';
 import { transportOf } from '#client/transport/choice';
 import { Reply } from '#client/transport/reply';
 import type { TransportRequest } from '#client/transport/transport';
@@ -231,4 +232,17 @@ describe('the choice of fetch', () => {
     const agent = await newAgent();
     expect(await usesFetch(agent.compose(() => (_options: unknown, _handler: unknown) => true))).toBe(true);
   });
+});
+
+it.each([
+  [429, 1],
+  [502, 2],
+])('a read and its retry after a %d use %d connection(s)', async (status, expected) => {
+  const sockets = [];
+  handle = ({ url: path, socket }, response) => {
+    const isFirst = path.startsWith('/messages') && sockets.push(socket) === 1;
+    response.writeHead(isFirst ? status : 200, { 'Content-Type': 'application/json' }).end('{"seq":1}');
+  };
+  expect(await new RlogClient({ urls: [url] }).get(1)).toMatchObject({ seq: 1 });
+  expect([sockets.length, new Set(sockets).size]).toEqual([2, expected]);
 });

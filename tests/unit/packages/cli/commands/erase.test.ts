@@ -164,6 +164,14 @@ it('refuses an empty list, and an empty name of one', async () => {
   expect(await erase(await logWith(), null, '--erase', '')).toMatchObject({ code: 2 });
 });
 
+it('refuses a list of over 64 MiB, and leaves nothing', async () => {
+  const message = 'x'.repeat(1_000_000);
+  const list = Array.from({ length: 68 }, (_, at) => line(at + 1, { message })).join('');
+  const { code, complaints } = await erase(await logWith(), list);
+  expect([code, complaints]).toEqual([1, expect.stringMatching(/68.*limit of 64 MiB/)]);
+  expect(existsSync(data) ? readdirSync(data) : []).toEqual([]);
+});
+
 it.each([1, 3])('tokens survive two erasures, and no other restore (first entry: %i)', async (first) => {
   await erase(await logWith(SECRET, first), line(4));
   await erase(new FakeBackups(await restored()), line(3));

@@ -124,3 +124,10 @@ describe('over HTTP', () => {
     expect(master.requests.at(-1)?.id).toBe('"abc"');
   });
 });
+
+it('a bulk append has the same headers in its later slices as in the first', () => {
+  const headers = { b: '1', constructor: '2', a: '3', 'x.y': 'é' };
+  const { entries } = inBulk(`${JSON.stringify({ message: '', headers })}\n`.repeat(1_100)).result;
+  expect(entries.at(-1).headers).toEqual(headers);
+  expect(JSON.stringify(entries.at(-1))).toBe(JSON.stringify(entries[0]));
+});
