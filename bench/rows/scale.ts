@@ -119,10 +119,10 @@ class Operations {
     writeSync(file, '[', at);
     closeSync(file);
     const isServed = async (): Promise<boolean> => (await node.get(`/messages/${seq}`)).startsWith(`{"seq":${seq},`);
-    return this.costOf(async () => {
-      if (await isServed()) throw new Error(`entry ${seq} is not damaged`);
-      await eventually('the record is repaired', isServed);
-    });
+    // A read waits for the repair, so only the file shows that there was one.
+    const cost = await this.costOf(() => eventually('the record is repaired', isServed));
+    if (readFileSync(path)[at] !== content[at]) throw new Error(`entry ${seq} was served without a repair`);
+    return cost;
   }
 
   private async failover(leader: BenchNode): Promise<Cost> {
