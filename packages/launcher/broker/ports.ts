@@ -13,6 +13,7 @@ import { createServer } from 'node:net';
 
 export const LOOPBACK = '127.0.0.1';
 const RANGE = { from: 20_000, to: 30_000 };
+const DRAWS_MAX = 200;
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'is in use',
   EACCES: 'needs more rights than this process has',
@@ -24,30 +25,37 @@ const REASONS: Readonly<Record<string, string>> = {
 export async function freePorts(preferences: readonly (number | undefined)[]): Promise<number[]> {
   const taken: number[] = [];
   for (const preferred of preferences) {
-    let port = preferred ?? (await draw());
-    while (taken.includes(port) || (await whyNotFree(LOOPBACK, port)) !== null) port = await draw();
-    taken.push(port);
+    const isUsable =
+      preferred !== undefined && !taken.includes(preferred) && (await whyNotFree(LOOPBACK, preferred)) === null;
+    taken.push(isUsable ? preferred : await drawPort(taken));
   }
   return taken;
 }
 
-/**
- * A random port that no other caller on this machine has drawn. It is unbound while its server starts or restarts,
- * so the UDP port of the same number serves as a lock, until this process exits.
- */
-async function draw(): Promise<number> {
-  for (;;) {
+async function drawPort(taken: readonly number[]): Promise<number> {
+  let code: string | null = null;
+  for (let draws = 0; draws < DRAWS_MAX; draws += 1) {
     const port = randomInt(RANGE.from, RANGE.to);
-    const lock = createSocket('udp4').bind({ address: LOOPBACK, port, exclusive: true });
-    try {
-      await once(lock, 'listening');
-      lock.unref();
-      return port;
-    } catch (error) {
-      lock.close();
-      // Where UDP is forbidden, the port is used without a lock.
-      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') return port;
-    }
+    // Locked first, so that the probe never binds a port that another caller is about to use.
+    code = taken.includes(port) || !(await tryLock(port)) ? 'EADDRINUSE' : await whyNotFree(LOOPBACK, port);
+    if (code === null) return port;
+  }
+  throw new Error(`found no free port from ${RANGE.from} to ${RANGE.to - 1} on ${LOOPBACK}: ${code}`);
+}
+
+/**
+ * A port is unbound while its server starts or restarts, so the UDP port of the same number serves as a
+ * lock until this process exits. Where UDP is forbidden, the port is used without a lock.
+ */
+async function tryLock(port: number): Promise<boolean> {
+  const lock = createSocket('udp4').bind({ address: LOOPBACK, port, exclusive: true });
+  try {
+    await once(lock, 'listening');
+    lock.unref();
+    return true;
+  } catch (error) {
+    lock.close();
+    return (error as NodeJS.ErrnoException).code !== 'EADDRINUSE';
   }
 }
 

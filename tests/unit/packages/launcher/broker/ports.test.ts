@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import crypto from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { findRefused, freePorts } from '#launcher/broker/ports';
@@ -36,6 +37,12 @@ describe('free ports', () => {
     const other = JSON.parse(execFileSync(process.execPath, ['-r', 'tsx/cjs', '-e', script], { encoding: 'utf8' }));
     expect(other).toEqual({ port: expect.any(Number), draws: [] });
     expect(other.port).not.toBe(drawn);
+  });
+
+  it('are refused with the cause when every draw is taken', async () => {
+    const [locked] = await freePorts([undefined]);
+    const draw = jest.spyOn(crypto, 'randomInt').mockImplementation(() => locked);
+    await expect(freePorts([undefined]).finally(() => draw.mockRestore())).rejects.toThrow(/no free port.*EADDRINUSE/);
   });
 
   it('are the preferred ones unless somebody has them', async () => {
