@@ -273,9 +273,13 @@ const INTERNAL: Problem = {
 
 /**
  * Koa reports here errors after the answer has begun. A client that left is logged at debug; any
- * other error has cut the answer short.
+ * other error has cut the answer short. The body and the socket can both report the same error.
  */
 function logStreamError(logger: Logger, error: unknown, ctx?: Context): void {
+  if (ctx !== undefined) {
+    if (ctx.state.loggedError === error) return;
+    ctx.state.loggedError = error;
+  }
   const facts = ctx === undefined ? {} : { method: ctx.method, path: ctx.path, requestId: requestIdOf(ctx) };
   const code = systemErrorCode(error);
   if (code !== undefined && CLIENT_LEFT.has(code)) logEvent(logger, 'debug', 'http.client-left', { ...facts, code });

@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream';
 import Router from '@koa/router';
 import { createHttpApp } from '#http/app';
 import { createJsonBodyReader } from '#http/body/json';
@@ -8,6 +9,7 @@ import { apiToken } from '#tests/support/http/tokens';
 
 /** For each body that arrived after its answer was decided: whether the answer was already sent. */
 let answeredAtEndOfBody: boolean[] = [];
+let streamed: PassThrough;
 
 async function serve(log: LogLines, token: string | null = null): Promise<HttpService> {
   return HttpService.start(({ stopping }) => {
@@ -18,6 +20,11 @@ async function serve(log: LogLines, token: string | null = null): Promise<HttpSe
     });
     router.get('/broken', () => {
       throw new Error('secret of the house');
+    });
+    router.get('/stream', (ctx) => {
+      streamed = new PassThrough();
+      streamed.write('first');
+      ctx.body = streamed;
     });
     const readBody = createJsonBodyReader({ bytesMax: 1000 });
     router.post('/thing', async (ctx) => {
@@ -96,6 +103,15 @@ describe('every service', () => {
     const line = log.lines.find(({ level }) => level === 50);
     expect(line).toMatchObject({ requestId: answer.headers['x-request-id'], path: '/broken' });
     expect(JSON.stringify(line)).toContain('secret of the house');
+  });
+
+  it('aborts a response whose stream fails, and logs that once', async () => {
+    const response = await fetch(`${service.url}/stream`);
+    streamed.destroy(new Error('the store is closed'));
+    await expect(response.text()).rejects.toThrow('terminated');
+    expect(log.lines.filter(({ level }) => level === 50)).toMatchObject([
+      { event: 'http.answer-cut', path: '/stream', err: { message: 'the store is closed' } },
+    ]);
   });
 
   it('gives each request an id of its own', async () => {
