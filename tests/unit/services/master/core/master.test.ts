@@ -189,6 +189,17 @@ test('a master that listens before it begins a log keeps the lock until it has l
   expect(alone.effects).not.toContainEqual(expect.objectContaining({ do: 'yield' }));
 });
 
+test('a master announces that it is busy without waiting for a tick', () => {
+  const lone = new Lone({ secondaries: ['s1'], quorumAppend: true, promotable: true });
+  lone.reign();
+  const sender = { ...lone.machine.view.epoch, node: 's1', store: 'S1' };
+  const vote = { type: 'vote', ...sender, granted: true, claimed: 1, lastIndex: 0, lastEpoch: 0, voters: [] };
+  lone.tell({ type: 'wire', replyTo: 'inbox', message: vote }, { type: 'tick', reign: LOG, random: 0 });
+  expect(lone.machine.step(lone.now, { type: 'busy', isBusy: true })).toMatchObject([
+    { do: 'send', to: 'inbox', message: { type: 'announce', busy: true } },
+  ]);
+});
+
 test('before the broker knows of the log nothing is published, and no queue is bound', () => {
   const lone = new Lone();
   lone.isToldAtOnce = false;
