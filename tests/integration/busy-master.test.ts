@@ -52,7 +52,7 @@ it(
   onShared(
     () => cluster,
     async () => {
-      await cluster.nodes.at(-1).kill();
+      await cluster.node('secondary-2').kill();
       const body = `{"message":"a","w":1}\n${JSON.stringify({ message: 'x'.repeat(200_000), w: 3 })}`;
       const headers = { 'Content-Type': 'application/x-ndjson' };
       const response = await fetch(`${cluster.master.url}/messages?atomic=false`, { method: 'POST', headers, body });

@@ -120,8 +120,10 @@ export class RealCluster {
     return node;
   }
 
+  /** In the order of their first starts, whichever listened first. */
   get nodes(): RealNode[] {
-    return [...this.running.values()];
+    const ids = new Set(this.processes.map(({ name }) => name));
+    return [...ids].flatMap((id) => this.running.get(id) ?? []);
   }
 
   /** Starts a master; resolves when it listens, which is before it takes appends. */
