@@ -6,8 +6,7 @@
  * also holds the exclusive queue `<log>.launcher`.
  */
 import { AmqpConnection } from '#amqp/connection';
-import { LockedError, takeExclusive } from '#amqp/exclusive';
-import { probeQueue } from '#amqp/probe';
+import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
 import { AmqpSession } from '#amqp/session';
 import { topologyOf } from '#protocol/topology';
 import { LaunchError, messageOf } from './broker/launch-error';
@@ -32,7 +31,7 @@ export async function lockLogName(url: string, settings: LauncherSettings, signa
     session = new AmqpSession(connection, connection);
     await takeExclusive(session, `${logName}.launcher`, QUEUE);
     for (const queue of nodeQueues(settings))
-      if ((await probeQueue(session, queue)) === 'alive') throw new LockedError({ outcome: 'held', queue });
+      if ((await probeExclusive(session, queue)) === 'alive') throw new LockedError({ outcome: 'held', queue });
     return { release };
   } catch (cause) {
     await release();

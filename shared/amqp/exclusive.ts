@@ -2,7 +2,14 @@
  * Takes an exclusive queue as a lock, for the master and for a node's id. The steps are decided in
  * shared/protocol/exclusive-names.ts; this file sends them to the broker.
  */
-import { isNameFree, type NameAnswer, type NameRequest, type Taking, takeName } from '#protocol/exclusive-names';
+import {
+  findHolder,
+  type NameAnswer,
+  type NameRequest,
+  type QueueState,
+  type Taking,
+  takeName,
+} from '#protocol/exclusive-names';
 import type { QueueOptions } from './channel';
 import { AmqpError } from './error';
 import { type ProbingSession, probeQueue } from './probe';
@@ -36,9 +43,9 @@ export async function takeExclusive(session: ExclusiveSession, name: string, opt
   return step.value.queue;
 }
 
-/** As `isNameFree`. Rejects with an `AmqpError` when the session ends. */
-export async function isFree(session: ProbingSession, name: string): Promise<boolean> {
-  const steps = isNameFree(name);
+/** As `findHolder`. Rejects with an `AmqpError` when the session ends. */
+export async function probeExclusive(session: ProbingSession, name: string): Promise<QueueState> {
+  const steps = findHolder(name);
   let step = steps.next();
   while (step.done !== true) step = steps.next(await probeQueue(session, step.value.queue));
   return step.value;

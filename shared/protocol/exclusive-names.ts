@@ -9,10 +9,10 @@
  * purge it. So a client that finds the name locked probes the queue itself.
  *
  * A dead name is skipped for the next fallback: `name`, `name.2`, `name.3` … The broker that comes
- * back deletes its queue, and the first name is free again. So a client that has taken a name checks
- * whether a later one has a living holder, and gives its own up if so. Two clients that do this at
- * the same moment may both believe that they hold the lock. That is acceptable: the lock only avoids
- * contested elections, and safety comes from epochs.
+ * back deletes its queue, and the first name is free again, while the holder keeps its fallback. So a
+ * free name counts only if no later one has a living holder; a client that has taken it gives it up
+ * otherwise. Two clients that do this at the same moment may both believe that they hold the lock. That
+ * is acceptable: the lock only avoids contested elections, and safety comes from epochs.
  */
 
 /** More brokers than a RabbitMQ cluster has any use for. */
@@ -48,24 +48,29 @@ export function* takeName(name: string): NameProcedure<Taking> {
   return { outcome: 'undecided', queue: name };
 }
 
-/** Whether no living process holds the name, without an attempt to take it. False when that is not known. */
-export function* isNameFree(name: string): NameProcedure<boolean> {
-  for (const queue of namesOf(name)) {
-    const state = yield { do: 'probe', queue };
-    if (state !== 'dead') return state === 'none';
-  }
-  return false;
+/** Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: the lock is free. */
+export function* findHolder(name: string): NameProcedure<QueueState> {
+  const names = namesOf(name);
+  const first = yield* skipDead(names);
+  if (first?.state !== 'none') return first?.state ?? 'dead';
+  const later = yield* skipDead(names.slice(names.indexOf(first.queue) + 1));
+  return later?.state ?? 'none';
 }
 
 function* keepUnlessHeld(taken: string, laterNames: readonly string[]): NameProcedure<Taking> {
-  for (const queue of laterNames) {
-    const state = yield { do: 'probe', queue };
-    if (state === 'dead') continue;
-    if (state !== 'alive') break;
-    yield { do: 'delete', queue: taken };
-    return { outcome: 'held', queue };
+  const later = yield* skipDead(laterNames);
+  if (later?.state !== 'alive') return { outcome: 'taken', queue: taken };
+  yield { do: 'delete', queue: taken };
+  return { outcome: 'held', queue: later.queue };
+}
+
+/** Probes up to the first queue that is not dead; null: all are. */
+function* skipDead(names: readonly string[]): NameProcedure<{ queue: string; state: QueueState } | null> {
+  for (const queue of names) {
+    const state = (yield { do: 'probe', queue }) as QueueState;
+    if (state !== 'dead') return { queue, state };
   }
-  return { outcome: 'taken', queue: taken };
+  return null;
 }
 
 function namesOf(name: string): readonly string[] {

@@ -85,6 +85,17 @@ it(
 );
 
 it(
+  'a launcher refuses a log whose master holds the lock under a fallback name',
+  onCluster({}, (cluster) =>
+    cluster.onBroker(async (channel) => {
+      await channel.assertQueue(`${cluster.topology.repliesQueue}.2`, { exclusive: true, durable: false });
+      const place = { ...(await makePlace()), logName: cluster.log };
+      await expectRefused(place, start(place, { AMQP_URL: brokerUrl() }));
+    }),
+  ),
+);
+
+it(
   'a launcher does not mistake a node of another log on its port for its own',
   onCluster({ secondaries: [] }, async (cluster) => {
     const place = await makePlace();

@@ -98,6 +98,21 @@ test('an election that waits for the lock never ends while the master’s host h
   }
 });
 
+test('a master that holds the lock under a fallback name keeps its whole election timeout', () => {
+  const cluster = running();
+  const heal = fail(cluster, 'a', 'power loss');
+  appendFor(cluster, 20_000);
+  heal();
+  appendFor(cluster, 4_000);
+  expect(cluster.broker.exclusive.lock).toBe('replies.2');
+  const master = cluster.world.masterOf('b');
+  master.freeze();
+  cluster.run(700);
+  master.thaw();
+  cluster.run(2_000);
+  expect(epochsOf(cluster)).toEqual([2, 2, 2]);
+});
+
 test('the new master takes the lock while the host is away, and entries travel through the queues again', () => {
   const cluster = running();
   fail(cluster, 'a', 'power loss');

@@ -2,7 +2,7 @@
  * A node's control connection, as in services/node/control: its inbox, and the reply queue of a
  * promotable node. That node's session belongs to its process, and outlives each role.
  */
-import { isNameFree, takeName } from '#protocol/exclusive-names';
+import { findHolder, takeName } from '#protocol/exclusive-names';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
@@ -89,7 +89,10 @@ export class ControlSession {
   /** Asks the broker whether a living process has the lock. No answer comes if the session ends. */
   lookAtLock(done: (isFree: boolean) => void): void {
     if (this.up === null) return;
-    this.world.broker.exclusive.run(this.up, isNameFree(REPLIES), { enter: (run) => this.enter(run), done });
+    this.world.broker.exclusive.run(this.up, findHolder(REPLIES), {
+      enter: (run) => this.enter(run),
+      done: (state) => done(state === 'none'),
+    });
   }
 
   /** Leaves the node id to others for a while. What is still to be said goes out first. */

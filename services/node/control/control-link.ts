@@ -16,7 +16,7 @@
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import { isFree, LockedError, takeExclusive } from '#amqp/exclusive';
+import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
 import type { AmqpLink, Anchor, Mooring } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
@@ -158,7 +158,7 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
     const { session } = this;
     if (session === null) return false;
     try {
-      return await isFree(session, this.options.topology.repliesQueue);
+      return (await probeExclusive(session, this.options.topology.repliesQueue)) === 'none';
     } catch (error) {
       if (error instanceof AmqpError) return false;
       throw error;

@@ -1,6 +1,6 @@
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
-import { type ExclusiveSession, takeExclusive } from '#amqp/exclusive';
+import { type ExclusiveSession, probeExclusive, takeExclusive } from '#amqp/exclusive';
 
 const OPTIONS = { durable: false, exclusive: true, autoDelete: false, arguments: {} };
 
@@ -64,6 +64,21 @@ it.each<[string, Record<string, State>]>([
 ])('%s', async (_, others) => {
   const queues = new Queues(others);
   await expect(takeExclusive(queues, 'q', OPTIONS)).rejects.toMatchObject({ code: 'locked', isHeld: true });
+  expect(queues.ours).toEqual([]);
+});
+
+it.each([
+  [{}, 'none'],
+  [{ q: 'dead' }, 'none'],
+  [{ 'q.2': 'dead' }, 'none'],
+  [{ q: 'alive' }, 'alive'],
+  [{ q: 'dead', 'q.2': 'alive' }, 'alive'],
+  [{ 'q.2': 'alive' }, 'alive'],
+  [{ 'q.2': 'dead', 'q.3': 'alive' }, 'alive'],
+  [{ q: 'dead', 'q.3': 'alive' }, 'alive'],
+])('a probe of the lock among the queues %j finds the holder: %s', async (others, state) => {
+  const queues = new Queues(others);
+  expect(await probeExclusive(queues, 'q')).toBe(state);
   expect(queues.ours).toEqual([]);
 });
 
