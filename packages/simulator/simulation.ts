@@ -83,6 +83,8 @@ const SETTLE_MS = 10_000;
 const SUPERVISOR_MS = 1_000;
 /** For which a converged cluster is watched. */
 const CALM_MS = 5_000;
+/** Above the longest turns of docs/performance.md. */
+const BUSY_PAUSE_MS = 600;
 /** Share of the converged runs in which disks fill. */
 const FULL_DISKS_SHARE = 0.25;
 /** Share of those with room for large appends in which everything becomes slow. */
@@ -264,6 +266,7 @@ export class Simulation {
       if (profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
       if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
+      if (profile.isPromotable && profile.timers !== undefined) yield* this.pauseBusyMaster();
       this.judge();
     } else yield* this.settle();
   }
@@ -340,6 +343,20 @@ export class Simulation {
     yield* new Slowness({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
     yield* this.until('L1: the logs become equal after the slowness', () => this.isConverged());
     yield* this.until('L2: every client is answered after the slowness', () => clients.open.size === 0);
+  }
+
+  /** A large request pauses the master for longer than a short election timeout. Then a host fails during it. */
+  private *pauseBusyMaster(): Course {
+    const { world, checker, profile } = this;
+    const [holder, { reigns }] = [this.holder(), checker];
+    if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
+    holder.dispatch({ type: 'busy', isBusy: true });
+    holder.freeze();
+    yield world.now + BUSY_PAUSE_MS;
+    holder.thaw();
+    yield world.now + CALM_MS;
+    if (checker.reigns !== reigns) throw new Violation('L5', 'a busy master is deposed by its pause');
+    if (profile.hosts > 1) yield* this.loseHost();
   }
 
   /** Nothing goes wrong any more, so nobody else leads. */

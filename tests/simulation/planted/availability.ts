@@ -53,4 +53,12 @@ export const PLANTED_AVAILABILITY_BUGS: readonly PlantedBug[] = [
     ...AVAILABILITY,
     plant: () => replace(ElectionTimer.prototype, 'isMasterLost', { value: () => true }),
   },
+  {
+    name: 'a large request that is not announced',
+    seeds: 10,
+    promotable: true,
+    timers: 'fast',
+    rule: 'L5',
+    plant: () => replace(StallWatch.prototype, 'setBusy', { value: () => undefined }),
+  },
 ];

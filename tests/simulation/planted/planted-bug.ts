@@ -15,6 +15,8 @@ export interface PlantedBug {
   readonly streams?: boolean;
   /** It needs slow disks or links. */
   readonly slow?: true;
+  /** It needs a short election timeout. */
+  readonly timers?: 'fast';
   /** The rule that must detect it; left out: any. */
   readonly rule?: string;
   readonly cores?: Cores;
