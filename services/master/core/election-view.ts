@@ -2,6 +2,7 @@
  * Reads what a master knows of its log and of the other nodes before it reigns: whether it may begin,
  * lead or force a log, and what it waits for.
  */
+import { electionTimeoutMs } from '#protocol/election-timeout';
 import { type Identity, logIdOf, longerOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
 import { includesVoter, sameVoter } from '#protocol/voters';
@@ -152,10 +153,17 @@ export class ElectionView {
     if (contradictedBy !== null) return contradiction(contradictedBy);
     if (this.state.membership.isOutsider) return 'another node to lead: this node is not a member of the log';
     if (claiming !== null) return claiming.waitingFor(this.birth(now));
-    if (reigning === null && this.state.broker.hasLock) return 'its next election';
+    if (reigning === null && this.state.broker.hasLock) return this.nextElection;
     if (reigning === null) return this.state.broker.connected ? 'the lock of this log' : 'the broker';
     if (!reigning.open) return `a majority to hold the first record of epoch ${reigning.id.epoch}`;
     return `a majority of the voters (${this.voters.join(', ')}) to hold the newest record`;
+  }
+
+  private get nextElection(): string {
+    const { hasPreVotes, needsLock, settings } = this.state;
+    if (!hasPreVotes || !needsLock) return 'its next election';
+    const timeoutMs = electionTimeoutMs(settings);
+    return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
   }
 
   /** The facts about the birth of a log at this moment. */

@@ -106,11 +106,11 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   },
   SCRUB_INTERVAL_MS: { does: 'Pause between two passes of the scrub. The first one follows the start.', unit: 'ms' },
   HEARTBEAT_INTERVAL_MS: {
-    does: 'Interval between heartbeats. Must be the same on all nodes.',
+    does: 'Interval between heartbeats. Must be the same on all nodes, except during a rolling change to shorter timers.',
     unit: 'ms',
   },
   ELECTION_TIMEOUT_MS: {
-    does: 'Silence of the master after which promotable nodes [elect another](../operations/availability.md#a-faster-failover). At least 200 ms, and twice `HEARTBEAT_INTERVAL_MS`.',
+    does: 'Silence of the master after which promotable nodes [elect another](../operations/availability.md#a-faster-failover). At least 200 ms, and twice `HEARTBEAT_INTERVAL_MS`. After a restart of all nodes, the first election also waits this long.',
     unit: 'ms',
     unset: 'two heartbeats, and at least 1 s',
   },

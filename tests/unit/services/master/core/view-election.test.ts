@@ -15,6 +15,10 @@ describe('a recovery waits for', () => {
     ['the broker', () => new ViewHarness()],
     ['the lock of this log', lockedOut],
     ['its next election', () => new ViewHarness().up()],
+    [
+      'its next election, after listening for another master for up to 20000 ms (ELECTION_TIMEOUT_MS)',
+      () => new ViewHarness({ settings: { promotable: true, electionTimeoutMs: 20_000 } }).up(),
+    ],
     ['1 more vote from s1, s2', () => new ViewHarness().up().claim()],
     ['answers from s1, s2, which may hold the log', () => new ViewHarness({ voters: [] }).up().claim()],
     ['a majority to hold the first record of epoch 2', () => new ViewHarness().up().reign()],
