@@ -48,7 +48,11 @@ export function* takeName(name: string): NameProcedure<Taking> {
   return { outcome: 'undecided', queue: name };
 }
 
-/** Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: the lock is free. */
+/**
+ * Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: the lock is free.
+ * Each probe delays a failover, so the search ends at the second missing name. It can therefore miss a
+ * holder that had to skip two dead brokers, once both are back.
+ */
 export function* findHolder(name: string): NameProcedure<QueueState> {
   const names = namesOf(name);
   const first = yield* skipDead(names);
