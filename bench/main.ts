@@ -32,9 +32,13 @@ const MOVED_SHARE = { build: 1 / 3, saved: 1 / 2 };
 const EXIT_NOT_COMPARED = 3;
 
 async function main(options: Options): Promise<number> {
+  if (options.from !== null) {
+    const saved = read<object>(options.from);
+    if ('systems' in saved) return comparePeers(options);
+    return 'series' in saved ? measureRows(options) : measureOutages(options);
+  }
   if (options.hosts.length > 0) return measureOutages(options);
-  const isSavedComparison = options.from !== null && 'systems' in read<object>(options.from);
-  return options.peers.length > 0 || isSavedComparison ? comparePeers(options) : measureRows(options);
+  return options.peers.length > 0 ? comparePeers(options) : measureRows(options);
 }
 
 /** @returns the exit code: 1 when a measurement failed */
