@@ -147,10 +147,11 @@ export function writeHostsDocs(run: HostsRun, root: string): void {
   replace(join(root, 'docs', 'performance.md'), HOSTS_PLACE, parts);
 }
 
-/** A block's facts become a comment if the comparison names the same commit, day and machine. */
+/** A block's facts become a comment if the comparison names the same commit and machine. */
 function replace(path: string, marks: readonly [string, string], [facts = '', ...rest]: readonly string[]): void {
-  const setup = `${PEERS_PLACE[0]}\n\n${facts.split(';')[0]};`;
-  const isRepeated = marks !== PEERS_PLACE && readFileSync(path, 'utf8').includes(setup);
+  const undated = (text: string): string => text.replace(/\d{4}-\d\d-\d\d/g, '');
+  const setup = undated(`${PEERS_PLACE[0]}\n\n${facts.split(';')[0]};`);
+  const isRepeated = marks !== PEERS_PLACE && undated(readFileSync(path, 'utf8')).includes(setup);
   const parts = [isRepeated ? `<!-- ${facts} -->` : facts, ...rest];
   putBetween(path, marks, `\n\n${parts.join('\n\n').replace(LONG_PROSE, wrapped)}\n\n`);
 }

@@ -2,7 +2,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LARGE_LOG, type PeersRun, type RoundMeasured } from '#bench/peers/peer';
-import { writePeersDocs } from '#bench/report/docs';
+import { writeHostsDocs, writePeersDocs } from '#bench/report/docs';
 import { ROOT } from '#tools/build';
 
 const PAGES = ['README.md', 'docs/performance.md'];
@@ -110,6 +110,16 @@ test('a slower disk gets times for independent arrivals, and otherwise only spee
   expect(block).toContain('<!-- Commit abc1234');
   expect(block).toContain('| HTTP appends at 300/s, p99 | 20 ms | 5 | 0.25, slower |');
   expect(block).toContain('| HTTP appends, 64 clients | 0.75, slower |');
+});
+
+test.each([
+  ['another day', { at: '2026-01-03T00:10:00Z' }, '<!-- Commit abc1234, 2026-01-03'],
+  ['another commit', { commit: 'def5678' }, 'Commit def5678'],
+  ['another machine', { machine: '4 cores' }, 'Commit abc1234'],
+])('a table of %s shows its setup only if commit or machine differ', (_, difference, start) => {
+  writePeersDocs(RUN, root);
+  writeHostsDocs({ ...RUN, broker: 'RabbitMQ', rows: [], ...difference }, root);
+  expect(pages(root)[1]).toContain(`--hosts … --docs -->\n\n${start}`);
 });
 
 test('a quick run is named as one', () => {
