@@ -14,6 +14,7 @@ const RELEASE_0_2 = '4f3fc41';
 const RELEASE_0_3 = 'c9158b94';
 const RELEASE_0_4 = '92c4f64e';
 const RELEASE_0_5 = 'f943f7ec';
+const RELEASE_0_6 = '6e71cdae';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
@@ -149,7 +150,7 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
+it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6])(
   'a cluster of %s is upgraded under load, and can roll back',
   (commit) =>
     onClusterOf(commit, async (cluster, former) => {
@@ -166,7 +167,7 @@ it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
     })(),
 );
 
-it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
+it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(
