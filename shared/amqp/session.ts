@@ -7,7 +7,8 @@
  * are answered even then.
  *
  * States: *open* → *ended*, by the first end of a connection or of an essential channel, or by
- * `end`. At the end both sockets are destroyed, and `signal` aborts every wait of the set-up.
+ * `end`. `close` leads there by way of *closing*, which only its own completion or timeout ends. At
+ * the end both sockets are destroyed, and `signal` aborts every wait of the set-up.
  */
 
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
@@ -33,6 +34,7 @@ export class AmqpSession {
   private readonly channels = new Set<AmqpChannel>();
   private resolveEnded: (error: AmqpError) => void = () => undefined;
   private endReason: AmqpError | null = null;
+  private closing: Promise<void> | null = null;
 
   constructor(
     readonly publish: AmqpConnection,
@@ -45,7 +47,7 @@ export class AmqpSession {
   }
 
   get isOpen(): boolean {
-    return this.endReason === null && this.publish.isOpen && this.consume.isOpen;
+    return this.endReason === null && this.closing === null && this.publish.isOpen && this.consume.isOpen;
   }
 
   /** Aborted when the session has ended. */
@@ -106,28 +108,39 @@ export class AmqpSession {
     }
   }
 
-  /** Ends the session at once; the first reason is kept. */
+  /** Ends the session at once, unless it is closing; the first reason is kept. */
   end(error: AmqpError): void {
-    if (this.endReason !== null) return;
-    this.endReason = error;
-    this.resolveEnded(error);
-    this.over.abort();
-    for (const connection of this.connections) connection.destroy(error);
+    if (this.closing === null) this.becomeEnded(error);
   }
 
   /**
    * Sends what is buffered, frees exclusive queues and ends. Resolves within `timeoutMs`
    * milliseconds.
    */
-  async close(timeoutMs: number): Promise<void> {
+  close(timeoutMs: number): Promise<void> {
+    this.closing ??= this.closeGracefully(timeoutMs);
+    return this.closing;
+  }
+
+  private async closeGracefully(timeoutMs: number): Promise<void> {
     if (this.endReason !== null) return;
-    const overdue = setTimeout(() => this.end(closedHere()), timeoutMs);
+    const overdue = setTimeout(() => this.becomeEnded(closedHere()), timeoutMs);
+    // The broker does not read a blocked connection, so it would not answer the close.
+    for (const connection of this.connections) if (connection.isBlocked) connection.destroy(closedHere());
     // The close of a connection overtakes what its channels have buffered; that of a channel does
     // not.
     await Promise.all([...this.channels].map((channel) => channel.close(timeoutMs)));
     await Promise.all(this.connections.map((connection) => connection.close(timeoutMs)));
     clearTimeout(overdue);
-    this.end(closedHere());
+    this.becomeEnded(closedHere());
+  }
+
+  private becomeEnded(error: AmqpError): void {
+    if (this.endReason !== null) return;
+    this.endReason = error;
+    this.resolveEnded(error);
+    this.over.abort();
+    for (const connection of this.connections) connection.destroy(error);
   }
 }
 

@@ -47,6 +47,11 @@ export class PrivateNode implements TestBroker {
     return this.server.management;
   }
 
+  /** The broker's log so far. */
+  get log(): string {
+    return readFileSync(join(this.dataDir, 'log', 'rabbit.log'), 'utf8');
+  }
+
   async ctl(...args: readonly string[]): Promise<string> {
     const pid = readFileSync(join(this.dataDir, 'rabbitmq.pid'), 'utf8').trim();
     const env = Object.fromEntries(

@@ -1,0 +1,54 @@
+/** A graceful shutdown closes each AMQP connection with connection.close, as the broker's own log shows. */
+import { eventually } from '#tests/support/eventually';
+import { onCluster, type RealCluster } from '#tests/support/real/cluster';
+import { PrivateNode } from './private-node';
+import { testWithPrivateNode } from './with-private-node';
+
+const ABRUPT = 'client unexpectedly closed TCP connection';
+
+let broker: PrivateNode;
+afterAll(() => broker?.stop());
+
+const count = (log: string, text: string) => log.split(text).length - 1;
+
+/** Resolves with what the broker has logged about `play`, once every connection of it has ended. */
+async function brokerLogOf(env: Record<string, string>, play: (cluster: RealCluster) => Promise<unknown>) {
+  broker ??= await PrivateNode.launch();
+  const start = broker.log.length;
+  await onCluster({ env, brokerUrl: broker.url }, async (cluster) => {
+    const master = await cluster.start();
+    expect((await master.post({ message: 'a', w: 3 })).status).toBe(201);
+    await play(cluster);
+  })();
+  return eventually('the broker has logged the end of every connection', () => {
+    const log = broker.log.slice(start);
+    expect(count(log, 'accepting AMQP connection')).toBeGreaterThanOrEqual(3);
+    expect(count(log, 'closing AMQP connection')).toBe(count(log, 'accepting AMQP connection'));
+    return log;
+  });
+}
+
+async function stopAll(cluster: RealCluster) {
+  for (const node of cluster.nodes.toReversed()) expect(await node.stop()).toEqual({ code: 0, signal: null });
+}
+
+testWithPrivateNode.each([
+  ['fixed roles', {}],
+  ['an append queue and a committed stream', { APPEND_QUEUE: 'true', COMMITTED_STREAM: 'true' }],
+  ['promotable nodes', { PROMOTABLE: 'true' }],
+])('a graceful shutdown with %s leaves no warning at the broker', async (_, env) => {
+  expect(await brokerLogOf(env, stopAll)).not.toContain(ABRUPT);
+});
+
+testWithPrivateNode('a standby that waits for the lock shuts down without a warning at the broker', async () => {
+  const log = await brokerLogOf({}, async (cluster) => {
+    const standby = await cluster.startMaster({ NODE_ID: 'standby' });
+    await eventually('it is a standby', async () => expect((await standby.health()).status).toBe('standby'));
+    await stopAll(cluster);
+  });
+  expect(log).not.toContain(ABRUPT);
+});
+
+testWithPrivateNode('a crash does leave that warning', async () => {
+  expect(await brokerLogOf({}, (cluster) => cluster.master.kill())).toContain(ABRUPT);
+});
