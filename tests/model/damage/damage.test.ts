@@ -3,8 +3,8 @@
 import { crc32 } from 'node:zlib';
 import { Repair, type RepairEffect, type RepairFacts } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
+import { replace } from '#simulator/planting';
 import { Filling } from '#storage/disk/repair/filling';
-import { replace } from '#tests/simulation/planted/planting';
 import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
 import { History } from './history';
 

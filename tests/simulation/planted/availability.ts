@@ -4,8 +4,8 @@ import { StallWatch } from '#master/core/leadership/stall-watch';
 import { ElectionTimer } from '#secondary/core/voting/election-timer';
 import { PreVote } from '#secondary/core/voting/pre-vote';
 import { ExclusiveQueues } from '#simulator/model/exclusive-queues';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 /** As in 0.3.0: a candidate needs the lock, and its probe gives up before a silent host's nack comes. */
 export function waitsForTheLock(): () => void {

@@ -13,8 +13,8 @@ import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
 import { Ballot } from '#secondary/core/voting/ballot';
 import { REAL_CORES } from '#simulator/model/world';
+import { replace, secondariesThat } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace, secondariesThat } from './planting';
 
 class LeadsAtOnce extends MasterMachine {
   override step(now: number, event: MasterEvent): MasterEffect[] {

@@ -10,8 +10,8 @@ import { MasterMachine } from '#master/core/master';
 import { MasterView } from '#master/core/view';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
 import { REAL_CORES } from '#simulator/model/world';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 /** Every record that is read says the text that was asked for. */
 class ComparesNoTexts extends MasterMachine {

@@ -8,8 +8,8 @@ import { Reign } from '#master/core/leadership/reign';
 import { nextConfiguration, type WantedConfiguration } from '#master/core/members/configuration-change';
 import { Membership } from '#master/core/members/membership';
 import type { MembersControl } from '#protocol/record';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 type Next = (list: MembersControl, wish: WantedConfiguration) => MembersControl | null;
 

@@ -3,8 +3,8 @@
 import { BrokerLink } from '#master/core/broker-link';
 import { Leading } from '#master/core/leading';
 import { Readmission } from '#master/core/members/readmission';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 /** A lock that was lost and taken again counts as held throughout. */
 function forgetsLostLocks(): () => void {

@@ -1,7 +1,7 @@
 /** Planted bugs in the rules by which nodes report ready. */
 import { SecondaryView } from '#secondary/core/view';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 export const PLANTED_READINESS_BUGS: readonly PlantedBug[] = [
   {

@@ -1,8 +1,8 @@
 /** Planted bugs in the rule by which a master confirms that it still leads (read-rounds.ts). */
 import { ReadRounds } from '#master/core/leadership/read-rounds';
 import type { Voter } from '#protocol/record';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 export const PLANTED_READ_BUGS: readonly PlantedBug[] = [
   {

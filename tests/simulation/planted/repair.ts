@@ -1,7 +1,7 @@
 /** Planted bugs in the repair of damaged records. */
 import { Repair, type RepairFacts } from '#protocol/log/repair';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 function withFacts(change: (facts: RepairFacts, repair: Repair) => RepairFacts): () => void {
   const { tick } = Repair.prototype;

@@ -16,8 +16,8 @@ import { NO_PROMISE } from '#protocol/promised';
 import type { MembersControl } from '#protocol/record';
 import type { SecondaryStart } from '#secondary/core/settings';
 import { type Cores, REAL_CORES, World } from '#simulator/model/world';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 /** Secondaries that begin with something else than what their disk says. */
 function secondariesFrom(change: (start: SecondaryStart) => SecondaryStart): Cores {

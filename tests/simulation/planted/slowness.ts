@@ -4,8 +4,8 @@ import { GapRepair } from '#secondary/core/entries/gap-repair';
 import { DiskComparison } from '#secondary/core/voting/disk-comparison';
 import { PreVote } from '#secondary/core/voting/pre-vote';
 import { MasterProcess } from '#simulator/model/master-process';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 const SLOW = { promotable: true, slow: true } as const;
 const { grants } = PreVote.prototype;

@@ -8,8 +8,8 @@ import type { NewEntry } from '#protocol/entry';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { StreamIndex } from '#protocol/stream-index';
 import { StreamLookup } from '#protocol/stream-lookup';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 const { append } = Reign.prototype;
 const { check } = Conditions.prototype;

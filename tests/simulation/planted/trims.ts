@@ -10,8 +10,8 @@ import type { MasterStart } from '#master/core/settings';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { type Cores, REAL_CORES } from '#simulator/model/world';
+import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
-import { replace } from './planting';
 
 /** The ids of entries go with the entries. */
 class ForgetsIds extends MasterMachine {

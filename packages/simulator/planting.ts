@@ -1,7 +1,7 @@
 /** How a bug is put into a machine from outside. */
 import { type SecondaryParts, secondaryParts } from '#secondary/core/parts';
 import { SecondaryMachine } from '#secondary/core/secondary';
-import { type Cores, REAL_CORES } from '#simulator/model/world';
+import { type Cores, REAL_CORES } from './model/world';
 
 type Step = SecondaryMachine['step'];
 
