@@ -52,6 +52,8 @@ const ASKED: Readonly<Record<string, readonly Asked[]>> = {
   'DELETE /nodes/{node}/members/{id}': [{ method: 'DELETE', path: '/nodes/master/members/none' }],
   'POST /nodes/{node}/stop': [sent('POST', '/nodes/secondary-1/stop', {})],
   'POST /nodes/{node}/start': [sent('POST', '/nodes/secondary-1/start', {})],
+  'POST /nodes/{node}/pause': [sent('POST', '/nodes/secondary-1/pause', {})],
+  'POST /nodes/{node}/resume': [sent('POST', '/nodes/secondary-1/resume', {})],
   'POST /messages': [
     sent('POST', '/messages', { message: 'one', id: 'one', w: 2 }),
     sent('POST', '/messages', { message: 'one', id: 'one', w: 2 }),

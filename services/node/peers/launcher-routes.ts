@@ -1,7 +1,7 @@
 /**
- * Serves `POST /nodes/<id>/stop` and `/start`, where a launcher runs the nodes. They take a JSON body,
- * although there is nothing to say in it: a page of another origin can send a request without one
- * unasked, and could stop nodes that listen on loopback without a token.
+ * Serves `POST /nodes/<id>/stop`, `/start`, `/pause` and `/resume`, where a launcher runs the nodes. They
+ * take a JSON body, although there is nothing to say in it: a page of another origin can send a request
+ * without one unasked, and could stop nodes that listen on loopback without a token.
  */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
@@ -10,7 +10,7 @@ import type { JsonBodyReader } from '#http/body/json';
 import { createSmallBodyReader } from '#http/body/small-json';
 import { invalidRequest, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { requestFaults } from '#http/request-faults';
-import type { Launcher } from './launcher';
+import { type Launcher, NODE_ACTIONS, type NodeAction } from './launcher';
 
 const NOTHING = z.strictObject({}, { error: 'must be {}' });
 
@@ -27,16 +27,15 @@ interface LauncherParts {
   readonly stalledMs: number;
 }
 
-/** Adds both routes. */
+/** Adds the routes. */
 export function addLauncherRoutes(router: Router, parts: LauncherParts): void {
   const readBody = createSmallBodyReader({ stalledMs: parts.stalledMs });
-  for (const to of ['stop', 'start'] as const)
-    router.post(`/nodes/:node/${to}`, (ctx) => turn(ctx, to, { ...parts, readBody }));
+  for (const to of NODE_ACTIONS) router.post(`/nodes/:node/${to}`, (ctx) => turn(ctx, to, { ...parts, readBody }));
 }
 
 async function turn(
   ctx: Context,
-  to: 'stop' | 'start',
+  to: NodeAction,
   { launcher, self, readBody }: LauncherParts & { readonly readBody: JsonBodyReader },
 ): Promise<void> {
   const body = await readBody(ctx);
@@ -45,11 +44,12 @@ async function turn(
   if (!nothing.success) return sendProblem(ctx, invalidRequest(requestFaults(nothing.error, NOTHING)));
   const node: string = ctx.params.node;
   if (launcher === null) return sendProblem(ctx, NO_LAUNCHER);
-  if (node === self && to === 'stop') return sendProblem(ctx, invalidRequest([ITSELF]));
+  if (node === self && (to === 'stop' || to === 'pause')) {
+    const message = `a node cannot ${to} itself: send the request to another node`;
+    return sendProblem(ctx, invalidRequest([{ path: 'node', message }]));
+  }
   const answer = await launcher.turn(node, to);
   if ('problem' in answer) return sendProblem(ctx, answer.problem);
   ctx.body = answer.node;
   return undefined;
 }
-
-const ITSELF = { path: 'node', message: 'a node cannot stop itself: send the request to another node' };

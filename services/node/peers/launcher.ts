@@ -1,6 +1,6 @@
 /**
  * Asks the launcher of this node's cluster, where there is one (CONTROL_URL), which nodes it runs, and
- * has it stop and start them.
+ * has it stop, start, pause and resume them.
  */
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { LaunchedNode } from '#node/state/report';
@@ -11,6 +11,9 @@ const ANSWER_MS_MAX = 20_000;
 
 /** It listens on loopback. */
 const askByHttp = askNodesWith(null);
+
+export const NODE_ACTIONS = ['stop', 'start', 'pause', 'resume'] as const;
+export type NodeAction = (typeof NODE_ACTIONS)[number];
 
 type Answer = { readonly node: LaunchedNode } | { readonly problem: Problem };
 
@@ -36,7 +39,7 @@ export class Launcher {
   }
 
   /** Resolves when it is done, or with why it is not. */
-  async turn(node: string, to: 'stop' | 'start'): Promise<Answer> {
+  async turn(node: string, to: NodeAction): Promise<Answer> {
     try {
       const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
       const { id, state, detail } = body as LaunchedNode & { readonly detail?: string };

@@ -66,4 +66,6 @@ export const PEER_OPERATIONS: Operations = {
   ),
   'POST /nodes/:node/stop': turned('Stop'),
   'POST /nodes/:node/start': turned('Start'),
+  'POST /nodes/:node/pause': turned('Pause'),
+  'POST /nodes/:node/resume': turned('Resume'),
 };

@@ -122,6 +122,8 @@ export const SECTIONS: readonly Section[] = [
       'POST /nodes/:node/members/transfer': { parameters: MASTER, json: TRANSFER },
       'POST /nodes/:node/stop': { parameters: { node: 'secondary-2' }, json: {} },
       'POST /nodes/:node/start': { parameters: { node: 'secondary-2' }, json: {} },
+      'POST /nodes/:node/pause': { parameters: { node: 'secondary-2' }, json: {} },
+      'POST /nodes/:node/resume': { parameters: { node: 'secondary-2' }, json: {} },
     },
   },
 ];

@@ -32,6 +32,16 @@ test('the launcher stops and starts a node', async () => {
   expect(asked).toEqual(['POST /nodes/secondary-1/stop Bearer secret', 'POST /nodes/secondary-1/start Bearer secret']);
 });
 
+test('the launcher pauses and resumes a node, but not the one that is asked', async () => {
+  for (const action of ['pause', 'resume'])
+    expect((await nodes.masterService.send('POST', `/nodes/secondary-1/${action}`, {})).status).toBe(200);
+  expect((await nodes.masterService.send('POST', '/nodes/master/pause', {})).text).toContain('cannot pause itself');
+  expect(asked).toEqual([
+    'POST /nodes/secondary-1/pause Bearer secret',
+    'POST /nodes/secondary-1/resume Bearer secret',
+  ]);
+});
+
 test('it is not asked for what could not be answered, nor by a page of another origin', async () => {
   expect((await nodes.masterService.send('POST', '/nodes/master/stop', {})).status).toBe(400);
   const path = '/nodes/secondary-1/stop';
