@@ -43,6 +43,7 @@ export class SecondaryReporter {
       trouble: troubleOf(health),
       buffered: view.bufferedRanges,
       isCatchingUp: health.catchUp !== undefined,
+      duplicates: view.duplicateEntries,
       differsAt: health.differsAt ?? null,
       faults: faults(),
     };

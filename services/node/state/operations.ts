@@ -54,6 +54,7 @@ const SECONDARY = z
     status: z.enum(['ok', 'catching-up', 'joining', 'disconnected', 'passive', 'removed', 'foreign', 'differs']),
     buffered: z.array(RUN).describe('Out-of-order entries in the reorder buffer.'),
     isCatchingUp: z.boolean(),
+    duplicates: WHOLE.describe('Entries discarded as duplicates since the start.').exactOptional(),
     differsAt: WHOLE.nullable(),
     faults: z
       .strictObject({

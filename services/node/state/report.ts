@@ -87,6 +87,8 @@ export interface SecondaryReport extends CommonReport {
   readonly buffered: readonly SeqRun[];
   /** It is far behind, and fetches. */
   readonly isCatchingUp: boolean;
+  /** Entries that it has discarded as duplicates since it started. Older releases omit it. */
+  readonly duplicates?: number;
   /** Seq of its first entry that is not the master's, 0 while it is searched; null: none. */
   readonly differsAt: number | null;
   /** Null: it takes none (`FAULT_INJECTION=true` is not set). */

@@ -38,6 +38,11 @@ export class SecondaryView {
     return this.parts.counters;
   }
 
+  /** Entries that were discarded as duplicates since the process started. */
+  get duplicateEntries(): number {
+    return this.parts.placement.duplicateEntries;
+  }
+
   /** The shape of the log, records that are not durable included. */
   get outline(): OutlineView {
     return this.parts.log.outline;

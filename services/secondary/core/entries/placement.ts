@@ -30,6 +30,8 @@ export class Placement {
   isSynced: boolean;
   /** Batches of the epoch followed that are beyond the end of the log. */
   readonly buffer: ReorderBuffer;
+  /** Entries that were discarded as duplicates. `counters.duplicates` includes control records. */
+  duplicateEntries = 0;
   private readonly log: ReplicaLog;
   private readonly counters: Pick<Counters, 'duplicates'>;
 
@@ -71,6 +73,7 @@ export class Placement {
     const known = Math.min(outline.lastIndex - prevIndex, records.length);
     const fresh = records.slice(known);
     counters.duplicates += known;
+    if (known > 0) this.duplicateEntries += outline.seqAt(prevIndex + known) - outline.seqAt(prevIndex);
     const [first] = fresh;
     const agrees =
       outline.has({ index: prevIndex, epoch: prevEpoch, reign: prevReign }) &&
