@@ -68,7 +68,7 @@ async function playAll(chosen: readonly Requirement[], keys: AsyncIterator<strin
   for (const [name, value] of settings) log(`${name}=${value} is set for all nodes`);
   const broker = await provideBroker({ name: 'rlog-demo', env: process.env, log, signal });
   try {
-    const venue = { amqpUrl: broker.amqpUrl, env: Object.fromEntries(settings), signal, actorFor: () => screen };
+    const venue = { amqpUrl: broker.amqpUrl, env: Object.fromEntries(settings), signal, screen };
     for (const [at, requirement] of chosen.entries()) {
       const name = `Step ${at + 1} of ${chosen.length}: ${requirement.title}`;
       screen.say(`\n${name} (iteration ${requirement.iteration})`, 'bold');

@@ -2,21 +2,21 @@
 import { messageOf } from '#launcher/broker/launch-error';
 import { awaitReady } from '#launcher/readiness';
 import { Cleanup } from '#testing/cleanup';
-import { type LaunchedLog, type LaunchOptions, launchLog } from '#testing/launch-log';
-import type { Actor } from './actor';
+import { type LaunchOptions, launchLog } from '#testing/launch-log';
+import type { Screen } from './screen';
 import { check, NODES, Stage } from './stage';
 import type { Step } from './steps';
 
 /** The demo writes a few kilobytes, so a nearly full disk will do. */
 const SETTINGS = { LOG_REPLICATION: 'true', DISK_FREE_MIN: '0' };
 
-export interface Venue extends Pick<LaunchOptions, 'amqpUrl' | 'env' | 'port'> {
+export interface Venue extends Pick<LaunchOptions, 'amqpUrl' | 'env'> {
   readonly signal: AbortSignal;
-  readonly actorFor: (log: LaunchedLog) => Actor;
+  readonly screen: Screen;
 }
 
 /** @throws Error that says what was expected and what was seen; the signal's reason */
-export async function play(step: Step, { actorFor, ...venue }: Venue): Promise<void> {
+export async function play(step: Step, { screen, ...venue }: Venue): Promise<void> {
   const { absent = [] } = step;
   const cleanup = new Cleanup();
   const over = new AbortController();
@@ -32,7 +32,7 @@ export async function play(step: Step, { actorFor, ...venue }: Venue): Promise<v
       const notReady = await awaitReady(log.launcher.node(name), 0, signal);
       check(notReady === null, `${name} is not ready: ${notReady}`);
     }
-    await step.play(new Stage(log, actorFor(log), signal));
+    await step.play(new Stage(log, screen, signal));
   } catch (cause) {
     throw new Error([messageOf(cause), ...trouble].join('\n'), { cause });
   } finally {

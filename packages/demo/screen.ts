@@ -2,7 +2,40 @@
 import { styleText } from 'node:util';
 import { compact, type LogLine } from '#launcher/log-line';
 import { canPause, type Node } from '#launcher/node';
-import type { Action, Actor, Answer, Health, Lists, Request } from './actor';
+
+export interface Request {
+  readonly node: Pick<Node, 'name' | 'url'>;
+  readonly method: 'POST' | 'PUT';
+  readonly path: '/messages' | '/faults';
+  readonly body: object;
+  /** The step continues while this request waits. */
+  readonly isBackground?: boolean;
+}
+
+/** A receipt, a problem, or the faults of a node. */
+export interface Answer {
+  readonly status: number;
+  readonly elapsedMs: number;
+  readonly body: {
+    readonly seq?: number;
+    readonly message?: string;
+    readonly acks?: readonly string[];
+    readonly type?: string;
+    readonly title?: string;
+    readonly detail?: string;
+  };
+}
+
+/** The messages that each node lists, by its name; null: it is not running. */
+export type Lists = Readonly<Record<string, readonly string[] | null>>;
+
+/** The part of the master's `/health` that the exercise is about. */
+export interface Health {
+  readonly status: string;
+  readonly secondaries: readonly { readonly id: string; readonly status: string }[];
+}
+
+export type Action = 'stop' | 'start' | 'pause' | 'resume';
 
 const COLUMNS = 100;
 /** As wide as the column with the names of the nodes. */
@@ -17,7 +50,7 @@ const DONE: Readonly<Record<Action, string>> = {
 
 type Style = Parameters<typeof styleText>[0];
 
-export class Screen implements Actor {
+export class Screen {
   constructor(private readonly out: NodeJS.WriteStream) {}
 
   /** Prints a paragraph, wrapped between words. */
@@ -35,6 +68,7 @@ export class Screen implements Actor {
     this.row(`< ${status}`, `after ${time}: ${text}`, status < 300 ? 'green' : 'yellow');
   }
 
+  /** Rejects when the signal aborts. */
   async send({ node, method, path, body, isBackground }: Request, signal: AbortSignal): Promise<Answer> {
     const json = JSON.stringify(body);
     this.request(node.name, `${method} ${path} ${json}${isBackground ? ' (in the background)' : ''}`);

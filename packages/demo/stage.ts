@@ -7,7 +7,7 @@ import { retry } from '#launcher/broker/retry';
 import { fieldsOf, type LogLine } from '#launcher/log-line';
 import type { LaunchedLog } from '#testing/launch-log';
 import type { Faults } from '#testing/start-log';
-import type { Action, Actor, Answer, Health, Lists, Request } from './actor';
+import type { Action, Answer, Health, Lists, Request, Screen } from './screen';
 
 export const NODES = ['master', 'secondary-1', 'secondary-2'] as const;
 type Name = (typeof NODES)[number];
@@ -15,6 +15,8 @@ type Name = (typeof NODES)[number];
 /** The longest wait of a step is 5 s. The rest is for a busy machine. */
 export const WAIT_MS_MAX = 20_000;
 const LOOK_MS = 50;
+/** The level of a warning in a log line. */
+const WARN = 40;
 
 /** A log line that must be written: its node, its event and some of its fields. */
 export type Expected = readonly [Name, string, Readonly<Record<string, unknown>>?];
@@ -31,16 +33,16 @@ export class Stage {
 
   constructor(
     private readonly log: LaunchedLog,
-    private readonly actor: Actor,
+    private readonly screen: Screen,
     private readonly signal: AbortSignal,
   ) {}
 
   note(text: string): void {
-    this.actor.note(text);
+    this.screen.note(text);
   }
 
   control(action: Action, name: Name): Promise<void> {
-    return this.actor.control(action, this.log.launcher.node(name));
+    return this.screen.control(action, this.log.launcher.node(name));
   }
 
   async inject(name: Name, faults: Faults): Promise<void> {
@@ -48,7 +50,10 @@ export class Stage {
     check(status === 200, `${name} answered PUT /faults with ${status}`);
   }
 
-  post(body: { readonly message: string; readonly w?: number }, isBackground = false): Promise<Answer> {
+  post(
+    body: { readonly message: string; readonly w?: number; readonly id?: string },
+    isBackground = false,
+  ): Promise<Answer> {
     return this.send('master', { method: 'POST', path: '/messages', body, isBackground });
   }
 
@@ -64,7 +69,7 @@ export class Stage {
   /** Expects these lists now; the other nodes are only shown. */
   async expectLists(expected: Lists): Promise<void> {
     const lists = await this.readLists();
-    await this.actor.lists(lists);
+    this.screen.lists(lists);
     compare(lists, expected);
   }
 
@@ -73,9 +78,17 @@ export class Stage {
     return this.until(async () => compare(await this.readLists(), expected));
   }
 
+  /** Waits until the node's reorder buffer holds this many records. */
+  awaitBuffered(name: Name, count: number): Promise<void> {
+    return this.until(async () => {
+      const { buffered } = await this.get<{ readonly buffered: number }>(name, '/health');
+      check(buffered === count, `${name} buffers ${buffered} entries, not ${count}`);
+    });
+  }
+
   /** Waits until `/health` gives the master this status, and the secondaries these. */
   async awaitHealth(status: string, secondaries: readonly string[]): Promise<void> {
-    await this.actor.health(await this.until(() => this.requireHealth([status, ...secondaries])));
+    this.screen.health(await this.until(() => this.requireHealth([status, ...secondaries])));
   }
 
   /** Waits for these log lines, and does not show them. @returns them in the order of their times */
@@ -88,12 +101,12 @@ export class Stage {
   }
 
   async expectLogs(...expected: readonly Expected[]): Promise<void> {
-    this.actor.logs(await this.awaitLogs(...expected));
+    this.screen.logs(await this.awaitLogs(...expected));
   }
 
   private send(name: Name, request: Omit<Request, 'node'>): Promise<Answer> {
     const node = this.log.launcher.node(name);
-    return this.actor.send({ node, ...request }, this.bounded()).catch((cause: unknown) => {
+    return this.screen.send({ node, ...request }, this.bounded()).catch((cause: unknown) => {
       throw new Error(`${name} did not answer ${request.method} ${request.path}: ${messageOf(cause)}`, { cause });
     });
   }
@@ -155,6 +168,8 @@ function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
   const fits = (line: LogLine): boolean =>
     line.node === node && line.event === event && Object.entries(facts).every((fact) => has(line, fact));
   const at = lines.findIndex(fits);
-  check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}`);
+  const warnings = new Set(lines.filter((line) => line.node === node && line.level === WARN).map((line) => line.event));
+  const instead = warnings.size === 0 ? '' : `; its warnings are ${[...warnings].join(', ')}`;
+  check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}${instead}`);
   return lines.splice(at, 1)[0] as LogLine;
 }

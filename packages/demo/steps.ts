@@ -1,11 +1,11 @@
 /** The steps of the exercise that need a cluster. Each begins with an empty log, so MsgN has the seq N. */
 import type { LaunchOptions } from '#testing/launch-log';
-import type { Lists } from './actor';
+import type { Lists } from './screen';
 import { check, NODES, type Stage } from './stage';
 
 /** What a step is about. */
 export interface Requirement {
-  /** Selects it on the command line, and names its transcript in the tutorial. */
+  /** Selects it on the command line. */
   readonly id: string;
   readonly title: string;
   readonly iteration: number;
@@ -59,12 +59,16 @@ async function writeConcern(stage: Stage): Promise<void> {
 }
 
 async function retry(stage: Stage): Promise<void> {
+  const request = { message: 'Msg1', id: 'first', w: 2 };
   await stage.inject(S1, { failRate: 1 });
-  await stage.expectAcks(stage.post({ message: 'Msg1', w: 2 }), [MASTER]);
-  await stage.awaitLogs([S1, 'replication.duplicate', { seq: 1 }]);
+  await stage.expectAcks(stage.post(request), [MASTER]);
+  await stage.awaitLogs([S1, 'replication.redelivered', { seq: 1 }], [S1, 'replication.duplicate', { seq: 1 }]);
   await stage.inject(S1, { failRate: 0 });
   await stage.awaitLists(everywhere(1));
+  stage.note('The client retries with the same id.');
+  const { status } = await stage.post(request);
   await stage.expectLists(everywhere(1));
+  check(status === 200, `the retry was answered with ${status}, not 200`);
   await stage.expectLogs(
     [S1, 'replication.received', { seq: 1 }],
     [S1, 'replication.stored', { seq: 1 }],
@@ -83,7 +87,7 @@ async function order(stage: Stage): Promise<void> {
   await stage.awaitLogs([S2, 'replication.loss-injected', { seq: 3 }]);
   await stage.inject(S2, { dropRate: 0 });
   await stage.expectAcks(stage.post({ message: 'Msg4', w: 2 }), [MASTER, S1]);
-  await stage.awaitLogs([S2, 'replication.gap', { seq: 3 }]);
+  await stage.awaitBuffered(S2, 1);
   await stage.expectLists({ ...everywhere(4), [S2]: upTo(2) });
   stage.note('5 s later (GAP_TIMEOUT_MS, by default 200 ms) it has fetched Msg3.');
   await stage.awaitLists(everywhere(4));
@@ -186,7 +190,7 @@ export const STEPS: readonly Step[] = [
     id: 'retry',
     title: 'Retry and deduplication',
     iteration: 3,
-    asks: 'A secondary fails after it has stored an entry. The entry comes again, and is listed once.',
+    asks: 'A secondary fails after it has stored an entry. The broker and the client send it again, and it is listed once.',
     play: retry,
   },
   {

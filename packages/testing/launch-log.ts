@@ -20,8 +20,6 @@ export interface LaunchOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Secondaries that are not started yet. */
   readonly absent?: readonly string[];
-  /** The master's port. Left out: a free one. */
-  readonly port?: number | undefined;
   /** Interrupts the launch. */
   readonly signal?: AbortSignal;
 }
@@ -48,7 +46,7 @@ export async function launchLog(
   const { amqpUrl, management } = broker;
   const environment = { ...wanted.environment, AMQP_URL: amqpUrl, MANAGEMENT_URL: management };
   // Ports are looked for last: until its nodes listen, another log could take them.
-  const port = options.port ?? (await freePortRow(planNodes(wanted).length));
+  const port = await freePortRow(planNodes(wanted).length);
   const settings = { ...wanted, environment, port };
   if (!(broker instanceof OwnBroker)) cleanup.add(() => deleteBrokerObjects(amqpUrl, settings));
   const end = new AbortController();

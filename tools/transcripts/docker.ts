@@ -27,7 +27,7 @@ export async function inClone<Made>(home: string, use: (place: Place) => Promise
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export async function docker(home: string): Promise<Record<string, string>> {
-  const marks = ['functions', ...['start', 'catch-up', 'health', 'logs', 'memory'].map((step) => `compose-${step}`)];
+  const marks = ['functions', ...['start', 'logs', 'memory'].map((step) => `compose-${step}`)];
   const { functions: _, ...made } = await inClone(home, (place) => replay(place, tutorialPage(), marks));
   return made;
 }

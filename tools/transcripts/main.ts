@@ -18,6 +18,7 @@ import { docker } from './docker';
 import { operations } from './operations';
 import { pictures } from './pictures';
 import { readme } from './readme';
+import { fenced } from './replay';
 import { interrupt } from './terminal';
 import { tutorial } from './tutorial';
 
@@ -56,8 +57,7 @@ const PROGRAM = defineProgram({
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
   notes: `readme (the default), tutorial, tour and docker run in a fresh clone of the last commit; the others run in this
 checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
-tutorial and docker run the commands that the page prints, so edit those in the page; the steps of the exercise
-are those of npm run demo.
+tutorial and docker run the commands that the page prints, so edit those in the page.
 
 All need the ports 8000 to 8002; docker and pictures need a Docker engine and port 15672, console and pictures a
 Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,
@@ -72,7 +72,7 @@ async function write(name: string): Promise<void> {
       const marks = [`<!-- transcript ${mark} -->`, '<!-- /transcript -->'] as const;
       const file = files.find((each) => readFileSync(join(ROOT, each), 'utf8').includes(marks[0]));
       if (file === undefined) throw new Error(`${marks[0]} is missing from ${files.join(' and ')}`);
-      putBetween(join(ROOT, file), marks, `\n\n\`\`\`console\n${text}\n\`\`\`\n\n`);
+      putBetween(join(ROOT, file), marks, `\n\n${fenced(text)}\n\n`);
     }
     if (transcripts.length > 0) process.stderr.write(`${files.join(', ')}: ${transcripts.length} new transcripts\n`);
   } finally {

@@ -137,7 +137,7 @@ export async function transcribe(place: Place, use: (terminal: Terminal) => Prom
 export class Terminal {
   private readonly lines: string[] = [];
 
-  constructor(protected readonly place: Place) {}
+  constructor(private readonly place: Place) {}
 
   /** @param end of the command line, which is run and not shown */
   async type(command: string, end = ''): Promise<void> {

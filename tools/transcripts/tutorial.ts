@@ -1,14 +1,18 @@
-/** The transcripts of docs/tutorial.md: its commands and the demo's steps, in a fresh clone of this checkout. */
+/** The transcripts of docs/tutorial.md: follows the page from top to bottom, on one log, as its reader does. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../build';
 import { cloned } from './clone';
-import { EQUAL, removeVolume, startCluster } from './cluster';
-import { exercise } from './exercise';
-import { replay, saveListings } from './replay';
+import { removeVolume, startCluster } from './cluster';
+import { pasteBlock, replay, saveListings, typedLines } from './replay';
+import type { Place, Running } from './terminal';
 
-/** The echo comes last, because its server still logs after it was killed. */
-const WITH_FIXED_ROLES = ['functions', 'append', 'ids', 'all-faults', 'stream', 'update', 'projection', 'echo'];
+/** The transcripts that quote the first terminal, and the lines that each one takes from it. */
+const QUOTES: Readonly<Record<string, RegExp>> = {
+  'blocking-log': /^.* seq=2\b.*/gm,
+  'retry-log': /^secondary-1 .* seq=6\b.*/gm,
+  'order-log': /^secondary-2 .* seq=[89]\b.*/gm,
+};
 
 export function tutorialPage(): string {
   return readFileSync(join(ROOT, 'docs', 'tutorial.md'), 'utf8');
@@ -16,25 +20,44 @@ export function tutorialPage(): string {
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export async function tutorial(home: string): Promise<Record<string, string>> {
-  const page = tutorialPage();
-  const place = await cloned(home);
+  return follow(await cloned(home), tutorialPage());
+}
+
+/** Runs every transcript but those of Compose, in the order of the page. Resolves with them by their marks. */
+export async function follow(place: Place, page: string): Promise<Record<string, string>> {
+  const marks = page.match(/(?<=<!-- transcript )(?!compose-)\S+/g)?.filter((mark) => !(mark in QUOTES)) ?? [];
+  const starts: Running[] = [];
+  /** The first terminal: each `npm start` follows a Ctrl-C. */
+  const restart = async (mark: string): Promise<string | null> => {
+    const command = typedLines(page, mark)[0]?.slice(2) ?? '';
+    if (!command.includes('npm start')) return null;
+    await starts.at(-1)?.stop();
+    const cluster = await startCluster(place, command);
+    const isFirst = starts.push(cluster) === 1;
+    const table = place.shown(nodeTable(cluster.text));
+    return pasteBlock([command], isFirst ? table : '');
+  };
   saveListings(page, place.cwd);
-  let cluster = await startCluster(place);
   try {
-    const start = place.shown(nodeTable(cluster.text));
-    const fixed = await replay(place, page, WITH_FIXED_ROLES);
-    await cluster.stop();
-    const steps = await exercise(place);
-    cluster = await startCluster(place, EQUAL);
-    return { start, ...fixed, ...steps, ...(await replay(place, page, ['equal'])) };
+    const made = await replay(place, page, marks, restart);
+    for (const [mark, lines] of Object.entries(QUOTES)) made[mark] = quote(starts[0]?.text ?? '', lines);
+    return made;
   } finally {
-    await cluster.stop();
-    await removeVolume(place, cluster);
+    const last = starts.at(-1);
+    await last?.stop();
+    if (last !== undefined) await removeVolume(place, last);
   }
 }
 
 function nodeTable(greeting: string): string {
-  const table = /^ {2}node +URL.*?RabbitMQ UI[^\n]*/ms.exec(greeting)?.[0];
+  const table = /^ {2}node +URL.*?(?=\n {2}data )/ms.exec(greeting)?.[0];
   if (table === undefined || table.includes('not ready')) throw new Error('npm start did not bring up every node');
   return table;
+}
+
+/** The matching lines, without those that repeat an earlier one at another time. */
+function quote(terminal: string, wanted: RegExp): string {
+  const lines = terminal.match(wanted) ?? [];
+  const events = lines.map((line) => line.replace(/\[[\d:.]+\]/, ''));
+  return lines.filter((_, at) => events.indexOf(events[at] ?? '') === at).join('\n');
 }
