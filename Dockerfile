@@ -28,6 +28,7 @@ COPY shared shared
 COPY services services
 COPY tools tools
 COPY packages packages
+COPY docs docs
 # The maps would bring the sources into the image. Copied assets have the modes of the clone.
 RUN npm run build && find dist -name '*.map' -delete && chmod -R a+rX dist
 

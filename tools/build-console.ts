@@ -19,6 +19,8 @@ const SOURCES = [
   'shared',
   'packages/simulator',
   'package-lock.json',
+  'tools/code-tour-plugin.mts',
+  'docs/code-tour.md',
 ];
 
 /** It takes 3 s here. */

@@ -4,6 +4,7 @@
  * inlined. `npm run build` calls it (tools/build-console.ts).
  */
 import type { UserConfig } from 'vite';
+import { codeTour } from '../../tools/code-tour-plugin.mjs';
 
 const config: UserConfig = {
   root: 'packages/console/page',
@@ -11,6 +12,7 @@ const config: UserConfig = {
   base: './',
   // The checkout may be reached through a link (tools/build-console.ts).
   resolve: { preserveSymlinks: true },
+  plugins: [codeTour],
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   worker: { format: 'es' },
   build: {

@@ -15,6 +15,7 @@ import { SceneBar } from './controls/scene-bar';
 import { TimeBar } from './controls/time-bar';
 import { LabSource } from './lab-source';
 import { LastSteps } from './last-steps';
+import type { LabStatus } from './play/calls';
 import { TrafficView } from './traffic-view';
 import './controls/controls.css';
 
@@ -29,7 +30,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   useEffect(() => lab.subscribe(() => setStatus(lab.status)), [lab]);
   const view = useConsole().view.value;
   if (status === null || view === null) return null;
-  const { setup, failure, isFullyChecked } = status;
+  const { setup } = status;
   return (
     <>
       <section class="panel lab" aria-labelledby="lab-title">
@@ -43,17 +44,14 @@ function Controls({ lab }: { readonly lab: LabSource }) {
         )}
         <TimeBar lab={lab} status={status} />
         <SceneBar lab={lab} scene={status.scene} />
-        <TrafficView lab={lab} status={status} view={view} />
-        <RunReport status={status} />
-      </section>
-      <Lanes view={view} />
-      <LastSteps status={status} />
-      <section class="panel lab-tools" aria-label="Cluster and faults">
-        <div class="lab-line">
-          <ClusterForm key={`${setup?.nodes} ${setup?.leaders}`} setup={setup ?? OFFERED} />
+        {status.scene === null && setup?.without !== undefined && (
+          <p class="lab-problem">This cluster still runs without the rule “{setup.without}”.</p>
+        )}
+        <TrafficView lab={lab} status={status} view={view}>
           {setup !== null && (
             <button
               type="button"
+              class="button-small"
               aria-expanded={isBreaking}
               aria-controls="lab-break"
               onClick={() => setBreaking(!isBreaking)}
@@ -61,8 +59,7 @@ function Controls({ lab }: { readonly lab: LabSource }) {
               Break things
             </button>
           )}
-          <p class="quiet lab-rules">{rulesOf(failure, isFullyChecked)}</p>
-        </div>
+        </TrafficView>
         {setup !== null && isBreaking && (
           <div id="lab-break" class="lab-break">
             <NetworkMap lab={lab} status={status} />
@@ -70,6 +67,16 @@ function Controls({ lab }: { readonly lab: LabSource }) {
             <BrokerControls lab={lab} status={status} />
           </div>
         )}
+        <RunReport status={status} />
+      </section>
+      {/* Scenes share seeds, and thus log ids: the lanes must not keep the entries of another one. */}
+      <Lanes key={`${status.scene?.id} ${setup?.without}`} view={view} />
+      <LastSteps status={status} />
+      <section class="panel lab-tools" aria-label="Cluster">
+        <div class="lab-line">
+          <ClusterForm key={`${setup?.nodes} ${setup?.leaders}`} setup={setup ?? OFFERED} />
+          <p class="quiet lab-rules">{rulesOf(status)}</p>
+        </div>
       </section>
     </>
   );
@@ -78,7 +85,8 @@ function Controls({ lab }: { readonly lab: LabSource }) {
 /** While a run of the simulation is shown. */
 const OFFERED: Setup = { seed: 0, nodes: 3, leaders: 'master' };
 
-function rulesOf(failure: string | null, isFullyChecked: boolean): string {
+function rulesOf({ setup, failure, isFullyChecked }: LabStatus): string {
+  if (setup?.without !== undefined) return 'A rule is removed, so the invariants of the log are not checked.';
   if (failure !== null) return 'An invariant is violated. This should never happen: please report the link.';
   if (isFullyChecked) return 'Every step is checked against the invariants of the log. None is violated.';
   return 'Data was lost. Every step is checked against the invariants that hold after any loss. None is violated.';

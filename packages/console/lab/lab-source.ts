@@ -117,6 +117,10 @@ export class LabSource implements ClusterSource {
     return this.perform({ do: 'start', node });
   }
 
+  setPaused(node: string, isPaused: boolean): Promise<void> {
+    return this.perform({ do: isPaused ? 'freeze' : 'thaw', node });
+  }
+
   private hear(message: FromWorker): void {
     switch (message.type) {
       case 'state':

@@ -1,5 +1,6 @@
 /** Moves the messages in flight across the flow diagram, and opens one to drop, delay or duplicate it. */
 
+import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { nodeLabel } from '#protocol/node-label';
 import type { ClusterView } from '../model/view';
@@ -7,6 +8,7 @@ import { FlowDiagram, placed } from '../page/flow/flow';
 import { FlowLayout, type Point } from '../page/flow/layout';
 import { duration, moment } from '../page/format';
 import { randomId } from '../page/state/random-id';
+import { ClientsView } from './clients-view';
 import type { ActOf } from './cluster/acts';
 import { DELAY_MS } from './cluster/sizes';
 import { useAct } from './controls/use-act';
@@ -28,9 +30,11 @@ interface TrafficViewProps {
   readonly lab: LabSource;
   readonly status: LabStatus;
   readonly view: ClusterView;
+  /** More buttons for the line below the diagram. */
+  readonly children: ComponentChildren;
 }
 
-export function TrafficView({ lab, status, view }: TrafficViewProps) {
+export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
   const act = useAct(lab);
   const [openId, setOpenId] = useState<number | null>(null);
   const opener = useRef<HTMLButtonElement>(null);
@@ -59,6 +63,7 @@ export function TrafficView({ lab, status, view }: TrafficViewProps) {
         disconnected={nodes.filter(({ isCut }) => isCut || !broker.isUp).map(({ id }) => id)}
         brokerLabel={`RabbitMQ${broker.isUp ? '' : ' is down'}${broker.isBlocked ? ' is blocked' : ''}`}
       >
+        <ClientsView clients={status.clients} />
         {inFlight.map((message) => (
           <button
             key={message.id}
@@ -80,6 +85,7 @@ export function TrafficView({ lab, status, view }: TrafficViewProps) {
             Send an entry
           </button>
         )}
+        {children}
         <button type="button" class="button-small" ref={opener} onClick={openNext}>
           Inspect a message
         </button>

@@ -140,8 +140,12 @@ export class LiveSource implements ClusterSource {
     await this.turn(node, 'start');
   }
 
+  async setPaused(node: string, isPaused: boolean): Promise<void> {
+    await this.turn(node, isPaused ? 'pause' : 'resume');
+  }
+
   /** The node that serves the page asks the launcher. */
-  private async turn(node: string, to: 'stop' | 'start'): Promise<void> {
+  private async turn(node: string, to: 'stop' | 'start' | 'pause' | 'resume'): Promise<void> {
     const path = `/nodes/${encodeURIComponent(node)}/${to}`;
     await this.requests.get({ node: null, path, method: 'POST', body: {} });
   }

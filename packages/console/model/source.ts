@@ -111,6 +111,8 @@ export interface ClusterSource {
   setFaults(node: string, change: Partial<Faults>): Promise<void>;
   stop(node: string): Promise<void>;
   start(node: string): Promise<void>;
+  /** Suspends the node's process, or resumes it. */
+  setPaused(node: string, isPaused: boolean): Promise<void>;
   /** Left out in the lab. */
   readonly operator?: Operator;
 }

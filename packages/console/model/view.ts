@@ -79,10 +79,14 @@ export interface NodeView {
   readonly foreignLog: string | null;
   /** Seq of its first entry that is not the master's, 0 while it is searched; null: none. */
   readonly differsAt: number | null;
+  /** Entries that it has discarded as duplicates since it started; left out: unknown, or it is no secondary. */
+  readonly duplicates?: number | undefined;
   /** Null: it takes none (`FAULT_INJECTION=true` is not set). */
   readonly faults: Faults | null;
-  /** Whether the source can stop and start it. */
+  /** Whether the source can stop, start and pause it. */
   readonly canStop: boolean;
+  /** Its process is suspended, as by `rlog pause`. */
+  readonly isPaused?: boolean;
   /** A sentence of the node's own about what is wrong with it; null: nothing. */
   readonly trouble: string | null;
   /** Where the node serves this page itself; left out or null: nowhere that is known. */

@@ -75,18 +75,15 @@ export function Page({ controls }: PageProps) {
   );
 }
 
-/** Fits on one screen. Panels that come and go are last, so that nothing moves. */
+/** Diagram, faults and lanes share a laptop's screen. Panels that come and go are last, so that nothing moves. */
 function Overview({ view }: { readonly view: ClusterView }) {
   return (
     <>
       <Flow view={view} />
+      <Disturb view={view} />
       <Lanes view={view} />
       <Append view={view} />
       <Nodes view={view} />
-      <details class="fold">
-        <summary>Stop nodes and inject faults</summary>
-        <Disturb view={view} />
-      </details>
       <Waiting view={view} />
     </>
   );

@@ -85,6 +85,46 @@ testInBrowser('a scene is played step by step to its end', async () => {
   expect(complaints).toEqual([]);
 });
 
+testInBrowser('the switch replays a scene without its rule, joins the link, and leads to the code tour', async () => {
+  const { page, complaints } = await visit('#lab?scene=gap&step=4');
+  await page.getByText('secondary-1 has 1, 2 and 4 now').waitFor();
+  await page.getByRole('switch', { name: 'Without this rule' }).check();
+  await page.getByText('Its readers see a gap: Msg1, Msg2, Msg4.').waitFor();
+  await page.getByText('log matching and the checksum').waitFor();
+  expect(page.url()).toBe(`${origin}/#lab?scene=gap&step=4&without=order`);
+
+  await page.reload();
+  await page.getByRole('button', { name: 'Slow motion' }).click();
+  await page.getByRole('button', { name: 'Next' }).click();
+  await page.getByText('Step 5 of 5', { exact: true }).waitFor();
+  await page.getByText('The gap stays.').waitFor();
+  await page.getByRole('link', { name: 'Back' }).click();
+  await page.getByText('Its readers see a gap').waitFor();
+  await page.getByRole('switch', { checked: true }).uncheck();
+  await page.getByText('secondary-1 has 1, 2 and 4 now').waitFor();
+
+  const [tour] = await Promise.all([page.waitForEvent('popup'), page.getByRole('link', { name: 'Code tour' }).click()]);
+  expect(await tour.locator('h2:target').textContent()).toBe('Order');
+  expect(
+    await tour
+      .locator('pre')
+      .first()
+      .evaluate((code) => getComputedStyle(code).overflowX),
+  ).toBe('auto');
+  expect(complaints).toEqual([]);
+});
+
+testInBrowser.each([
+  ['self-check&step=5', /client of Msg3\s*w=3 · waits/],
+  ['heartbeats&step=2', /secondary-1\s*Suspected/],
+  ['retry&step=3', /secondary-1\s*Healthy, 1 duplicate/],
+])('the diagram of scene %s shows %s', async (scene, text) => {
+  const { page } = await visit(`#lab?scene=${scene}`);
+  await page.getByRole('button', { name: 'Slow motion' }).click();
+  await page.getByText(/^Step \d of \d$/).waitFor();
+  expect(await page.locator('.flow').textContent()).toMatch(text);
+});
+
 testInBrowser('what is cut by mouse and appended can be recorded, and a link repeats it', async () => {
   const { page, complaints } = await visit('#lab?nodes=3&leaders=master&seed=5');
   await page.getByText('Accepts appends').waitFor();

@@ -5,7 +5,8 @@ import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
 import { decodeEnd } from '#storage/backup/format';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
 import { eventually } from '#tests/support/eventually';
-import { onCluster } from '#tests/support/real/cluster';
+import { brokerUrl, onCluster } from '#tests/support/real/cluster';
+import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { browseMessages } from './browse-messages';
 
 /** Would be an element, and run, if it were not text. */
@@ -189,3 +190,33 @@ testInBrowser(
     }
   }),
 );
+
+testInBrowser('under npm start, a paused node is Suspected, and a discarded duplicate is counted', async () => {
+  const place = await makePlace();
+  // Suspected lasts until the test has seen it.
+  const launcher = new NpmStart(place, [], { env: { AMQP_URL: brokerUrl(), UNHEALTHY_AFTER_MS: '5m' } });
+  browser = await launchBrowser();
+  try {
+    await launcher.isUp();
+    const page = await open(await browser.newContext(), `http://127.0.0.1:${place.port}`, []);
+    const controls = page.getByRole('group', { name: 'secondary-1' });
+    await controls.getByRole('button', { name: 'Pause' }).click();
+    await cardOf(page, 'secondary-1').getByText('Suspected').waitFor();
+    await controls.getByRole('button', { name: 'Resume' }).click();
+    await cardOf(page, 'secondary-1').getByText('Healthy').waitFor();
+
+    await controls.getByLabel('Duplicate').fill('100');
+    await controls.getByLabel('Duplicate').press('Enter');
+    await cardOf(page, 'secondary-1').getByText('Faults').waitFor();
+    await append(page, 'twice', 'all');
+    await page
+      .getByTitle('secondary-1', { exact: true })
+      .getByText(/\d duplicate/)
+      .waitFor();
+  } finally {
+    await browser.close();
+    launcher.signal('SIGTERM');
+    await launcher.ended();
+    await removePlace(place, [launcher]);
+  }
+});

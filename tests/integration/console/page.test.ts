@@ -71,7 +71,6 @@ testInBrowser.each(['light', 'dark'] as const)('every view is accessible in the 
   await site.visit(TROUBLED, { colorScheme }, async (page) => {
     await page.getByLabel('Message').fill('hello');
     await page.getByLabel('Message').press('Enter');
-    await page.getByText('Stop nodes and inject faults').click();
     await page.getByText('Positions as a table').click();
     await page.getByRole('application').press('End');
     await page.evaluate(AXE);
@@ -328,7 +327,6 @@ testInBrowser('of a log that was trimmed the first entry is the first that is ke
 testInBrowser('faults are set one by one and healed together, and a refusal is shown', async () => {
   const { nodes } = HEALTHY;
   await site.visit(HEALTHY, {}, async (page) => {
-    await page.getByText('Stop nodes and inject faults').click();
     const node = page.getByRole('group', { name: 'secondary-1' });
     await node.getByLabel('Delay').fill('500');
     await node.getByLabel('Delay').press('Enter');
@@ -343,6 +341,15 @@ testInBrowser('faults are set one by one and healed together, and a refusal is s
       ['stop', 'secondary-1'],
       ['setFaults', 'secondary-2', nodeView('').faults],
     ]);
+  });
+});
+
+testInBrowser('faults and lanes share a screen of 768 px', async () => {
+  await site.visit(HEALTHY, { viewport: { width: 1366, height: 768 } }, async (page) => {
+    for (const part of [page.getByRole('group', { name: 'secondary-2' }), page.getByRole('application')]) {
+      const { y, height } = await part.boundingBox();
+      expect(y + height).toBeLessThan(768);
+    }
   });
 });
 

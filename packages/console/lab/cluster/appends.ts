@@ -10,6 +10,7 @@ import { fieldFaults } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
 import type { MasterProcess } from '#simulator/model/master-process';
 import type { World } from '#simulator/model/world';
+import type { ClientStatus } from '../play/calls';
 import type { ActOf } from './acts';
 import { AnswerCounts } from './answer-counts';
 import { endingOf, lostConnection } from './append-endings';
@@ -40,6 +41,7 @@ export class Appends {
   /** Rises with each change of the load: the former one ends. */
   private loads = 0;
   private texts = 0;
+  private lastEnded: ClientStatus | null = null;
 
   constructor(
     private readonly world: World,
@@ -54,7 +56,15 @@ export class Appends {
     return this.load.perSecond;
   }
 
+  /** The client that has waited longest and the one that was answered last, where there are such. */
+  get clients(): readonly ClientStatus[] {
+    const waiting = [...this.open].slice(0, 1).map(({ append }) => clientOf(append, 'waits'));
+    return this.lastEnded === null ? waiting : [...waiting, this.lastEnded];
+  }
+
   append(append: Append): void {
+    // A retry supersedes the former answer.
+    if (this.outcomes.delete(append.id)) this.lastEnded = null;
     const refuse = (detail: string) =>
       this.end(append, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
     const [fault] = fieldFaults(append);
@@ -115,9 +125,10 @@ export class Appends {
     this.end(append, endingOf(append, answer, elapsedMs));
   }
 
-  private end({ id }: Append, outcome: AppendOutcome): void {
-    this.outcomes.set(id, outcome);
-    this.told(id, outcome);
+  private end(append: Append, outcome: AppendOutcome): void {
+    this.lastEnded = clientOf(append, outcome.status);
+    this.outcomes.set(append.id, outcome);
+    this.told(append.id, outcome);
   }
 
   /** @param owed appends that are due by now, and parts of one */
@@ -145,4 +156,8 @@ export class Appends {
   private masterFor(node: string | undefined): MasterProcess | null {
     return node === undefined ? foremostMaster(this.world) : this.world.masterOf(node);
   }
+}
+
+function clientOf({ message, w }: Append, state: ClientStatus['state']): ClientStatus {
+  return { message, w, state };
 }

@@ -19,8 +19,8 @@ export function takenAt({ bytes }: LogRecord): number {
 }
 
 function shown(record: LogRecord): Entry {
-  const { seq, epoch, id, message, stream, version, type } = entryOf(record.bytes);
-  return { seq, epoch, id, message, stream, version, type, ts: takenAt(record) };
+  const { epoch, id, message, stream, version, type } = entryOf(record.bytes);
+  return { seq: record.seq, epoch, id, message, stream, version, type, ts: takenAt(record) };
 }
 
 /** Place of the first record with at least this seq. Seqs never fall. */

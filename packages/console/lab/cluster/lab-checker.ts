@@ -6,7 +6,7 @@ import { LogChecker } from '#simulator/checks/log-checker';
 import type { PromiseLedger } from '#simulator/checks/promise-ledger';
 import type { DiskModel } from '#simulator/model/disk';
 import type { SimProcess } from '#simulator/model/sim-process';
-import type { World } from '#simulator/model/world';
+import type { Watcher, World } from '#simulator/model/world';
 import type { Appends } from './appends';
 import type { NodeFaults } from './node-faults';
 
@@ -44,4 +44,21 @@ export class LabChecker extends LogChecker {
     super.renewed(disk);
     this.watched.appends.dropLost();
   }
+}
+
+/** For a cluster without one of its rules, which a check would stop before the harm can be seen. */
+export function withoutChecks(checker: LabChecker): Watcher {
+  const ignore = (): void => undefined;
+  return {
+    started: (process) => checker.started(process),
+    halted: (node) => checker.halted(node),
+    changing: (process) => checker.changing(process),
+    renewed: (disk) => checker.renewed(disk),
+    stepped: ignore,
+    stored: ignore,
+    cut: ignore,
+    dropped: ignore,
+    promised: ignore,
+    installing: ignore,
+  };
 }

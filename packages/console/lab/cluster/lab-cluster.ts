@@ -19,10 +19,11 @@ import { Journal } from '../traffic/journal';
 import { Traffic } from '../traffic/traffic';
 import type { Act, TimedAct } from './acts';
 import { Appends } from './appends';
-import { LabChecker } from './lab-checker';
+import { LabChecker, withoutChecks } from './lab-checker';
 import { NodeFaults } from './node-faults';
 import { perform } from './performing';
 import { RecordedCores } from './recorded-cores';
+import { RULES } from './rules';
 import { namesOf, type Setup } from './setup';
 import type { Stage } from './stage';
 
@@ -44,6 +45,7 @@ export class LabCluster implements Stage {
   readonly acts: TimedAct[] = [];
   failure: string | null = null;
   private readonly cores = new RecordedCores();
+  private readonly plant: () => readonly (() => void)[];
   private playback: Playback;
 
   /** @param told how the user's appends end, by id */
@@ -52,6 +54,8 @@ export class LabCluster implements Stage {
     told: (id: string, outcome: AppendOutcome) => void,
   ) {
     const random = new SeededRandom(setup.seed).split('lab');
+    const rule = setup.without === undefined ? null : RULES[setup.without];
+    this.plant = rule?.plant ?? (() => []);
     const options = {
       ...namesOf(setup),
       isPromotable: setup.leaders === 'any',
@@ -61,7 +65,7 @@ export class LabCluster implements Stage {
       inFlightBytesMax: IN_FLIGHT_BYTES_MAX,
       tickMs: TICK_MS,
       asBytes: false,
-      cores: this.cores,
+      cores: { ...this.cores, ...rule?.cores?.(this.cores) },
     };
     this.world = new World(options, { ...CALM }, random);
     this.journal = new Journal(this.world);
@@ -69,7 +73,7 @@ export class LabCluster implements Stage {
     this.appends = new Appends(this.world, told);
     this.faults = new NodeFaults(this.world, random.split('node faults'));
     this.checker = new LabChecker(this);
-    this.world.watcher = this.checker;
+    this.world.watcher = rule === null ? this.checker : withoutChecks(this.checker);
     this.playback = new Playback(this.world.timeline, restful());
     for (const node of this.nodes) this.world.start(node);
   }
@@ -114,15 +118,18 @@ export class LabCluster implements Stage {
     this.attempt(() => perform(act, this));
   }
 
-  /** A rule that is broken ends the cluster. */
+  /** A rule that is broken ends the cluster. A removed one is restored after each run, for other clusters. */
   private attempt<T>(run: () => T): T | null {
     if (this.isOver) return null;
+    const restorers = this.plant();
     try {
       return run();
     } catch (error) {
       if (!(error instanceof Violation || error instanceof BrokenInvariant)) throw error;
       this.failure = error.message;
       return null;
+    } finally {
+      for (const restore of restorers) restore();
     }
   }
 }

@@ -49,8 +49,10 @@ export function nodeView(id: string, context: NodeContext): NodeView {
     isVoter: voters.some((voter) => voter.node === id && voter.store === store),
     queue: queueOf(id, world),
     lastSeenMs: isMember ? master.machine.view.member(world.now, id).lastSeenMs : null,
+    duplicates: world.secondaryOf(id)?.machine.duplicateEntries,
     faults: context.faultsOf(id),
     canStop: context.canAct,
+    isPaused: world.processes.get(id)?.isFrozen === true,
     trouble: troubleOf(id, world),
   };
 }

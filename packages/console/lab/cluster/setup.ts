@@ -1,5 +1,6 @@
 /** Describes the cluster that a user of the lab wants: how many nodes, and which of them may lead. */
 import { z } from 'zod';
+import { RULE_IDS } from './rules';
 import { NODES_MAX } from './sizes';
 
 export const setupSchema = z.strictObject({
@@ -12,6 +13,8 @@ export const setupSchema = z.strictObject({
    * lead (PROMOTABLE=true).
    */
   leaders: z.enum(['master', 'standby', 'any']),
+  /** The rule that is removed from the cores; left out: none. */
+  without: z.enum(RULE_IDS).optional(),
 });
 export type Setup = Readonly<z.infer<typeof setupSchema>>;
 

@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { SceneStatus, SceneTitle } from '../play/calls';
+import { RuleSwitch } from './rule-switch';
 import { useAct } from './use-act';
 
 interface SceneBarProps {
@@ -31,10 +32,18 @@ export function SceneBar({ lab, scene }: SceneBarProps) {
 
 function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneStatus }) {
   const act = useAct(lab);
-  const { id, title, at, count, caption, isMet, isStuck } = scene;
+  const { id, title, at, count, caption, isMet, isStuck, rule } = scene;
   const isLast = at === count - 1;
+  const isRemoved = rule?.isRemoved === true;
+  const linkTo = (step: number, isWithout: boolean): string =>
+    `#lab?scene=${id}&step=${step}${isWithout ? `&without=${rule?.id}` : ''}`;
+  const back = linkTo(Math.max(at, 1), isRemoved);
+  // Next does not change the address, so the link may name it already.
+  const reopen = (): void => {
+    if (location.hash === back) dispatchEvent(new Event('hashchange'));
+  };
   return (
-    <section class="lab-scene" aria-label={title}>
+    <section class={`lab-scene${isRemoved ? ' lab-scene-without' : ''}`} aria-label={title}>
       <p class="lab-caption" aria-live="polite">
         {caption}
       </p>
@@ -44,7 +53,9 @@ function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneS
           {isMet ? '' : isStuck ? ': this state was not reached' : ' …'}
         </span>
         <span class="lab-line">
-          <a href={`#lab?scene=${id}&step=${Math.max(at, 1)}`}>{at === 0 ? 'Again' : 'Back'}</a>
+          <a href={back} onClick={reopen}>
+            {at === 0 ? 'Again' : 'Back'}
+          </a>
           <button
             type="button"
             class="button-strong"
@@ -55,6 +66,7 @@ function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneS
           </button>
         </span>
       </div>
+      {rule !== null && <RuleSwitch rule={rule} other={linkTo(at + 1, !isRemoved)} />}
     </section>
   );
 }

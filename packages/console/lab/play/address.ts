@@ -5,12 +5,14 @@
  *     ?nodes=5&leaders=any&seed=7    a new cluster (cluster/setup.ts)
  *     … &acts=W1sxMjAwLHs…&at=5200   with these acts to it (base64url of JSON), at a time in milliseconds
  *     ?scene=rejoin&step=2           a scene, from this step on (from 1)
+ *     … &without=order               either of these, with a rule removed (cluster/rules.ts)
  *     ?run=4711&schedule=random      a run of `npm run sim` with these options
  */
 import { z } from 'zod';
 import { SCHEDULES } from '#simulator/nemesis/profile';
 import type { SimulationOptions } from '#simulator/simulation';
 import { actSchema, type TimedAct } from '../cluster/acts';
+import type { RuleId } from '../cluster/rules';
 import { FIRST_SETUP, type Setup, setupSchema } from '../cluster/setup';
 
 /** Options of `npm run sim` that decide what a run is like. */
@@ -19,7 +21,7 @@ export type RunWish = Pick<SimulationOptions, 'seed' | 'schedule' | 'wild' | 'pr
 export type Address =
   | { readonly what: 'play'; readonly setup: Setup; readonly acts: readonly TimedAct[]; readonly atMs: number }
   /** `step` from 0. */
-  | { readonly what: 'scene'; readonly id: string; readonly step: number }
+  | { readonly what: 'scene'; readonly id: string; readonly step: number; readonly without?: RuleId | undefined }
   | { readonly what: 'run'; readonly wish: RunWish; readonly atMs: number };
 
 export const FIRST_ADDRESS: Address = { what: 'play', setup: FIRST_SETUP, acts: [], atMs: 0 };
@@ -36,8 +38,13 @@ const ACTS_MAX = 10_000;
 const whole = (max: number) => z.coerce.number().int().min(0).max(max);
 const flag = z.enum(['true', 'false']).transform((text) => text === 'true');
 const at = whole(TIME_MS_MAX).default(0);
+const { without } = setupSchema.shape;
 
-const sceneSchema = z.strictObject({ scene: z.string().max(64), step: z.coerce.number().int().min(1).default(1) });
+const sceneSchema = z.strictObject({
+  scene: z.string().max(64),
+  step: z.coerce.number().int().min(1).default(1),
+  without,
+});
 const runSchema = z.strictObject({
   run: whole(Number.MAX_SAFE_INTEGER),
   schedule: z.enum(SCHEDULES).optional(),
@@ -49,6 +56,7 @@ const playSchema = z.strictObject({
   nodes: z.coerce.number().default(FIRST_SETUP.nodes),
   leaders: z.string().default(FIRST_SETUP.leaders),
   seed: z.coerce.number().default(FIRST_SETUP.seed),
+  without,
   acts: z.string().optional(),
   at,
 });
@@ -58,7 +66,7 @@ const actsSchema = z.array(z.tuple([z.number().int().min(0).max(TIME_MS_MAX), ac
 export function writeAddress(address: Address): string {
   switch (address.what) {
     case 'scene':
-      return query({ scene: address.id, step: address.step + 1 });
+      return query({ scene: address.id, step: address.step + 1, without: address.without });
     case 'run': {
       const { seed, ...wish } = address.wish;
       return query({ run: seed, ...wish, at: address.atMs || undefined });
@@ -78,8 +86,8 @@ export function writeAddress(address: Address): string {
 export function readAddress(text: string): Address {
   const fields = Object.fromEntries(new URLSearchParams(text));
   if ('scene' in fields) {
-    const { scene, step } = check(sceneSchema, fields);
-    return { what: 'scene', id: scene, step: step - 1 };
+    const { scene, step, ...rule } = check(sceneSchema, fields);
+    return { what: 'scene', id: scene, step: step - 1, ...rule };
   }
   if ('run' in fields) {
     const { at: atMs, run: seed, ...wish } = check(runSchema, fields);

@@ -5,7 +5,8 @@
 
 import type { AppendOutcome, Biography, Entry, WhatIf } from '#console/model/source';
 import type { ClusterView } from '#console/model/view';
-import type { Act } from '../cluster/acts';
+import type { Act, ActOf } from '../cluster/acts';
+import type { RuleId } from '../cluster/rules';
 import type { Setup } from '../cluster/setup';
 import type { JournalLine } from '../traffic/journal';
 import type { MessageInFlight } from '../traffic/traffic';
@@ -84,6 +85,7 @@ export interface LabStatus {
   readonly nodes: readonly NodeStatus[];
   /** Appends a second. */
   readonly load: number;
+  readonly clients: readonly ClientStatus[];
   readonly inFlight: readonly MessageInFlight[];
   readonly journal: readonly JournalLine[];
   /** The end of the raw trace of a paused run. */
@@ -100,6 +102,21 @@ export interface SceneStatus extends SceneTitle {
   readonly isMet: boolean;
   /** It did not become so. */
   readonly isStuck: boolean;
+  /** Null: the scene cannot be played without a rule. */
+  readonly rule: RuleStatus | null;
+}
+
+export interface RuleStatus {
+  readonly id: RuleId;
+  readonly name: string;
+  /** Says what the switch removes. */
+  readonly removal: string;
+  readonly isRemoved: boolean;
+}
+
+/** The client of one append. */
+export interface ClientStatus extends Pick<ActOf<'append'>, 'message' | 'w'> {
+  readonly state: 'waits' | AppendOutcome['status'];
 }
 
 /** What the lab can do to a node, and has done. */

@@ -20,7 +20,7 @@ export interface Opened {
 /**
  * Time is at its beginning there, whatever the address says.
  * @param told how the user's appends end, by id
- * Throws an `AddressError` for a scene or a step that there is not.
+ * Throws an `AddressError` for an unknown scene, step or rule.
  */
 export function openStage(address: Address, told: (id: string, outcome: AppendOutcome) => void): Opened {
   switch (address.what) {
@@ -36,7 +36,10 @@ export function openStage(address: Address, told: (id: string, outcome: AppendOu
       if (scene === undefined) throw new AddressError(`The lab has no scene ${address.id}.`);
       if (address.step >= scene.steps.length)
         throw new AddressError(`The scene ${scene.id} has ${scene.steps.length} steps.`);
-      const cluster = new LabCluster(scene.setup, told);
+      const { without } = address;
+      if (without !== undefined && without !== scene.rule)
+        throw new AddressError(`The scene ${scene.id} cannot be played without the rule ${without}.`);
+      const cluster = new LabCluster({ ...scene.setup, without }, told);
       const play = new ScenePlay(scene, cluster);
       cluster.follow(play.course());
       return { stage: cluster, cluster, scene: play };

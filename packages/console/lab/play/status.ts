@@ -1,9 +1,10 @@
 /** Reads the state of what is played, for the lab's controls. */
 import { LabCluster } from '../cluster/lab-cluster';
+import { RULES, type RuleId } from '../cluster/rules';
 import { SeedRun } from '../cluster/seed-run';
 import type { Stage } from '../cluster/stage';
 import type { ScenePlay } from '../scenes/scene';
-import type { LabStatus, NodeStatus, SceneStatus } from './calls';
+import type { LabStatus, NodeStatus, RuleStatus, SceneStatus } from './calls';
 import type { Session } from './session';
 
 /** Steps that are shown while time stands still. */
@@ -30,18 +31,26 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     isOver: stage.isOver,
     failure: stage.failure,
     isFullyChecked: cluster?.ledger.isPromised ?? true,
-    scene: scene === null ? null : sceneStatus(scene),
+    scene: scene === null ? null : sceneStatus(scene, cluster?.setup.without !== undefined),
     broker: { isUp: broker.isUp, isBlocked: broker.isBlocked },
     nodes: stage.nodes.map((id) => nodeStatus(id, stage)),
     load: cluster?.appends.perSecond ?? 0,
+    clients: cluster?.appends.clients ?? [],
     inFlight: stage.traffic.inFlight,
     journal: [...stage.journal.lines],
     recent: isStill && run !== null ? trace.lines().slice(-STEPS_SHOWN) : [],
   };
 }
 
-function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay): SceneStatus {
-  return { id: scene.id, title: scene.title, at, count: scene.steps.length, caption: step.caption, isMet, isStuck };
+function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay, isRemoved: boolean): SceneStatus {
+  const { id, title, steps } = scene;
+  const rule = scene.rule === undefined ? null : ruleStatus(scene.rule, isRemoved);
+  return { id, title, at, count: steps.length, caption: step.caption, isMet, isStuck, rule };
+}
+
+function ruleStatus(id: RuleId, isRemoved: boolean): RuleStatus {
+  const { name, removal } = RULES[id];
+  return { id, name, removal, isRemoved };
 }
 
 function nodeStatus(id: string, { world }: Stage): NodeStatus {

@@ -1,5 +1,5 @@
 /** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
-import { append, beginning, isEqual, isWell, lose } from './parts';
+import { append, beginning, isEqual, isWell, lose, shows } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -7,15 +7,20 @@ const NODES = ['node-1', 'node-2', 'node-3'];
 
 export const QUORUM: Scene = {
   id: 'quorum',
-  title: 'Quorum lost',
+  title: 'Quorum',
   setup: { seed: 3, nodes: 3, leaders: 'master' },
+  rule: 'quorum',
   steps: [
     beginning('A master and two secondaries: a majority is two nodes.'),
     {
-      acts: [append('Msg1', 'majority'), { do: 'kill', node: 'secondary-1' }, { do: 'kill', node: 'secondary-2' }],
-      caption:
-        'Both secondaries crash just as Msg1 is appended, so it waits in their queues, uncommitted. After three seconds without heartbeats the master has no quorum.',
-      holds: ({ view }) => view.quorum?.ok === false,
+      acts: [append('Msg1', 'all')],
+      caption: 'Msg1 is on all nodes.',
+      holds: (seen) => seen.isAcknowledged('Msg1'),
+    },
+    {
+      acts: SECONDARIES.map((node) => ({ do: 'kill', node })),
+      caption: 'Both secondaries crash. After three seconds without heartbeats the master has no quorum.',
+      holds: ({ view }) => view.quorum?.alive === 1,
     },
     {
       acts: [append('Msg2', 1)],
@@ -27,17 +32,21 @@ export const QUORUM: Scene = {
         const isRefused = outcome?.status === 'refused' && outcome.stored === false;
         return isRefused && isEqual(seen.view.closed?.missing ?? null, SECONDARIES);
       },
+      without: {
+        caption: 'Msg2 with w=1 is acknowledged. For as long as the outage lasts, no second node can store it.',
+        holds: (seen) => seen.isAcknowledged('Msg2') && shows(seen, ['Msg1'], ...SECONDARIES),
+      },
     },
     {
-      acts: [{ do: 'start', node: 'secondary-2' }],
-      caption: 'secondary-2 restarts, which restores the quorum: the master accepts appends again automatically.',
-      holds: ({ view }) => view.closed === null,
-    },
-    {
-      acts: [append('Msg3', 'majority')],
-      caption: 'Msg1 and Msg3 are committed. Msg2 was refused, and is in no log.',
-      forMs: 500,
-      holds: (seen) => seen.isAcknowledged('Msg3') && isEqual(seen.messagesOf('secondary-2'), ['Msg1', 'Msg3']),
+      acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
+      caption:
+        'The master loses its disk, and all nodes restart. With the quorum back, appends are accepted again. Nothing is lost: the client of Msg2 knows that it must retry.',
+      holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
+      without: {
+        caption:
+          'The master loses its disk, and all nodes restart. An acknowledged entry is lost: Msg2 is in no log. The same would hit every append of the outage.',
+        holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
+      },
     },
   ],
 };
@@ -78,7 +87,7 @@ export const TAKEOVER: Scene = {
 
 export const SPLIT_BRAIN: Scene = {
   id: 'split-brain',
-  title: 'A split-brain attempt',
+  title: 'Split brain',
   setup: { seed: 5, nodes: 3, leaders: 'any' },
   steps: [
     beginning('Three nodes, each of which may lead. The master holds the lock at the broker.'),

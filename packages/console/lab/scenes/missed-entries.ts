@@ -1,13 +1,13 @@
 /** Scenes of nodes that miss entries: on their own account, on the way, and all of them with the disk. */
-import { append, beginning, isEqual, isWell } from './parts';
-import type { Scene, Seen } from './scene';
+import { append, beginning, isEqual, isWell, queued, shows } from './parts';
+import type { Scene } from './scene';
 
 const THREE = { seed: 2, nodes: 3, leaders: 'master' } as const;
 const FOUR = ['Msg1', 'Msg2', 'Msg3', 'Msg4'];
 
 export const REJOIN: Scene = {
   id: 'rejoin',
-  title: 'Missed messages on rejoin',
+  title: 'Lost queue',
   setup: THREE,
   steps: [
     beginning('A master and two secondaries. The broker keeps a queue for each secondary.'),
@@ -41,8 +41,9 @@ export const REJOIN: Scene = {
 
 export const GAP: Scene = {
   id: 'gap',
-  title: 'The gap [1, 2, 4]',
+  title: 'Total order',
   setup: THREE,
+  rule: 'order',
   steps: [
     beginning('A master and two secondaries.'),
     {
@@ -66,19 +67,28 @@ export const GAP: Scene = {
         const [aside] = buffered;
         return applied === 2 && aside?.from === 4 && isEqual(seen.messagesOf('secondary-1'), FOUR.slice(0, 2));
       },
+      without: {
+        caption: 'Msg4 arrives, and secondary-1 appends it at once. Its readers see a gap: Msg1, Msg2, Msg4.',
+        holds: (seen) => shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1'),
+      },
     },
     {
       acts: [],
       caption: 'It fetches the missing entry from the master, appends 3, and then appends 4 from its buffer.',
-      pace: 0.1,
+      forMs: 1_000,
       holds: (seen) => isEqual(seen.messagesOf('secondary-1'), FOUR),
+      without: {
+        caption: 'The gap stays. secondary-1 never gets Msg3, and has Msg4 at the seq where the other nodes have Msg3.',
+        holds: (seen) =>
+          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && shows(seen, FOUR, 'master', 'secondary-2'),
+      },
     },
   ],
 };
 
 export const WIPED_DISK: Scene = {
   id: 'wiped-disk',
-  title: 'A wiped disk',
+  title: 'Wiped disk',
   setup: THREE,
   steps: [
     beginning('A master and two secondaries, each with a vote.'),
@@ -107,7 +117,3 @@ export const WIPED_DISK: Scene = {
     },
   ],
 };
-
-function queued(seen: Seen, node: string): number {
-  return seen.node(node).queue?.messages ?? 0;
-}

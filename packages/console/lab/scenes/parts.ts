@@ -3,7 +3,7 @@ import type { ClusterView } from '#console/model/view';
 import type { Act, ActOf } from '../cluster/acts';
 import type { SceneStep, Seen } from './scene';
 
-/** The message is the id, too: a scene appends each text once. */
+/** The message is the id, too, so a second append of a text is a retry. */
 export function append(
   message: string,
   w: ActOf<'append'>['w'],
@@ -25,6 +25,16 @@ export function beginning(caption: string): SceneStep {
 /** Names of the nodes that are known to hold the entry whose client waits; null: none waits with this id. */
 export function acksOf({ view }: Seen, id: string): readonly string[] | null {
   return view.waiting.find((each) => each.id === id)?.acks ?? null;
+}
+
+/** Whether a reader of each of these nodes sees exactly these messages. Without names: of every node. */
+export function shows(seen: Seen, messages: readonly string[], ...nodes: string[]): boolean {
+  const ids = nodes.length > 0 ? nodes : seen.view.nodes.map(({ id }) => id);
+  return ids.every((id) => isEqual(seen.messagesOf(id), messages));
+}
+
+export function queued(seen: Seen, node: string): number {
+  return seen.node(node).queue?.messages ?? 0;
 }
 
 export function isEqual(a: readonly string[] | null, b: readonly string[]): boolean {

@@ -13,15 +13,21 @@ import type { Act } from '../cluster/acts';
 import { clusterView } from '../cluster/cluster-view';
 import { entriesFrom } from '../cluster/entries';
 import type { LabCluster } from '../cluster/lab-cluster';
+import type { RuleId } from '../cluster/rules';
 import type { Setup } from '../cluster/setup';
 
-export interface SceneStep {
-  /** Done when the step begins, in this order. */
-  readonly acts: readonly Act[];
+interface Claim {
   /** What happens, for people who see the nodes beside it. */
   readonly caption: string;
   /** Whether the caption is true by now. */
   readonly holds: (seen: Seen) => boolean;
+}
+
+export interface SceneStep extends Claim {
+  /** Done when the step begins, in this order. */
+  readonly acts: readonly Act[];
+  /** What the same acts lead to without the scene's rule; left out: the same. */
+  readonly without?: Claim;
   /** The step lasts so long at least, in simulated milliseconds; left out: until it holds. */
   readonly forMs?: number;
   /** Simulated milliseconds that pass in a real one; left out: 1. */
@@ -33,6 +39,8 @@ export interface Scene {
   readonly id: string;
   readonly title: string;
   readonly setup: Setup;
+  /** The rule that it teaches, and can be played without; left out: none. */
+  readonly rule?: RuleId;
   readonly steps: readonly SceneStep[];
 }
 
@@ -94,7 +102,7 @@ export class ScenePlay {
   get step(): SceneStep {
     const step = this.scene.steps[this.at];
     if (step === undefined) throw new Error(`${this.scene.id} has no step ${this.at}`);
-    return step;
+    return this.cluster.setup.without === undefined ? step : { ...step, ...step.without };
   }
 
   get isOver(): boolean {

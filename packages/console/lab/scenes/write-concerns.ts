@@ -1,9 +1,11 @@
-/** Scenes of what a client waits for: blocking replication, and w = 1, 2, 3. */
-import { acksOf, append, beginning, isEqual } from './parts';
-import type { Scene } from './scene';
+/** Scenes of what a client waits for: blocking replication, w = 1, 2, 3, and the exercise's self-check. */
+import type { Act } from '../cluster/acts';
+import { acksOf, append, beginning, isEqual, isWell, lose, shows } from './parts';
+import type { Scene, Seen } from './scene';
 
 const THREE = { seed: 1, nodes: 3, leaders: 'master' } as const;
-const ALL = ['master', 'secondary-1', 'secondary-2'];
+const SECONDARIES = ['secondary-1', 'secondary-2'];
+const ALL = ['master', ...SECONDARIES];
 /** In slow motion: an entry is on all nodes within some 10 ms. */
 const SLOW = 0.01;
 
@@ -38,14 +40,78 @@ export const BLOCKING: Scene = {
   ],
 };
 
+const delay = (node: string, delayMs: number): Act => ({ do: 'faults', node, change: { delayMs } });
+
+/** Whether the append was acknowledged while exactly these nodes had its entry. */
+function isAcknowledgedBy(seen: Seen, id: string, nodes: readonly string[]): boolean {
+  const outcome = seen.outcomeOf(id);
+  return outcome?.status === 'acknowledged' && isEqual(outcome.acks, nodes);
+}
+
 export const CONCERNS: Scene = {
   id: 'w',
-  title: 'Write concern: w = 1, 2, 3',
+  title: 'Write concern',
   setup: THREE,
+  rule: 'write-concern',
   steps: [
     beginning(
       'A master and two secondaries. The write concern w of an append says how many nodes must have the entry before the client is answered.',
     ),
+    {
+      acts: [delay('secondary-1', 1_000), delay('secondary-2', 4_000), append('Msg1', 1)],
+      caption:
+        'The secondaries are delayed by 1 s and 4 s. With w=1, the client is answered as soon as the master has Msg1, so the logs differ for a while.',
+      pace: SLOW,
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg1', ['master']) && shows(seen, [], ...SECONDARIES),
+    },
+    {
+      acts: [append('Msg2', 2)],
+      caption: 'With w=2, the client waits one second, until secondary-1 has Msg2 as well.',
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg2', ['master', 'secondary-1']),
+      without: {
+        caption: 'The client asks for w=2, and is answered while only the master has Msg2.',
+        holds: (seen) => isAcknowledgedBy(seen, 'Msg2', ['master']),
+      },
+    },
+    {
+      acts: [append('Msg3', 3)],
+      caption: 'With w=3, the client waits four seconds, until all nodes have Msg3. The logs are equal again.',
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ALL) && shows(seen, ['Msg1', 'Msg2', 'Msg3']),
+      without: {
+        caption: 'w=3 is answered at once too. Nothing fails, so the secondaries catch up and nobody notices.',
+        holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ['master']) && shows(seen, ['Msg1', 'Msg2', 'Msg3']),
+      },
+    },
+    {
+      acts: [...lose(1, ...SECONDARIES), append('Msg4', 2)],
+      caption: 'Msg4 with w=2 is lost on its way to both secondaries. Only the master has it, so its client waits.',
+      forMs: 1_000,
+      holds: (seen) => seen.outcomeOf('Msg4') === null && isEqual(acksOf(seen, 'Msg4'), ['master']),
+      without: {
+        caption: 'Msg4 with w=2 is lost on its way to both secondaries. It is acknowledged all the same.',
+        holds: (seen) => isAcknowledgedBy(seen, 'Msg4', ['master']),
+      },
+    },
+    {
+      acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
+      caption:
+        'The master loses its disk, and fetches the log from the secondaries. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
+      holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && !seen.isAcknowledged('Msg4'),
+      without: {
+        caption:
+          'The master loses its disk, and fetches the log from the secondaries. An acknowledged entry is lost: Msg4 is in no log.',
+        holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && seen.isAcknowledged('Msg4'),
+      },
+    },
+  ],
+};
+
+export const SELF_CHECK: Scene = {
+  id: 'self-check',
+  title: 'Self-check',
+  setup: THREE,
+  steps: [
+    beginning('The exercise’s self-check: a master and two secondaries, of which one will be down.'),
     {
       acts: [{ do: 'stop', node: 'secondary-2' }],
       caption: 'secondary-2 stops. Two of three nodes are a majority, so appends are still accepted.',
@@ -62,10 +128,7 @@ export const CONCERNS: Scene = {
       acts: [append('Msg2', 2)],
       caption: 'w=2: one secondary has to have it as well. secondary-1 does.',
       pace: SLOW,
-      holds: (seen) => {
-        const outcome = seen.outcomeOf('Msg2');
-        return outcome?.status === 'acknowledged' && isEqual(outcome.acks, ['master', 'secondary-1']);
-      },
+      holds: (seen) => isAcknowledgedBy(seen, 'Msg2', ['master', 'secondary-1']),
     },
     {
       acts: [append('Msg3', 3), append('Msg4', 1)],

@@ -25,6 +25,8 @@ export class Journal {
   /** Oldest first. */
   readonly lines: JournalLine[] = [];
   private lastId = 0;
+  /** The duplicates that each secondary had discarded by its last step. */
+  private readonly duplicates = new WeakMap<object, number>();
 
   constructor(private readonly world: World) {
     world.onStep = (node, event, effects) => this.record(node, event as Event, effects as readonly Effect[]);
@@ -47,7 +49,16 @@ export class Journal {
       clauses.add(clause);
       isNotable ||= 'message' in part ? !isRoutine(part.message.type) : !('promised' in part);
     }
+    if (this.hasDiscarded(node)) clauses.add('discards the duplicate');
     this.note(`${capitalLabel(node)} ${list([...clauses]) || 'updates its state'}.`, !isNotable);
+  }
+
+  private hasDiscarded(node: string): boolean {
+    const secondary = this.world.secondaryOf(node)?.machine;
+    if (secondary === undefined) return false;
+    const before = this.duplicates.get(secondary) ?? 0;
+    this.duplicates.set(secondary, secondary.duplicateEntries);
+    return secondary.duplicateEntries > before;
   }
 }
 

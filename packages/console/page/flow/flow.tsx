@@ -24,7 +24,7 @@ export function Flow({ view }: { readonly view: ClusterView }) {
 
 interface DiagramProps {
   readonly view: ClusterView;
-  /** Replaces a node's state, by node id. */
+  /** Replaces a node's state, by node id, until the master has detected the fault. */
   readonly faults?: ReadonlyMap<string, string>;
   /** Nodes that are known to have no connection to the broker. */
   readonly disconnected?: readonly string[];
@@ -106,7 +106,9 @@ interface NodeBoxProps {
 }
 
 function NodeBox({ node, at, fault }: NodeBoxProps) {
-  const { word, tone } = fault === undefined ? STATES[node.state] : { word: fault, tone: 'bad' as const };
+  const { state, duplicates = 0 } = node;
+  const isDetected = state === 'Suspected' || state === 'Unhealthy';
+  const { word, tone } = fault === undefined || isDetected ? STATES[state] : { word: fault, tone: 'bad' as const };
   return (
     <div class={`flow-box flow-node ${at[0] < 50 ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
       <span>
@@ -115,6 +117,7 @@ function NodeBox({ node, at, fault }: NodeBoxProps) {
       <small>
         {word}
         {!node.isVoter && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
+        {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
         <span class="flow-wide">
           {node.role === 'master' && ' · master'} · epoch {count(positionsOf(node).epoch)} · seq{' '}
           {count(positionsOf(node).applied)}

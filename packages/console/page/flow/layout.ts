@@ -21,7 +21,16 @@ export interface Leg {
 }
 
 /** Centres of the columns. The widths of their boxes are in flow.css. */
-const X = { master: 10, exchange: 33, shared: 44, queue: 55, controlBus: 68, secondary: 84, replyBus: 99 };
+const X = {
+  master: 10,
+  masterBus: 19,
+  exchange: 33,
+  shared: 44,
+  queue: 55,
+  controlBus: 68,
+  secondary: 84,
+  replyBus: 99,
+};
 
 export class FlowLayout {
   /** The master, or the candidate that holds the lock; null: neither exists. */
@@ -71,13 +80,13 @@ export class FlowLayout {
 
   private toBroker(node: string, via: Leg['via']): Point[] {
     const start = this.nodePoint(node);
-    const [x, y] = start;
+    const [, y] = start;
     const isMaster = start === this.masterPoint;
     if (via === 'entries' && isMaster) return [start, this.exchange];
     if (via === 'entries') return [start, this.queuePoint(node), [X.shared, y], [X.shared, 50], this.exchange];
     const end = this[via];
-    if (isMaster) return [start, [x, end[1]], end];
-    const bus = via === 'control' ? X.controlBus : X.replyBus;
+    const secondaryBus = via === 'control' ? X.controlBus : X.replyBus;
+    const bus = isMaster ? X.masterBus : secondaryBus;
     return [start, [bus, y], [bus, end[1]], end];
   }
 

@@ -2,8 +2,8 @@
  * Keeps the entries that the lanes have asked for, in chunks, so that a pointer that moves over
  * neighbours asks a node once. Only what is looked at is ever fetched, and a chunk once at a time.
  *
- * An entry that is not committed can be replaced: such chunks are forgotten when their node follows
- * another epoch or truncates its log.
+ * A node's chunks are forgotten when it truncates its log. An entry that is not committed can be
+ * replaced, so such chunks are also forgotten when their node follows another epoch.
  */
 import { type ClusterSource, type Entry, Refusal } from '#console/model/source';
 import type { NodeView } from '#console/model/view';
@@ -42,7 +42,8 @@ export class EntryCache {
     const from = seq - ((seq - 1) % CHUNK);
     const key = JSON.stringify([node.id, from]);
     const chunk = this.chunks.get(key);
-    const isValid = chunk !== undefined && (chunk.isCommitted || isSameHistory(chunk.node, node));
+    const isValid =
+      chunk !== undefined && isSameCut(chunk.node, node) && (chunk.isCommitted || chunk.node.epoch === node.epoch);
     const entry = isValid ? chunk.entries.find((each) => each.seq === seq) : undefined;
     const isAnswered = isValid && chunk.node.applied === node.applied;
     if (entry === undefined && !isAnswered && !this.asked.has(key)) void this.fetch(key, node, from);
@@ -81,8 +82,8 @@ export class EntryCache {
   }
 }
 
-function isSameHistory(a: Node, b: Node): boolean {
-  return a.epoch === b.epoch && a.cut?.from === b.cut?.from && a.cut?.to === b.cut?.to;
+function isSameCut(a: Node, b: Node): boolean {
+  return a.cut?.from === b.cut?.from && a.cut?.to === b.cut?.to;
 }
 
 /** A node that does not answer has no entries to show. It is asked again when its state changes. */

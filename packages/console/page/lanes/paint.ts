@@ -16,7 +16,9 @@ export const CELL_HEIGHT = 24;
 const CELL_TOP = (ROW_HEIGHT - CELL_HEIGHT) / 2;
 /** From this width on each entry is a cell of its own, and its message is written into it. */
 const CELL_WIDTH_MIN = 5;
-const TEXT_WIDTH_MIN = 56;
+const TEXT_WIDTH_MIN = 34;
+/** The room that a message keeps beside the epoch: some six characters. */
+const BOTH_WIDTH_MIN = 50;
 /** From this width on a cell shows its epoch. */
 const EPOCH_WIDTH_MIN = 22;
 /** Between two labels of the axis, in pixels. */
@@ -113,13 +115,14 @@ function paintSegment(
   }
 }
 
-/** Writes the epoch at the right end of a cell, and the message before it if there is room. */
+/** Writes the message, and the epoch at the right end if there is room. A narrow cell has only the epoch. */
 function paintEntry(brush: Brush, { x, y, width }: Box, { epoch, message }: Entry): void {
   const tag = `e${epoch}`;
-  const room = width - tag.length * CHARACTER_WIDTH - 4;
+  const tagX = width - tag.length * CHARACTER_WIDTH - 4;
+  const hasTag = width < TEXT_WIDTH_MIN || tagX >= BOTH_WIDTH_MIN;
   const middle = y + CELL_HEIGHT / 2 + 0.5;
-  if (room >= 0) brush.fillText(tag, x + room, middle);
-  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, room - 10), x + 5, middle);
+  if (hasTag && tagX >= 0) brush.fillText(tag, x + tagX, middle);
+  if (width >= TEXT_WIDTH_MIN) brush.fillText(fitting(message, (hasTag ? tagX - 4 : width) - 5), x + 3, middle);
 }
 
 /** The record that starts a later epoch has no seq and thus no cell, but it decides elections. */

@@ -22,6 +22,9 @@ export interface Extent {
 export const SCALE_MAX = 96;
 /** The usual width of a cell: a target for a finger. */
 const SCALE_USUAL = 24;
+/** Cells with room for a short message. A log of up to `READABLE_LAST_MAX` entries scrolls to keep them. */
+const SCALE_READABLE = 48;
+const READABLE_LAST_MAX = 100;
 /** While the log grows the window has at least so many seconds of entries. */
 const FOLLOWED_S = 5;
 /** Entries become wider again only if they would stay so at a rate that is higher by this factor. */
@@ -80,7 +83,7 @@ export function reveal(window: Window, seq: number, extent: Extent): Window {
  * @param perSecond entries a second at present
  */
 export function followedScale(scale: number, perSecond: number, { width, last }: Extent): number {
-  const usual = Math.min(last, width / SCALE_USUAL);
+  const usual = Math.min(last, width / (last <= READABLE_LAST_MAX ? SCALE_READABLE : SCALE_USUAL));
   const wide = (room: number) => stepBelow(width / Math.max(1, usual, Math.min(last, perSecond * FOLLOWED_S * room)));
   return wide(1) < scale ? wide(1) : Math.max(scale, wide(ROOM));
 }

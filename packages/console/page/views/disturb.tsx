@@ -1,4 +1,4 @@
-/** Gives nodes faults, stops and starts them, and heals all of it. */
+/** Gives nodes faults, pauses, stops and starts them, and heals all of it. */
 import type { ClusterView, Faults, NodeView } from '#console/model/view';
 import { NumberField } from '../parts/number-field';
 import { Panel } from '../parts/panel';
@@ -31,12 +31,19 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
   const heal = () => Promise.all(nodes.filter(isDisturbed).map((node) => state.act((source) => healed(source, node))));
   return (
     <Panel
-      title="Disturb"
+      title="Stop nodes and inject faults"
       area="area-disturb"
       aside={
-        <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
-          Heal all
-        </button>
+        <>
+          {servedBy !== undefined && (
+            <p class="quiet disturb-note">
+              <bdi>{servedBy}</bdi> serves this page: stop or pause it from another node's page.
+            </p>
+          )}
+          <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
+            Heal all
+          </button>
+        </>
       }
     >
       {nodes.length === 0 ? (
@@ -50,28 +57,25 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
           ))}
         </div>
       )}
-      {servedBy !== undefined && (
-        <p class="quiet">
-          <bdi>{servedBy}</bdi> serves this page and could not be restarted from it. Stop it from another node's page.
-        </p>
-      )}
     </Panel>
   );
 }
 
-function isDisturbed({ state, faults }: NodeView): boolean {
+function isDisturbed({ state, isPaused, faults }: NodeView): boolean {
+  if (isPaused === true) return true;
   return state === 'stopped' || (faults !== null && Object.values(faults).some((value) => value === true || value > 0));
 }
 
 type Source = ReturnType<typeof useConsole>['source'];
 
-async function healed(source: Source, { id, state, faults }: NodeView): Promise<void> {
+async function healed(source: Source, { id, state, isPaused, faults }: NodeView): Promise<void> {
+  if (isPaused === true) await source.setPaused(id, false);
   if (state === 'stopped') await source.start(id);
   else if (faults !== null) await source.setFaults(id, NO_FAULTS);
 }
 
 function Disturbed({ node }: { readonly node: NodeView }) {
-  const { id, faults, canStop } = node;
+  const { id, faults, canStop, isPaused = false } = node;
   const state = useConsole();
   const isStopped = node.state === 'stopped';
   const change = (changed: Partial<Faults>) => state.act((source) => source.setFaults(id, changed));
@@ -108,11 +112,23 @@ function Disturbed({ node }: { readonly node: NodeView }) {
           <button
             type="button"
             class="button-small"
+            title="The node takes no entries, but still sends heartbeats"
             aria-pressed={faults.paused}
             disabled={isStopped}
             onClick={() => void change({ paused: !faults.paused })}
           >
-            Pause
+            Hold queue
+          </button>
+        )}
+        {canStop && (
+          <button
+            type="button"
+            class="button-small"
+            title="Suspends the process, as rlog pause does"
+            disabled={isStopped}
+            onClick={() => void state.act((source) => source.setPaused(id, !isPaused))}
+          >
+            {isPaused ? 'Resume' : 'Pause'}
           </button>
         )}
         {canStop && (

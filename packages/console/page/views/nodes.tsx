@@ -69,6 +69,7 @@ function Tags({ node, isMaster }: { readonly node: NodeView; readonly isMaster: 
     <span class="tags">
       {node.holdsLock && !isMaster && <span class="tag">Lock</span>}
       {!node.isVoter && <span class="tag">No vote</span>}
+      {node.isPaused === true && <span class="tag tag-warning">Paused</span>}
       {hasFaults(node) && <span class="tag tag-warning">Faults</span>}
     </span>
   );

@@ -110,4 +110,8 @@ export class ScriptedSource implements ClusterSource {
   async start(node: string): Promise<void> {
     this.asked.push(['start', node]);
   }
+
+  async setPaused(node: string, isPaused: boolean): Promise<void> {
+    this.asked.push(['setPaused', node, isPaused]);
+  }
 }

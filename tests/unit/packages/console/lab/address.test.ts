@@ -3,6 +3,8 @@ import { type Address, AddressError, readAddress, writeAddress } from '#console/
 
 const ADDRESSES: readonly Address[] = [
   { what: 'scene', id: 'rejoin', step: 2 },
+  { what: 'scene', id: 'gap', step: 0, without: 'order' },
+  { what: 'play', setup: { seed: 7, nodes: 3, leaders: 'master', without: 'quorum' }, acts: [], atMs: 0 },
   { what: 'run', wish: { seed: 0 }, atMs: 0 },
   { what: 'run', wish: { seed: 4711, schedule: 'figure 8', wild: false, promotable: true }, atMs: 5_200 },
   { what: 'play', setup: { seed: 7, nodes: 5, leaders: 'any' }, acts: [], atMs: 0 },
@@ -45,6 +47,8 @@ test.each([
   ['?nodes=1000'],
   ['?nodes=3&else=1'],
   ['?scene=rejoin&step=0'],
+  ['?scene=gap&without=gravity'],
+  ['?run=1&without=order'],
   ['?run=-1'],
   ['?run=1&schedule=nothing'],
   ['?acts=%%%'],

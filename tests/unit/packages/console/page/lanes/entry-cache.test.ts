@@ -46,6 +46,13 @@ test('an entry that is not committed is forgotten with its epoch, a committed on
   expect(asked).toEqual([1, 65, 65]);
 });
 
+test('a truncation drops even entries that were shown as committed', async () => {
+  const { cache } = cacheOf((from) => [entry(from)]);
+  cache.get(NODE, 1);
+  await answered();
+  expect(cache.get({ ...NODE, cut: { from: 1, to: 1 } }, 1)).toBeUndefined();
+});
+
 test('what a node does not have is asked for again only when its log has grown', async () => {
   const { cache, asked } = cacheOf(() => new Refusal('no answer', 'unreachable'));
   cache.get(NODE, 1);

@@ -56,6 +56,10 @@ test('while it follows, cells are wide in a young log, usual in a long one, and 
   expect(followedScale(SCALE_MAX, 5_000, LONG)).toBeCloseTo(96 / 2 ** 11);
 });
 
+test('a short log keeps cells that are wide enough for their text, also on a phone', () => {
+  expect(followedScale(SCALE_MAX, 0, { width: 240, last: 14 })).toBe(48);
+});
+
 test('a rate that wavers around a step does not change the width back and forth', () => {
   const at = (scale: number, rate: number) => followedScale(scale, rate, LONG);
   const narrow = at(24, 21);

@@ -1,0 +1,106 @@
+/**
+ * Removes one rule of the protocol from the real cores, so that a scene can show the harm. As with the
+ * simulation's planted bugs, a core is wrapped or a method is replaced from outside. Only the lab's
+ * worker loads this file.
+ */
+import { Reign } from '#master/core/leadership/reign';
+import { AckTracker } from '#master/core/members/ack-tracker';
+import type { OutlineView } from '#protocol/log/outline';
+import { ReplicaLog } from '#protocol/log/replica-log';
+import type { EntriesMessage } from '#protocol/wire/messages';
+import { GapRepair } from '#secondary/core/entries/gap-repair';
+import { Replication } from '#secondary/core/replication';
+import type { Cores } from '#simulator/model/world';
+import { replace, secondariesThat } from '#simulator/planting';
+import { NODES_MAX } from './sizes';
+
+/** Each is also the anchor of its section in the code tour. */
+export const RULE_IDS = ['write-concern', 'deduplication', 'order', 'quorum', 'commit'] as const;
+export type RuleId = (typeof RULE_IDS)[number];
+
+interface Rule {
+  readonly name: string;
+  /** Tells the student what is removed, including any second guard. */
+  readonly removal: string;
+  /** Returns the factories that replace those of `real`. */
+  readonly cores?: (real: Cores) => Partial<Cores>;
+  /** Replaces methods in all cores. Returns the functions that restore them. */
+  readonly plant?: () => readonly (() => void)[];
+}
+
+export const RULES: Readonly<Record<RuleId, Rule>> = {
+  'write-concern': {
+    name: 'write concern',
+    removal: 'The master waits for no ack. A second guard is removed too: the wait for the commit.',
+    plant: () => [
+      replace(AckTracker.prototype, 'descendingIndexes', { value: () => Array(NODES_MAX).fill(Infinity) }),
+      replace(Reign.prototype, 'needsCommit', { value: () => false }),
+    ],
+  },
+  deduplication: {
+    name: 'deduplication',
+    removal: 'Known records and ids count as new. Two more guards are removed: log matching and the checksum.',
+    cores: (real) => ({
+      master: (settings, start) => real.master(settings, { ...start, seqOfId: () => null }),
+      secondary: appendingAtEnd((batch, { lastIndex }) => batch.prevIndex < lastIndex),
+    }),
+    plant: () => [withoutChecksum()],
+  },
+  order: {
+    name: 'total order',
+    removal: 'Nothing is buffered or fetched. Two more guards are removed: log matching and the checksum.',
+    cores: () => ({ secondary: appendingAtEnd((batch, { lastIndex }) => batch.prevIndex > lastIndex) }),
+    plant: () => [withoutChecksum(), withoutGapRepair()],
+  },
+  quorum: {
+    name: 'quorum',
+    removal: 'The master accepts appends however few nodes are alive, as with QUORUM_APPEND=false.',
+    cores: (real) => ({ master: (settings, start) => real.master({ ...settings, quorumAppend: false }, start) }),
+  },
+  commit: {
+    name: 'commit rule',
+    removal: 'A majority commits records of any epoch. A second guard is removed too: committed ones can be truncated.',
+    plant: () => [replace(Reign.prototype, 'mayCount', { value: () => true }), withoutTruncationGuard()],
+  },
+};
+
+/** Secondaries that append a misplaced batch at the end of their log, as a plain list would. */
+function appendingAtEnd(isMisplaced: (batch: EntriesMessage, log: OutlineView) => boolean): Cores['secondary'] {
+  return secondariesThat((step, { log: { outline } }) => (now, event) => {
+    if (event.type !== 'delivery' || event.message.type !== 'entries') return step(now, event);
+    const batch = event.message;
+    const isMoved = batch.records.every(({ control }) => control === null) && isMisplaced(batch, outline);
+    return step(now, isMoved ? { ...event, message: movedToEnd(batch, outline) } : event);
+  }).secondary;
+}
+
+/** Renumbers the batch, so that it also passes log matching. */
+function movedToEnd(batch: EntriesMessage, { lastIndex, lastSeq, lastEpoch, lastReign }: OutlineView): EntriesMessage {
+  const records = batch.records.map((record, at) => ({ ...record, index: lastIndex + 1 + at, seq: lastSeq + 1 + at }));
+  return { ...batch, prevIndex: lastIndex, prevEpoch: lastEpoch, prevReign: lastReign, records };
+}
+
+/** A secondary whose checksum differs from the master's would stop replicating. */
+function withoutChecksum(): () => void {
+  return replace(Replication.prototype, 'compare', { value: () => undefined });
+}
+
+/** Keeps only the urgent fetch, with which a secondary joins an epoch. */
+function withoutGapRepair(): () => void {
+  const { observe } = GapRepair.prototype;
+  return replace(GapRepair.prototype, 'observe', {
+    value(now: number, { hole, urgent }: Parameters<GapRepair['observe']>[1]) {
+      return observe.call(this, now, { hole: hole && urgent, urgent });
+    },
+  });
+}
+
+/** A node that is told to truncate a committed record would refuse, and stop replicating. */
+function withoutTruncationGuard(): () => void {
+  const { cutFor } = ReplicaLog.prototype;
+  return replace(ReplicaLog.prototype, 'cutFor', {
+    value(...args: Parameters<ReplicaLog['cutFor']>) {
+      return cutFor.apply(Object.assign(this, { committed: 0 }), args);
+    },
+  });
+}

@@ -1,0 +1,31 @@
+/** Replays the present step with or without the scene's rule, and links to that rule in the code tour. */
+import codeTour from 'virtual:code-tour';
+import { useEffect, useState } from 'preact/hooks';
+import type { RuleStatus } from '../play/calls';
+
+interface RuleSwitchProps {
+  readonly rule: RuleStatus;
+  /** The link to the present step with the switch in its other position. */
+  readonly other: string;
+}
+
+export function RuleSwitch({ rule: { id, name, removal, isRemoved }, other }: RuleSwitchProps) {
+  // The switch moves at once, before the worker has replayed the scene.
+  const [isOn, setOn] = useState(isRemoved);
+  useEffect(() => setOn(isRemoved), [isRemoved]);
+  const flip = (): void => {
+    setOn(!isOn);
+    location.hash = other;
+  };
+  return (
+    <p class="lab-rule">
+      <label>
+        <input type="checkbox" role="switch" checked={isOn} aria-checked={isOn} onChange={flip} /> Without this rule
+      </label>
+      <a href={`${codeTour}#${id}`} target="_blank" rel="noopener">
+        Code tour: {name}
+      </a>
+      {isRemoved && <span>{removal}</span>}
+    </p>
+  );
+}
