@@ -15,8 +15,6 @@ type Name = (typeof NODES)[number];
 /** The longest wait of a step is 5 s. The rest is for a busy machine. */
 export const WAIT_MS_MAX = 20_000;
 const LOOK_MS = 50;
-/** The level of a warning in a log line. */
-const WARN = 40;
 
 /** A log line that must be written: its node, its event and some of its fields. */
 export type Expected = readonly [Name, string, Readonly<Record<string, unknown>>?];
@@ -168,8 +166,8 @@ function take(lines: LogLine[], [node, event, facts = {}]: Expected): LogLine {
   const fits = (line: LogLine): boolean =>
     line.node === node && line.event === event && Object.entries(facts).every((fact) => has(line, fact));
   const at = lines.findIndex(fits);
-  const warnings = new Set(lines.filter((line) => line.node === node && line.level === WARN).map((line) => line.event));
-  const instead = warnings.size === 0 ? '' : `; its warnings are ${[...warnings].join(', ')}`;
+  const isContradicted = lines.some((line) => line.node === node && line.event === 'entries.contradiction');
+  const instead = isContradicted ? ', but entries.contradiction' : '';
   check(at >= 0, `${node} has not logged ${event} ${JSON.stringify(facts)}${instead}`);
   return lines.splice(at, 1)[0] as LogLine;
 }

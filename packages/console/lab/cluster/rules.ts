@@ -54,7 +54,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   quorum: {
     name: 'quorum',
-    removal: 'The master accepts appends however few nodes are alive, as with QUORUM_APPEND=false.',
+    removal: 'The master counts neither live nodes nor, as a second guard, live voters (QUORUM_APPEND=false).',
     cores: (real) => ({ master: (settings, start) => real.master({ ...settings, quorumAppend: false }, start) }),
   },
   commit: {
