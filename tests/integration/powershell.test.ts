@@ -34,12 +34,13 @@ async function type(cluster: RealCluster, passing: string, lines: readonly strin
         'health',
         ...commands(README, 'first-append'),
         `post '{"message":"Привіт, \\"world\\""}'`,
-        ...commands(TUTORIAL, 'append', 'ids', 'blocking'),
+        ...commands(TUTORIAL, 'append', 'blocking', 'ids'),
+        "await lists '8002.*Msg7'",
       ]);
-      expect(output).toMatch(/^ok Healthy Healthy\n.*Привіт.*"delayMs":2000.*(\d+: Msg1\n){3}$/s);
-      expect(output.match(/\d{3}(?= [\d.]+s$)/gm).join()).toBe('201,201,201,200,409,200,201');
-      expect(await master.messages()).toEqual(['hello', 'Привіт, "world"', 'first', 'paid', 'Msg1']);
+      expect(output).toMatch(/^ok Healthy Healthy\n.*Привіт.*"delayMs":2000.*(\d+: Msg1 Msg2 Msg7\n){3}$/s);
+      expect(output.match(/\d{3}(?= [\d.]+s$)/gm).join()).toBe('201,201,200,201,201,200,409');
+      expect(await master.messages()).toEqual(['hello', 'Привіт, "world"', 'Msg1', 'Msg2', 'Msg7']);
       await cluster.node('secondary-2').kill();
-      expect(await type(cluster, passing, ['lists'])).toMatch(/^(\d+: Msg1\n){2}\d+: down\n$/);
+      expect(await type(cluster, passing, ['lists'])).toMatch(/^(\d+: Msg1 Msg2 Msg7\n){2}\d+: down\n$/);
     })(),
 );

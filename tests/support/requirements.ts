@@ -10,6 +10,8 @@ const git = (...args: string[]) => spawnSync('git', args, { cwd: ROOT, stdio: 'i
 const IS_AVAILABLE = {
   'POSIX signals': () => process.platform !== 'win32',
   'fsync of folders': () => process.platform !== 'win32',
+  'bash, curl and the script of util-linux': () =>
+    spawnSync('script', ['-qec', 'bash -c "curl --version"', '/dev/null'], { stdio: 'ignore' }).status === 0,
   'a Git clone': () => git('ls-files', '--error-unmatch', 'package.json'),
   'the full Git history': () => git('cat-file', '-e', `${FIRST_RELEASE}^{commit}`),
 };

@@ -5,7 +5,7 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 /** In this order, before all other files. The runner lists the slowest files of each run. */
 const FIRST = [
   /\b(compose|launcher|package|rolling-upgrade)\.test/,
-  /\b(compose-append-order|rabbitmq.provide|faults.broker|broker-outages|odd-input|demo|shared-machine|walkthroughs-failures)\.test/,
+  /\b(compose-append-order|rabbitmq.provide|faults.broker|broker-outages|odd-input|demo|tutorial|shared-machine|walkthroughs-failures)\.test/,
   /tests.integration/,
   /tests.(simulation|model|contract)|disk-crash/,
 ];
