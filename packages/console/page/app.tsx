@@ -75,7 +75,7 @@ export function Page({ controls }: PageProps) {
   );
 }
 
-/** Diagram, faults and lanes share a laptop's screen. Panels that come and go are last, so that nothing moves. */
+/** Fits on one screen. Panels that come and go are last, so that nothing moves. */
 function Overview({ view }: { readonly view: ClusterView }) {
   return (
     <>

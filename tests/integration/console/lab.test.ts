@@ -148,7 +148,7 @@ testInBrowser('what is cut by mouse and appended can be recorded, and a link rep
 
   const again = await visit(link.slice(origin.length + 1));
   await again.page.getByRole('application').press('End');
-  await again.page.getByText('recorded', { exact: true }).waitFor();
+  await again.page.getByRole('region', { name: 'Entries' }).getByText('recorded', { exact: true }).waitFor();
   expect([...complaints, ...again.complaints]).toEqual([]);
 });
 

@@ -193,8 +193,8 @@ testInBrowser(
 
 testInBrowser('under npm start, a paused node is Suspected, and a discarded duplicate is counted', async () => {
   const place = await makePlace();
-  // Suspected lasts until the test has seen it.
-  const launcher = new NpmStart(place, [], { env: { AMQP_URL: brokerUrl(), UNHEALTHY_AFTER_MS: '5m' } });
+  // Suspected has to last until a slow browser has shown it.
+  const launcher = new NpmStart(place, [], { env: { AMQP_URL: brokerUrl(), UNHEALTHY_AFTER_MS: '10s' } });
   browser = await launchBrowser();
   try {
     await launcher.isUp();

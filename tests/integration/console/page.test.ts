@@ -94,7 +94,7 @@ testInBrowser('at a width of 320 px nothing has to be scrolled sideways', async 
   });
 });
 
-testInBrowser('the overview fits on a laptop screen, and on two screens of a phone', async () => {
+testInBrowser('the overview fits on a laptop screen, and but for the faults on two screens of a phone', async () => {
   const last = 5_000_000;
   const nodes = HEALTHY.nodes.map((node) => ({ ...node, applied: last, commit: last }));
   const viewport = { width: 1440, height: 900 };
@@ -102,7 +102,9 @@ testInBrowser('the overview fits on a laptop screen, and on two screens of a pho
     const height = () => page.evaluate('document.documentElement.scrollHeight');
     expect(await height()).toBe(900);
     await page.setViewportSize({ width: 390, height: 900 });
-    expect(await height()).toBeLessThanOrEqual(1700);
+    const faults = await page.getByRole('region', { name: 'Stop nodes and inject faults' }).boundingBox();
+    expect(faults.height).toBeLessThanOrEqual(300);
+    expect((await height()) - faults.height).toBeLessThanOrEqual(1700);
     await page.setViewportSize(viewport);
     for (const message of 'abcdef') {
       await page.getByLabel('Message').fill(message);

@@ -119,7 +119,7 @@ function NodeBox({ node, at, fault }: NodeBoxProps) {
         {!node.isVoter && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
         {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
         <span class="flow-wide">
-          {node.role === 'master' && ' · master'} · epoch {count(positionsOf(node).epoch)} · seq{' '}
+          {node.role === 'master' && node.id !== 'master' && ' · master'} · epoch {count(positionsOf(node).epoch)} · seq{' '}
           {count(positionsOf(node).applied)}
         </span>
       </small>

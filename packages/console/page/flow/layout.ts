@@ -25,7 +25,7 @@ const X = {
   master: 10,
   masterBus: 19,
   exchange: 33,
-  shared: 44,
+  shared: 43,
   queue: 55,
   controlBus: 68,
   secondary: 84,

@@ -29,34 +29,32 @@ export function Disturb({ view }: { readonly view: ClusterView }) {
   const nodes = inOrder(view.nodes.filter(({ faults, canStop }) => faults !== null || canStop));
   const servedBy = nodes.some(({ canStop }) => canStop) ? view.servedBy : undefined;
   const heal = () => Promise.all(nodes.filter(isDisturbed).map((node) => state.act((source) => healed(source, node))));
+  if (nodes.length === 0)
+    return (
+      <p class="quiet disturb-off">
+        Fault injection is disabled. Enable it on secondaries with <code>FAULT_INJECTION=true</code>.
+      </p>
+    );
   return (
     <Panel
       title="Stop nodes and inject faults"
       area="area-disturb"
       aside={
-        <>
-          {servedBy !== undefined && (
-            <p class="quiet disturb-note">
-              <bdi>{servedBy}</bdi> serves this page: stop or pause it from another node's page.
-            </p>
-          )}
-          <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
-            Heal all
-          </button>
-        </>
+        <button type="button" class="button-small" disabled={!nodes.some(isDisturbed)} onClick={() => void heal()}>
+          Heal all
+        </button>
       }
     >
-      {nodes.length === 0 ? (
-        <p class="empty">
-          Fault injection is disabled. Enable it on secondaries with <code>FAULT_INJECTION=true</code>.
-        </p>
-      ) : (
-        <div class="disturb">
-          {nodes.map((node) => (
-            <Disturbed key={node.id} node={node} />
-          ))}
-        </div>
-      )}
+      <div class="disturb scrolls">
+        {nodes.map((node) => (
+          <Disturbed key={node.id} node={node} />
+        ))}
+        {servedBy !== undefined && (
+          <p class="quiet">
+            <bdi>{servedBy}</bdi> serves this page. Stop it from another node's page.
+          </p>
+        )}
+      </div>
     </Panel>
   );
 }
@@ -84,29 +82,6 @@ function Disturbed({ node }: { readonly node: NodeView }) {
       <legend>
         <bdi>{id}</bdi>
       </legend>
-      {faults !== null && (
-        <>
-          <NumberField
-            label="Delay"
-            unit="ms"
-            value={faults.delayMs}
-            max={DELAY_MS_MAX}
-            disabled={isStopped}
-            onChange={(delayMs) => change({ delayMs })}
-          />
-          {RATES.map(({ name, label }) => (
-            <NumberField
-              key={name}
-              label={label}
-              unit="%"
-              value={Math.round(faults[name] * 100)}
-              max={100}
-              disabled={isStopped}
-              onChange={(percent) => change({ [name]: percent / 100 })}
-            />
-          ))}
-        </>
-      )}
       <span class="disturbed-ends">
         {faults !== null && (
           <button
@@ -141,6 +116,29 @@ function Disturbed({ node }: { readonly node: NodeView }) {
           </button>
         )}
       </span>
+      {faults !== null && (
+        <span class="disturbed-fields">
+          <NumberField
+            label="Delay"
+            unit="ms"
+            value={faults.delayMs}
+            max={DELAY_MS_MAX}
+            disabled={isStopped}
+            onChange={(delayMs) => change({ delayMs })}
+          />
+          {RATES.map(({ name, label }) => (
+            <NumberField
+              key={name}
+              label={label}
+              unit="%"
+              value={Math.round(faults[name] * 100)}
+              max={100}
+              disabled={isStopped}
+              onChange={(percent) => change({ [name]: percent / 100 })}
+            />
+          ))}
+        </span>
+      )}
     </fieldset>
   );
 }
