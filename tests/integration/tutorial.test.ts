@@ -25,7 +25,7 @@ const FACT = new RegExp(
 /** A background job prints whenever it ends. */
 function factsOf(transcript: string): string[] {
   const facts = transcript.match(FACT) ?? [];
-  return / &$/m.test(transcript) ? facts.toSorted() : facts;
+  return / &( |$)/m.test(transcript) ? facts.toSorted() : facts;
 }
 
 /** A folder like a built clone, so that `data` and the page's programs stay out of this checkout. */
@@ -42,7 +42,6 @@ function withPorts(page: string, port: number): string {
   return page
     .replace(/\b800([012])\b/g, (_, node) => `${port + Number(node)}`)
     .replace(/^(.*npm start)(?: --( .*))?$/gm, `$1 -- --port ${port}$2`)
-    .replace(/\b8080\b/g, `${port + 5}`)
     .replace('npm run -s echo:server', `HTTP_PORT=${port + 5} $&`)
     .replace('npm run -s echo:client', `ECHO_URL=http://127.0.0.1:${port + 5} $&`);
 }

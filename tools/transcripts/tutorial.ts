@@ -5,7 +5,7 @@ import { ROOT } from '../build';
 import { cloned } from './clone';
 import { removeVolume, startCluster } from './cluster';
 import { pasteBlock, replay, saveListings, typedLines } from './replay';
-import type { Place, Running } from './terminal';
+import { type Place, Running, until } from './terminal';
 
 /** The transcripts that quote the first terminal, and the lines that each one takes from it. */
 const QUOTES: Readonly<Record<string, RegExp>> = {
@@ -27,9 +27,16 @@ export async function tutorial(home: string): Promise<Record<string, string>> {
 export async function follow(place: Place, page: string): Promise<Record<string, string>> {
   const marks = page.match(/(?<=<!-- transcript )(?!compose-)\S+/g)?.filter((mark) => !(mark in QUOTES)) ?? [];
   const starts: Running[] = [];
-  /** The first terminal: each `npm start` follows a Ctrl-C. */
-  const restart = async (mark: string): Promise<string | null> => {
+  const echoServers: Running[] = [];
+  /** Servers have terminals of their own. Each `npm start` follows a Ctrl-C. */
+  const serve = async (mark: string): Promise<string | null> => {
     const command = typedLines(page, mark)[0]?.slice(2) ?? '';
+    if (command.includes('echo:server')) {
+      const server = new Running(place, command);
+      echoServers.push(server);
+      await until('the echo server listens', () => server.text.includes('http.listening'));
+      return pasteBlock([command], '');
+    }
     if (!command.includes('npm start')) return null;
     await starts.at(-1)?.stop();
     const cluster = await startCluster(place, command);
@@ -39,12 +46,12 @@ export async function follow(place: Place, page: string): Promise<Record<string,
   };
   saveListings(page, place.cwd);
   try {
-    const made = await replay(place, page, marks, restart);
+    const made = await replay(place, page, marks, serve);
     for (const [mark, lines] of Object.entries(QUOTES)) made[mark] = quote(starts[0]?.text ?? '', lines);
     return made;
   } finally {
     const last = starts.at(-1);
-    await last?.stop();
+    await Promise.all([last, ...echoServers].map((server) => server?.stop()));
     if (last !== undefined) await removeVolume(place, last);
   }
 }

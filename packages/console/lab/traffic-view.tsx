@@ -63,7 +63,7 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
         disconnected={nodes.filter(({ isCut }) => isCut || !broker.isUp).map(({ id }) => id)}
         brokerLabel={`RabbitMQ${broker.isUp ? '' : ' is down'}${broker.isBlocked ? ' is blocked' : ''}`}
       >
-        <ClientsView clients={status.clients} />
+        <ClientsView clients={status.clients} master={layout.master?.id} />
         {inFlight.map((message) => (
           <button
             key={message.id}

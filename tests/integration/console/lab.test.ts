@@ -116,6 +116,8 @@ testInBrowser('the switch replays a scene without its rule, joins the link, and 
 
 testInBrowser.each([
   ['self-check&step=5', /client of Msg3\s*w=3 · waits/],
+  ['split-brain&step=4', /client of Late.*waits at node-1/],
+  ['quorum&step=5&without=quorum', /client of Msg2.*acknowledged, lost/],
   ['heartbeats&step=2', /secondary-1\s*Suspected/],
   ['retry&step=3', /secondary-1\s*Healthy, 1 duplicate/],
 ])('the diagram of scene %s shows %s', async (scene, text) => {

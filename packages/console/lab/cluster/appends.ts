@@ -41,6 +41,7 @@ export class Appends {
   /** Rises with each change of the load: the former one ends. */
   private loads = 0;
   private texts = 0;
+  private readonly acknowledged: Append[] = [];
   private lastEnded: ClientStatus | null = null;
 
   constructor(
@@ -56,10 +57,13 @@ export class Appends {
     return this.load.perSecond;
   }
 
-  /** The client that has waited longest and the one that was answered last, where there are such. */
+  /** The client that has waited longest, and one whose entry is lost or else the one that was answered last. */
   get clients(): readonly ClientStatus[] {
-    const waiting = [...this.open].slice(0, 1).map(({ append }) => clientOf(append, 'waits'));
-    return this.lastEnded === null ? waiting : [...waiting, this.lastEnded];
+    const [open] = this.open;
+    const waiting = open === undefined ? null : { ...clientOf(open.append, 'waits'), node: open.process.node };
+    const disks = [...this.world.disks.values()];
+    const lost = this.acknowledged.findLast(({ id }) => disks.every((disk) => disk.seqOfId(id) === null));
+    return [waiting, lost === undefined ? this.lastEnded : clientOf(lost, 'lost')].filter((client) => client !== null);
   }
 
   append(append: Append): void {
@@ -127,6 +131,7 @@ export class Appends {
 
   private end(append: Append, outcome: AppendOutcome): void {
     this.lastEnded = clientOf(append, outcome.status);
+    if (outcome.status === 'acknowledged') this.acknowledged.push(append);
     this.outcomes.set(append.id, outcome);
     this.told(append.id, outcome);
   }

@@ -15,6 +15,10 @@ export function SceneBar({ lab, scene }: SceneBarProps) {
   const [titles, setTitles] = useState<readonly SceneTitle[]>([]);
   const act = useAct(lab);
   useEffect(() => act(async () => setTitles(await lab.call('scenes'))), [lab]);
+  // On a phone the titles scroll sideways.
+  useEffect(() => {
+    document.querySelector('.lab-scenes [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+  }, [scene?.id, titles]);
   return (
     <>
       <nav class="lab-scenes" aria-label="Scenes">

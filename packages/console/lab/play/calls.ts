@@ -116,7 +116,10 @@ export interface RuleStatus {
 
 /** The client of one append. */
 export interface ClientStatus extends Pick<ActOf<'append'>, 'message' | 'w'> {
-  readonly state: 'waits' | AppendOutcome['status'];
+  /** `lost`: it was acknowledged, and no disk has its entry now. */
+  readonly state: 'waits' | 'lost' | AppendOutcome['status'];
+  /** The node at which it waits; left out: it does not wait. */
+  readonly node?: string;
 }
 
 /** What the lab can do to a node, and has done. */

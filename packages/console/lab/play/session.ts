@@ -173,7 +173,7 @@ export class Session {
   private get maySlowDown(): boolean {
     const { cluster } = this.opened;
     if (!this.isSlowMotion || this.isSeeking || this.speed > 1 || cluster === null) return false;
-    return cluster.acts.length > 0 && cluster.appends.perSecond === 0;
+    return this.scene?.step.skipsSlowMotion !== true && cluster.acts.length > 0 && cluster.appends.perSecond === 0;
   }
 
   private get isSlowed(): boolean {

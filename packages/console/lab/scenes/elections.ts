@@ -1,5 +1,5 @@
 /** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
-import { append, beginning, isEqual, isWell, lose, shows } from './parts';
+import { append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -24,8 +24,7 @@ export const QUORUM: Scene = {
     },
     {
       acts: [append('Msg2', 1)],
-      caption:
-        'The log is read-only now. Even Msg2 with w=1 is refused at once, and the refusal names the missing nodes: nothing could be committed.',
+      caption: 'The log is read-only now. Even Msg2 with w=1 is refused at once, because nothing could be committed.',
       forMs: 1_000,
       holds: (seen) => {
         const outcome = seen.outcomeOf('Msg2');
@@ -39,12 +38,13 @@ export const QUORUM: Scene = {
     },
     {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
+      ...RECOVERY,
       caption:
-        'The master loses its disk, and all nodes restart. With the quorum back, appends are accepted again. Nothing is lost: the client of Msg2 knows that it must retry.',
+        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Nothing is lost: the client of Msg2 knows that it must retry.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
       without: {
         caption:
-          'The master loses its disk, and all nodes restart. An acknowledged entry is lost: Msg2 is in no log. The same would hit every append of the outage.',
+          'The master loses its disk, and all nodes restart in a new epoch. An acknowledged entry is lost: Msg2 is in no log. The same would hit every append of the outage.',
         holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
       },
     },

@@ -4,7 +4,7 @@
  * are the paper's S1 and S2, node-3 is its S5.
  */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isWell, lose, shows } from './parts';
+import { acksOf, append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
@@ -120,6 +120,7 @@ export const FIGURE_8: Scene = {
     },
     {
       acts: [slow(0, 'node-1'), ...join('node-1', 'node-2')],
+      ...RECOVERY,
       caption:
         'All nodes are back and have one log. Old is gone, and nothing was promised about it: its client was never told that it was safe.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['New']) && !seen.isAcknowledged('Old'),

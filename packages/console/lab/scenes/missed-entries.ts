@@ -60,7 +60,7 @@ export const GAP: Scene = {
     {
       acts: [{ do: 'faults', node: 'secondary-1', change: { dropRate: 0 } }, append('Msg4', 2)],
       caption:
-        'Msg4 arrives. secondary-1 has 1, 2 and 4 now, and buffers 4: a reader of it sees Msg1 and Msg2, and never a log with a gap.',
+        'Msg4 arrives. secondary-1 has 1, 2 and 4 now, and buffers 4 (orange): a reader of it sees Msg1 and Msg2, and never a log with a gap.',
       pace: 0.02,
       holds: (seen) => {
         const { applied, buffered } = seen.node('secondary-1');

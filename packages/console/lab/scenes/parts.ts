@@ -22,6 +22,9 @@ export function beginning(caption: string): SceneStep {
   return { acts: [], caption, forMs: 1_200, holds: ({ view }) => isWell(view) };
 }
 
+/** For a last step, in which the cluster recovers: its result is shown once the traffic has settled. */
+export const RECOVERY = { forMs: 1_500, skipsSlowMotion: true } as const;
+
 /** Names of the nodes that are known to hold the entry whose client waits; null: none waits with this id. */
 export function acksOf({ view }: Seen, id: string): readonly string[] | null {
   return view.waiting.find((each) => each.id === id)?.acks ?? null;

@@ -32,6 +32,8 @@ export interface SceneStep extends Claim {
   readonly forMs?: number;
   /** Simulated milliseconds that pass in a real one; left out: 1. */
   readonly pace?: number;
+  /** Only its result matters, and its many messages would take half a minute in slow motion. */
+  readonly skipsSlowMotion?: true;
 }
 
 export interface Scene {

@@ -1,6 +1,6 @@
 /** Scenes of what a client waits for: blocking replication, w = 1, 2, 3, and the exercise's self-check. */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isWell, lose, shows } from './parts';
+import { acksOf, append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
 const THREE = { seed: 1, nodes: 3, leaders: 'master' } as const;
@@ -94,12 +94,13 @@ export const CONCERNS: Scene = {
     },
     {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
+      ...RECOVERY,
       caption:
-        'The master loses its disk, and fetches the log from the secondaries. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
+        'The master loses its disk, fetches the log and starts a new epoch. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && !seen.isAcknowledged('Msg4'),
       without: {
         caption:
-          'The master loses its disk, and fetches the log from the secondaries. An acknowledged entry is lost: Msg4 is in no log.',
+          'The master loses its disk, fetches the log and starts a new epoch. An acknowledged entry is lost: Msg4 is in no log.',
         holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && seen.isAcknowledged('Msg4'),
       },
     },

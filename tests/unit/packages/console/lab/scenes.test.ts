@@ -34,6 +34,9 @@ function harmIn(cluster: LabCluster) {
   };
 }
 
+const drawnAsLost = ({ appends }: LabCluster) =>
+  appends.clients.filter(({ state }) => state === 'lost').map(({ message }) => message);
+
 const NO_HARM = { lost: [], duplicated: [], skipped: [] };
 const HARM = {
   w: { lost: ['Msg4'] },
@@ -48,12 +51,14 @@ test.each(rows(WITH_RULE))('%s: without its rule, every caption comes true and t
   const { cluster, reached } = played(scene, scene.rule);
   expect(reached).toBe('the end');
   expect(harmIn(cluster)).toEqual({ ...NO_HARM, ...HARM[scene.id] });
+  expect(drawnAsLost(cluster)).toEqual(HARM[scene.id].lost ?? []);
 });
 
 test.each(rows(SCENES))('%s: every caption comes true', (_, scene) => {
   const { cluster, reached } = played(scene);
   expect(reached).toBe('the end');
   expect(harmIn(cluster)).toEqual(NO_HARM);
+  expect(drawnAsLost(cluster)).toEqual([]);
 });
 
 test.each(rows(WITH_RULE))('%s: each version of the captions is false in the other cluster', (_, scene) => {
