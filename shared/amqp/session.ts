@@ -31,7 +31,7 @@ export class AmqpSession {
   /** Resolves with the reason when the session has ended; never rejects. */
   readonly ended: Promise<AmqpError>;
   private readonly over = new AbortController();
-  private readonly channels = new Set<AmqpChannel>();
+  private readonly channels = new Map<AmqpChannel, AmqpConnection>();
   private resolveEnded: (error: AmqpError) => void = () => undefined;
   private endReason: AmqpError | null = null;
   private closing: Promise<void> | null = null;
@@ -72,8 +72,8 @@ export class AmqpSession {
 
   /** Opens a channel whose end its owner handles. It is closed with the session. */
   async openChannel(side: 'publish' | 'consume', purpose: string, options: ChannelOptions = {}): Promise<AmqpChannel> {
-    const channel = await AmqpChannel.open(side === 'publish' ? this.publish : this.consume, purpose, options);
-    this.channels.add(channel);
+    const channel = await AmqpChannel.open(this[side], purpose, options);
+    this.channels.set(channel, this[side]);
     void channel.ended.then(() => this.channels.delete(channel));
     return channel;
   }
@@ -125,14 +125,20 @@ export class AmqpSession {
   private async closeGracefully(timeoutMs: number): Promise<void> {
     if (this.endReason !== null) return;
     const overdue = setTimeout(() => this.becomeEnded(closedHere()), timeoutMs);
-    // The broker does not read a blocked connection, so it would not answer the close.
-    for (const connection of this.connections) if (connection.isBlocked) connection.destroy(closedHere());
-    // The close of a connection overtakes what its channels have buffered; that of a channel does
-    // not.
-    await Promise.all([...this.channels].map((channel) => channel.close(timeoutMs)));
-    await Promise.all(this.connections.map((connection) => connection.close(timeoutMs)));
+    // Separately, so that a dead connection does not keep the other one, and with it the lock.
+    await Promise.all(this.connections.map((connection) => this.closeConnection(connection, timeoutMs)));
     clearTimeout(overdue);
     this.becomeEnded(closedHere());
+  }
+
+  private async closeConnection(connection: AmqpConnection, timeoutMs: number): Promise<void> {
+    // The broker does not read a blocked connection, so it would not answer the close.
+    if (connection.isBlocked) return connection.destroy(closedHere());
+    // The close of a connection overtakes what its channels have buffered; that of a channel does
+    // not.
+    const channels = [...this.channels.keys()].filter((channel) => this.channels.get(channel) === connection);
+    await Promise.all(channels.map((channel) => channel.close(timeoutMs)));
+    await connection.close(timeoutMs);
   }
 
   private becomeEnded(error: AmqpError): void {

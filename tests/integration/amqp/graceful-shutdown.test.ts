@@ -1,6 +1,9 @@
 /** A graceful shutdown closes each AMQP connection with connection.close, as the broker's own log shows. */
+import { AmqpConnection } from '#amqp/connection';
+import { AmqpSession } from '#amqp/session';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
+import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import { PrivateNode } from './private-node';
 import { testWithPrivateNode } from './with-private-node';
 
@@ -51,4 +54,24 @@ testWithPrivateNode('a standby that waits for the lock shuts down without a warn
 
 testWithPrivateNode('a crash does leave that warning', async () => {
   expect(await brokerLogOf({}, (cluster) => cluster.master.kill())).toContain(ABRUPT);
+});
+
+testWithPrivateNode('a half-open connection does not delay the close of the one that holds the lock', async () => {
+  broker ??= await PrivateNode.launch();
+  const proxy = await TcpProxy.open(broker.url);
+  const options = { ca: null, heartbeatS: 60, name: 'test', timeoutMs: 30_000, signal: new AbortController().signal };
+  const publish = await AmqpConnection.open({ ...options, url: proxy.url });
+  const consume = await AmqpConnection.open({ ...options, url: broker.url });
+  const session = new AmqpSession(publish, consume);
+  try {
+    await Promise.all([session.openEssential('publish', 'entries'), session.openEssential('consume', 'lock')]);
+    proxy.freeze();
+    const closed = session.close(20_000);
+    await consume.ended;
+    expect(publish.isOpen).toBe(true);
+    proxy.heal();
+    await closed;
+  } finally {
+    await proxy.close();
+  }
 });
