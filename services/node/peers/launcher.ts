@@ -2,7 +2,7 @@
  * Asks the launcher of this node's cluster, where there is one (CONTROL_URL), which nodes it runs, and
  * has it stop, start, pause and resume them.
  */
-import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import { invalidRequest, PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { LaunchedNode } from '#node/state/report';
 import { askNodesWith, jsonOf } from './ask-node';
 
@@ -44,6 +44,7 @@ export class Launcher {
       const { status, body } = await this.ask(`/nodes/${encodeURIComponent(node)}/${to}`, 'POST');
       const { id, state, detail } = body as LaunchedNode & { readonly detail?: string };
       if (status === 200) return { node: { id, state } };
+      if (status === 409) return { problem: invalidRequest([{ path: 'node', message: String(detail) }]) };
       const kind = status === 404 ? PROBLEM_KINDS.notFound : PROBLEM_KINDS.nodeUnreachable;
       return { problem: { kind, detail: `the launcher did not ${to} ${node}: ${detail ?? status}` } };
     } catch (error) {

@@ -13,6 +13,7 @@ beforeEach(async () => {
     asked.push(`${request.method} ${request.url} ${request.headers.authorization}`);
     const [, , id, verb] = request.url?.split('/') ?? [];
     if (id === 'nobody') response.writeHead(404).end(JSON.stringify({ detail: 'there is no node nobody' }));
+    else if (id === 'down') response.writeHead(409).end(JSON.stringify({ detail: 'down is stopped' }));
     else if (verb === undefined) response.end(JSON.stringify([{ id: 'secondary-1', state: 'running', pid: 1 }]));
     else response.end(JSON.stringify({ id, state: verb === 'stop' ? 'stopped' : 'running', pid: null }));
   });
@@ -54,6 +55,11 @@ test('it is not asked for what could not be answered, nor by a page of another o
 test('its refusal is passed on', async () => {
   const answer = await nodes.masterService.send('POST', '/nodes/nobody/stop', {});
   expect(answer.json()).toMatchObject({ status: 404, detail: expect.stringContaining('there is no node nobody') });
+});
+
+test('pausing a stopped node is a fault of the request, not of the launcher', async () => {
+  const answer = await nodes.masterService.send('POST', '/nodes/down/pause', {});
+  expect(answer.json()).toMatchObject({ status: 400, detail: expect.stringContaining('down is stopped') });
 });
 
 test('whoever watches learns which nodes it runs', async () => {
