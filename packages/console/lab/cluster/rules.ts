@@ -48,13 +48,15 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   order: {
     name: 'total order',
-    removal: 'Nothing is buffered or fetched. Two more guards are removed: log matching and the checksum.',
+    removal:
+      'Early batches are not buffered, nor gaps repaired. Two more guards are removed: log matching and the checksum.',
     cores: () => ({ secondary: appendingAtEnd((batch, { lastIndex }) => batch.prevIndex > lastIndex) }),
     plant: () => [withoutChecksum(), withoutGapRepair()],
   },
   quorum: {
     name: 'quorum',
-    removal: 'The master counts neither live nodes nor, as a second guard, live voters (QUORUM_APPEND=false).',
+    removal:
+      'As with QUORUM_APPEND=false, no majority is needed. Two more guards go with it: the count of live voters, and voting.',
     cores: (real) => ({ master: (settings, start) => real.master({ ...settings, quorumAppend: false }, start) }),
   },
   commit: {

@@ -119,7 +119,11 @@ export class Session {
     this.pause();
     const { busySteps } = this.stage.world.trace;
     this.opened = openStage(this.address, this.told);
-    this.runToStep(busySteps - 1);
+    const beforeLastEvent = this.runToStep(busySteps - 1);
+    if (this.stage.world.trace.busySteps < busySteps) return;
+    // That event made several machines step.
+    this.opened = openStage(this.address, this.told);
+    this.runToStep(beforeLastEvent);
   }
 
   /** Pauses at the first message in flight after this one. @returns its id; null: none is sent */
@@ -180,11 +184,16 @@ export class Session {
     return this.maySlowDown && this.stage.traffic.isBusy;
   }
 
-  private runToStep(busySteps: number): void {
+  /** @returns the number of busy steps before the last event that it ran */
+  private runToStep(busySteps: number): number {
     const { stage } = this.opened;
-    while (stage.world.trace.busySteps < busySteps && !stage.isOver && this.nowMs < TIME_MS_MAX)
+    let before = 0;
+    while (stage.world.trace.busySteps < busySteps && !stage.isOver && this.nowMs < TIME_MS_MAX) {
+      before = stage.world.trace.busySteps;
       stage.step(this.nowMs + SLICE_MS);
+    }
     this.arrive();
+    return before;
   }
 
   /** Acts of the user but the first `count`. */

@@ -132,3 +132,12 @@ test('a run of npm run sim is the same run in the lab, however often it is looke
   expect(hashOf(session).toString(16).padStart(8, '0')).toBe(hash);
   expect(session.perform({ do: 'heal' })).toBe(false);
 });
+
+test('a step back passes an event that made several machines step', () => {
+  const session = sessionWith();
+  goTo(session, 1_500);
+  session.perform({ do: 'heal' });
+  const { busySteps } = session.stage.world.trace;
+  session.stepBack();
+  expect(session.stage.world.trace.busySteps).toBeLessThan(busySteps);
+});
