@@ -60,19 +60,19 @@ const PLACE: Place = { cwd: ROOT, shown: String };
 const cardOf = (page: Page, node: string): Locator => page.getByRole('article', { name: node, exact: true });
 const panelOf = (page: Page, title: string): Locator => page.getByRole('region', { name: title, exact: true });
 
-/** Presses a button of a node without unfolding its panel. */
+/** Presses a button of a node without moving the pointer or the focus into the picture. */
 function press(page: Page, node: string, button: 'Stop' | 'Start'): Promise<void> {
   return page
     .locator('.area-disturb')
-    .getByRole('group', { name: node, includeHidden: true })
-    .getByRole('button', { name: button, includeHidden: true })
+    .getByRole('group', { name: node })
+    .getByRole('button', { name: button })
     .dispatchEvent('click');
 }
 
 /** secondary-2 is stopped, appends go on, it comes back and catches up. */
 async function rejoin(camera: Camera): Promise<void> {
   // Fewer pixels are taken faster, and more of them a second.
-  const page = await camera.visit(MASTER, { ...LIGHT, deviceScaleFactor: 1.5 });
+  const page = await camera.visit(MASTER, { ...LIGHT, deviceScaleFactor: 1 });
   await page.getByText('Accepts appends').waitFor();
   const card = cardOf(page, 'secondary-2');
   const clip = await clipOf(page, [page.locator('header.top'), panelOf(page, 'Entries')]);
@@ -193,7 +193,7 @@ async function takeover(camera: Camera, cluster: Running): Promise<void> {
 }
 
 async function lab(camera: Camera): Promise<void> {
-  const page = await camera.visit(`${MASTER}/#lab?scene=figure-8&step=4`, { ...LIGHT, viewport: WIDE });
+  const page = await camera.visit(`${MASTER}/#lab?scene=figure-8&step=6`, { ...LIGHT, viewport: WIDE });
   await page.getByRole('button', { name: 'Next' }).and(page.locator(':enabled')).waitFor();
   const clip = await clipOf(page, [page.locator('header.top'), panelOf(page, 'Entries')]);
   await camera.take(page, clip, file('lab'));
