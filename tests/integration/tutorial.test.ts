@@ -1,4 +1,4 @@
-/** Follows docs/tutorial.md from top to bottom on one log, and compares the results with those that it prints. */
+/** Follows docs/tutorial.md in order on one log, and compares the results with those that it prints. */
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brokerUrl } from '#tests/support/real/cluster';
@@ -13,7 +13,7 @@ const FACT = new RegExp(
   [
     /^\d+: .*|^(ok|degraded|read-only) .*/,
     /"seq":\d+|"message":"[^"]*"|"acks":\[.*?\]|\/problems\/[\w-]+|\d{3}(?= [\d.]+s$)/,
-    /replication\.(delay-injected|loss-injected|gap|redelivered|duplicate) seq=\d+/,
+    /replication\.(delay-injected|loss-injected|failure-injected|gap) seq=\d+/,
     /ready, \d+ entries|^Entry \d+|\S+ (is stopped|was removed)|is the master|^rlog: .*\(\d{3}\)$/,
     /^hello$|^failures .*|.* complete$|^withdrew .*|^insufficient funds|\[account.*|^\{ 'account.*/,
   ]

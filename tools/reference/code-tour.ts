@@ -35,7 +35,7 @@ export function codeTourPage(): string {
   });
 }
 
-/** The wanted lines in their order, with `// …` for the lines between them. @throws Error if one is missing */
+/** The wanted lines in order, with `// …` for those between them. @throws Error if one is missing */
 export function selectLines(code: string, wanted: readonly string[]): string {
   const lines = code.split('\n');
   const find = (part: string, from: number): number => {

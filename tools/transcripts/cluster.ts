@@ -19,9 +19,6 @@ const JSON_TYPE = `-H 'Content-Type: application/json'`;
 /** An append, as a page shows it. */
 export const post = (body: string) => `curl -s ${JSON_TYPE} -d '${body}' localhost:8000/messages`;
 
-/** The same nodes with the same log, of which any may lead now. */
-export const EQUAL = 'npm start -- --equal';
-
 export async function health(port = 8000): Promise<Health> {
   return (await (await fetch(`http://localhost:${port}/health`)).json()) as Health;
 }

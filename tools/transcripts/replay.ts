@@ -15,7 +15,7 @@ export function blockOf(page: string, mark: string): string {
   return page.split(`<!-- transcript ${mark} -->`)[1]?.split('<!-- /transcript -->')[0]?.trim() ?? '';
 }
 
-/** The commands of a block that is to be pasted whole, and so has neither prompts nor output; null: it is none. */
+/** The commands of a block to paste, which has neither prompts nor output; null: it is another kind. */
 function pastedLines(block: string): readonly string[] | null {
   return /^```sh\n(.*?)\n```/s.exec(block)?.[1]?.split('\n') ?? null;
 }
@@ -45,7 +45,7 @@ export function saveListings(page: string, folder: string): void {
     writeFileSync(join(folder, name), text);
 }
 
-/** Does what a transcript shows outside the shell, and resolves with its text; null: it belongs to the shell. */
+/** Plays a transcript outside the shell, and resolves with its text; null: it belongs to the shell. */
 type Elsewhere = (mark: string) => Promise<string | null>;
 
 /** Resolves with the transcripts by their marks. Variables and background jobs last until the end. */

@@ -1,4 +1,4 @@
-/** The transcripts of docs/tutorial.md: follows the page from top to bottom, on one log, as its reader does. */
+/** The transcripts of docs/tutorial.md: follows the page in order, on one log, as its reader does. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../build';
@@ -23,7 +23,7 @@ export async function tutorial(home: string): Promise<Record<string, string>> {
   return follow(await cloned(home), tutorialPage());
 }
 
-/** Runs every transcript but those of Compose, in the order of the page. Resolves with them by their marks. */
+/** Runs every transcript but those of Compose, in order. Resolves with them by their marks. */
 export async function follow(place: Place, page: string): Promise<Record<string, string>> {
   const marks = page.match(/(?<=<!-- transcript )(?!compose-)\S+/g)?.filter((mark) => !(mark in QUOTES)) ?? [];
   const starts: Running[] = [];

@@ -79,7 +79,7 @@ export interface NodeView {
   readonly foreignLog: string | null;
   /** Seq of its first entry that is not the master's, 0 while it is searched; null: none. */
   readonly differsAt: number | null;
-  /** Entries that it has discarded as duplicates since it started; left out: unknown, or it is no secondary. */
+  /** Duplicate entries that it has discarded since it started; left out: unknown, or not a secondary. */
   readonly duplicates?: number | undefined;
   /** Null: it takes none (`FAULT_INJECTION=true` is not set). */
   readonly faults: Faults | null;

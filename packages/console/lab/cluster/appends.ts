@@ -57,7 +57,7 @@ export class Appends {
     return this.load.perSecond;
   }
 
-  /** The client that has waited longest, and one whose entry is lost or else the one that was answered last. */
+  /** The client that has waited longest, and one whose entry is lost or else the last one answered. */
   get clients(): readonly ClientStatus[] {
     const [open] = this.open;
     const waiting = open === undefined ? null : { ...clientOf(open.append, 'waits'), node: open.process.node };
