@@ -2,7 +2,7 @@
  * A Vite plugin that renders the code tour as an asset of the console, so that the lab's links to it work
  * offline and match the running release. Importing `virtual:code-tour` gives the page's URL.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { Marked } from 'marked';
 import type { Plugin } from 'vite';
 
@@ -32,6 +32,8 @@ export const codeTour: Plugin = {
   resolveId: (id) => (id === MODULE ? `\0${MODULE}` : null),
   load(id) {
     if (id !== `\0${MODULE}`) return null;
+    // A copy of the sources without the manual must still build.
+    const text = existsSync(SOURCE) ? readFileSync(SOURCE, 'utf8') : '# Code tour\n\nIt was missing from this build.';
     // The console's policy allows no inline style.
     const style = this.getFileName(this.emitFile({ type: 'asset', name: 'code-tour.css', source: STYLE }));
     const source = `<!doctype html>
@@ -42,7 +44,7 @@ export const codeTour: Plugin = {
 <link rel="icon" href="data:,">
 <link rel="stylesheet" href="../${style}">
 <main>
-${markdown.parse(readFileSync(SOURCE, 'utf8'), { async: false })}
+${markdown.parse(text, { async: false })}
 <p>This page is <code>${SOURCE}</code> of the project, where its paths are links.</p>
 </main>
 </html>

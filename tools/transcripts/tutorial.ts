@@ -51,7 +51,7 @@ export async function follow(place: Place, page: string): Promise<Record<string,
     return made;
   } finally {
     const last = starts.at(-1);
-    await Promise.all([last, ...echoServers].map((server) => server?.stop()));
+    for (const server of [last, ...echoServers]) await server?.stop();
     if (last !== undefined) await removeVolume(place, last);
   }
 }
