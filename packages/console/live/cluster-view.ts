@@ -107,6 +107,9 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
   const own = node?.isLost === false ? report : null;
   const launched = known.launched.find((each) => each.id === id);
   const secondary = own?.role === 'secondary' ? own : null;
+  const isPaused = launched?.state === 'paused';
+  // A paused process cannot report, but it keeps its faults.
+  const keptFaults = isPaused && report?.role === 'secondary' ? report.faults : null;
   return {
     id,
     // A lost master's last report is outdated once another node leads.
@@ -128,9 +131,9 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
     foreignLog: foreignLogOf(id, own, master),
     differsAt: member?.differsAt ?? secondary?.differsAt ?? null,
     duplicates: secondary?.duplicates,
-    faults: secondary?.faults ?? null,
+    faults: secondary?.faults ?? keptFaults,
     canStop: launched !== undefined && id !== known.from,
-    isPaused: launched?.state === 'paused',
+    isPaused,
     trouble: own?.trouble ?? null,
     httpUrl: report?.httpUrl ?? member?.httpUrl ?? null,
     setup: report?.setup,

@@ -191,32 +191,44 @@ testInBrowser(
   }),
 );
 
-testInBrowser('under npm start, a paused node is Suspected, and a discarded duplicate is counted', async () => {
-  const place = await makePlace();
-  // Suspected has to last until a slow browser has shown it.
-  const launcher = new NpmStart(place, [], { env: { AMQP_URL: brokerUrl(), UNHEALTHY_AFTER_MS: '10s' } });
-  browser = await launchBrowser();
-  try {
-    await launcher.isUp();
-    const page = await open(await browser.newContext(), `http://127.0.0.1:${place.port}`, []);
-    const controls = page.getByRole('group', { name: 'secondary-1' });
-    await controls.getByRole('button', { name: 'Pause' }).click();
-    await cardOf(page, 'secondary-1').getByText('Suspected').waitFor();
-    await controls.getByRole('button', { name: 'Resume' }).click();
-    await cardOf(page, 'secondary-1').getByText('Healthy').waitFor();
+testInBrowser(
+  'under npm start, a paused node is Suspected, duplicates are counted, and Heal all ends both',
+  async () => {
+    const place = await makePlace();
+    // Suspected has to last until a slow browser has shown it.
+    const launcher = new NpmStart(place, [], { env: { AMQP_URL: brokerUrl(), UNHEALTHY_AFTER_MS: '10s' } });
+    browser = await launchBrowser();
+    try {
+      await launcher.isUp();
+      const page = await open(await browser.newContext(), `http://127.0.0.1:${place.port}`, []);
+      const controls = page.getByRole('group', { name: 'secondary-1' });
+      await controls.getByRole('button', { name: 'Pause' }).click();
+      await cardOf(page, 'secondary-1').getByText('Suspected').waitFor();
+      await controls.getByRole('button', { name: 'Resume' }).click();
+      await cardOf(page, 'secondary-1').getByText('Healthy').waitFor();
 
-    await controls.getByLabel('Duplicate').fill('100');
-    await controls.getByLabel('Duplicate').press('Enter');
-    await cardOf(page, 'secondary-1').getByText('Faults').waitFor();
-    await append(page, 'twice', 'all');
-    await page
-      .getByTitle('secondary-1', { exact: true })
-      .getByText(/\d duplicate/)
-      .waitFor();
-  } finally {
-    await browser.close();
-    launcher.signal('SIGTERM');
-    await launcher.ended();
-    await removePlace(place, [launcher]);
-  }
-});
+      await controls.getByLabel('Duplicate').fill('100');
+      await controls.getByLabel('Duplicate').press('Enter');
+      await cardOf(page, 'secondary-1').getByText('Faults').waitFor();
+      await append(page, 'twice', 'all');
+      await page
+        .getByTitle('secondary-1', { exact: true })
+        .getByText(/\d duplicate/)
+        .waitFor();
+
+      await controls.getByRole('button', { name: 'Pause' }).click();
+      await cardOf(page, 'secondary-1').getByText('Suspected').waitFor();
+      await page.getByRole('button', { name: 'Heal all' }).click();
+      await cardOf(page, 'secondary-1').getByText('Healthy').waitFor();
+      await eventually('its faults are cleared', async () => {
+        const faults = await fetch(`http://127.0.0.1:${place.port + 1}/faults`);
+        expect(await faults.json()).toMatchObject({ duplicateRate: 0 });
+      });
+    } finally {
+      await browser.close();
+      launcher.signal('SIGTERM');
+      await launcher.ended();
+      await removePlace(place, [launcher]);
+    }
+  },
+);

@@ -76,6 +76,7 @@ function Disturbed({ node }: { readonly node: NodeView }) {
   const { id, faults, canStop, isPaused = false } = node;
   const state = useConsole();
   const isStopped = node.state === 'stopped';
+  const isSilent = isStopped || isPaused;
   const change = (changed: Partial<Faults>) => state.act((source) => source.setFaults(id, changed));
   return (
     <fieldset class="disturbed">
@@ -89,7 +90,7 @@ function Disturbed({ node }: { readonly node: NodeView }) {
             class="button-small"
             title="The node takes no entries, but still sends heartbeats"
             aria-pressed={faults.paused}
-            disabled={isStopped}
+            disabled={isSilent}
             onClick={() => void change({ paused: !faults.paused })}
           >
             Hold queue
@@ -123,7 +124,7 @@ function Disturbed({ node }: { readonly node: NodeView }) {
             unit="ms"
             value={faults.delayMs}
             max={DELAY_MS_MAX}
-            disabled={isStopped}
+            disabled={isSilent}
             onChange={(delayMs) => change({ delayMs })}
           />
           {RATES.map(({ name, label }) => (
@@ -133,7 +134,7 @@ function Disturbed({ node }: { readonly node: NodeView }) {
               unit="%"
               value={Math.round(faults[name] * 100)}
               max={100}
-              disabled={isStopped}
+              disabled={isSilent}
               onChange={(percent) => change({ [name]: percent / 100 })}
             />
           ))}
