@@ -76,9 +76,9 @@ async function play(shell: Running, page: string, mark: string): Promise<string>
   return text.trimEnd();
 }
 
-/** Resolves with what the terminal showed until the command ended. */
+/** Resolves with all that the terminal showed between two prompts, background jobs' output included. */
 async function enter(shell: Running, command: string): Promise<string> {
-  const start = shell.text.length;
+  const start = shell.text.lastIndexOf(PROMPT) + 1;
   process.stderr.write(`\n$ ${command}\n`);
   shell.write(`{ ${command}\n} < /dev/null; printf '\\036'\n`);
   await until(command, () => shell.hasEnded || shell.text.includes(PROMPT, start), COMMAND_MS_MAX);

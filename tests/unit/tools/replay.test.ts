@@ -1,7 +1,9 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { saveListings, typedLines } from '#tools/transcripts/replay';
+import { eventually } from '#tests/support/eventually';
+import { needing } from '#tests/support/requirements';
+import { replay, saveListings, typedLines } from '#tools/transcripts/replay';
 
 const PAGE = [
   '# Title',
@@ -31,3 +33,26 @@ test('only listings that name their file are saved', () => {
     rmSync(folder, { recursive: true });
   }
 });
+
+needing('bash, curl and the script of util-linux')(
+  'what a background job prints between two commands is shown with the second',
+  async () => {
+    const cwd = mkdtempSync(join(tmpdir(), 'rlog-replay-'));
+    const job = '(until [ -e go ]; do sleep 0.01; done; echo $((6 * 7))) &';
+    const page = `<!-- transcript job -->\n$ ${job}\n<!-- /transcript -->${PAGE}`;
+    const echo = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
+    const endJobBeforeTwo = async (mark) => {
+      if (mark !== 'two') return null;
+      writeFileSync(join(cwd, 'go'), '');
+      await eventually('the job has printed', () => expect(echo.mock.calls.join('')).toContain('42\n'));
+      return null;
+    };
+    try {
+      const made = await replay({ cwd, shown: (text) => text.trimEnd() }, page, ['job', 'two'], endJobBeforeTwo);
+      expect(made).toEqual({ job: `$ ${job}`, two: '$ echo b\n42\nb' });
+    } finally {
+      echo.mockRestore();
+      rmSync(cwd, { recursive: true });
+    }
+  },
+);
