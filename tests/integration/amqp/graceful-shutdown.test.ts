@@ -12,9 +12,10 @@ const ABRUPT = 'client unexpectedly closed TCP connection';
 let broker: PrivateNode;
 afterAll(() => broker?.stop());
 
-const count = (log: string, text: string) => log.split(text).length - 1;
-
-/** Resolves with what the broker has logged about `play`, once every connection of it has ended. */
+/**
+ * Resolves with what the broker has logged about the nodes' connections during `play`, once they have all
+ * ended. Only the nodes name theirs: the log may still lag behind the launcher's readiness check.
+ */
 async function brokerLogOf(env: Record<string, string>, play: (cluster: RealCluster) => Promise<unknown>) {
   broker ??= await PrivateNode.launch();
   const start = broker.log.length;
@@ -25,9 +26,13 @@ async function brokerLogOf(env: Record<string, string>, play: (cluster: RealClus
   })();
   return eventually('the broker has logged the end of every connection', () => {
     const log = broker.log.slice(start);
-    expect(count(log, 'accepting AMQP connection')).toBeGreaterThanOrEqual(3);
-    expect(count(log, 'closing AMQP connection')).toBe(count(log, 'accepting AMQP connection'));
-    return log;
+    const named = log.match(/<[\d.]+>(?= \(.*\) has a client-provided name)/g) ?? [];
+    expect(named.length).toBeGreaterThanOrEqual(3);
+    expect(named.filter((id) => !log.includes(`closing AMQP connection ${id}`))).toEqual([]);
+    return log
+      .split('\n')
+      .filter((line) => named.some((id) => line.includes(id)))
+      .join('\n');
   });
 }
 
