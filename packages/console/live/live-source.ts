@@ -3,6 +3,7 @@
  * (state-link.ts); what people do are requests of the public API.
  */
 
+import type { NodeAction } from '#node/peers/launcher';
 import type { LogReader } from '../model/log-reader';
 import {
   type AppendOutcome,
@@ -145,7 +146,7 @@ export class LiveSource implements ClusterSource {
   }
 
   /** The node that serves the page asks the launcher. */
-  private async turn(node: string, to: 'stop' | 'start' | 'pause' | 'resume'): Promise<void> {
+  private async turn(node: string, to: NodeAction): Promise<void> {
     const path = `/nodes/${encodeURIComponent(node)}/${to}`;
     await this.requests.get({ node: null, path, method: 'POST', body: {} });
   }
