@@ -59,8 +59,8 @@ const PROGRAM = defineProgram({
 checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
 tutorial and docker run the commands that the page prints, so edit those in the page.
 
-All need the ports 8000 to 8004; docker and pictures need a Docker engine and port 15672, console and pictures a
-Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,
+All need the ports 8000 to 8004; docker and pictures need a Docker engine and port 15672, console and pictures
+a Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,
 });
 
 async function write(name: string): Promise<void> {
