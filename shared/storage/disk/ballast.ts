@@ -2,8 +2,8 @@
  * Keeps the ballast: files that hold back some room for the day when other programs fill the disk. A
  * trim has to write its record, the hard state, the base and the indexes before it frees anything.
  *
- * It has several files, so that it also holds inodes, and so that a vote spends only a part. Whatever
- * is released may be taken by another program.
+ * It has several parts, so that a vote spends only one. Whatever is released may be taken by another
+ * program. A part is a file with bytes, such as `3`, and empty files that hold inodes, such as `3.1`.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, rm, statfs, writeFile } from 'node:fs/promises';
@@ -12,7 +12,12 @@ import { isOutOfSpace, storageFault } from '../storage-fault';
 
 /** Enough for those files, and for the recent places of both indexes. */
 const BALLAST_BYTES = 2 * 1024 * 1024;
-export const BALLAST_FILES = 8;
+export const BALLAST_PARTS = 8;
+/** A purge may create some 25 files before it removes one: the pieces of a split segment, runs and small files. */
+const PART_FILES = 5;
+const NAMES = Array.from({ length: BALLAST_PARTS }, (_, part) =>
+  Array.from({ length: PART_FILES }, (_, file) => (file === 0 ? `${part}` : `${part}.${file}`)),
+).flat();
 /** A tiny disk gives up no more than this fraction. */
 const DISK_SHARE = 16;
 const PROBE = 'probe';
@@ -23,8 +28,8 @@ export interface Ballast {
    * @param mustSpare as much again has to be free
    */
   hold(mustSpare: boolean): Promise<boolean>;
-  /** Removes so many of its files. Resolves with false when none was left; never rejects. */
-  release(files: number): Promise<boolean>;
+  /** Removes so many of its parts. Resolves with false when none was left; never rejects. */
+  release(parts: number): Promise<boolean>;
 }
 
 /** The ballast of the store in this folder. */
@@ -35,8 +40,10 @@ export function ballastIn(directory: string): Ballast {
       complete(directory, folder, mustSpare).catch(
         (error: unknown) => !isOutOfSpace(storageFault('the ballast was not written', error)),
       ),
-    async release(files) {
-      const names = (await readdir(folder).catch(() => [])).slice(0, files);
+    async release(parts) {
+      const held = await readdir(folder).catch((): string[] => []);
+      const released = [...new Set(held.map(partOf))].slice(0, parts);
+      const names = held.filter((name) => released.includes(partOf(name)));
       const removals = await Promise.allSettled(names.map((name) => rm(join(folder, name))));
       return removals.some(({ status }) => status === 'fulfilled');
     },
@@ -45,19 +52,23 @@ export function ballastIn(directory: string): Ballast {
 
 async function complete(directory: string, folder: string, mustSpare: boolean): Promise<boolean> {
   const held = await readdir(folder).catch(() => null);
-  const missing = Array.from({ length: BALLAST_FILES }, (_, at) => `${at}`).filter((name) => !held?.includes(name));
+  const missing = NAMES.filter((name) => !held?.includes(name));
   if (missing.length === 0 && !mustSpare) return true;
   const { blocks, bavail, bsize, files, ffree } = await statfs(directory).catch(() => UNKNOWN);
   const total = blocks === 0 ? BALLAST_BYTES : Math.min(BALLAST_BYTES, Math.floor((blocks * bsize) / DISK_SHARE));
-  const bytes = Math.floor(total / BALLAST_FILES);
-  if (blocks > 0 && bavail * bsize < total + missing.length * bytes) return false;
-  if (files > 0 && ffree < BALLAST_FILES + missing.length) return false;
+  const bytesOf = (name: string): number => (name === partOf(name) ? Math.floor(total / BALLAST_PARTS) : 0);
+  if (blocks > 0 && bavail * bsize < missing.reduce((sum, name) => sum + bytesOf(name), total)) return false;
+  if (files > 0 && ffree < BALLAST_PARTS + missing.length) return false;
   if (held === null) await mkdir(folder);
-  for (const name of missing) await write(join(folder, name), bytes);
+  for (const name of missing) await write(join(folder, name), bytesOf(name));
   // Only a write shows a quota.
   if (mustSpare) await write(join(folder, PROBE), total);
   await rm(join(folder, PROBE), { force: true });
   return true;
+}
+
+function partOf(name: string): string {
+  return name.split('.', 1)[0] as string;
 }
 
 const UNKNOWN = { blocks: 0, bavail: 0, bsize: 0, files: 0, ffree: 0 };

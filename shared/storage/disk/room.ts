@@ -16,7 +16,7 @@ import { statfs } from 'node:fs/promises';
 import { BATCH_BYTES_MAX } from '#protocol/limits';
 import type { Shortage } from '../log-store';
 import { isOutOfSpace, tooLittleRoom } from '../storage-fault';
-import { BALLAST_FILES, type Ballast } from './ballast';
+import { BALLAST_PARTS, type Ballast } from './ballast';
 
 const MEASURE_MS = 1_000;
 /** A shortage ends this far above the minimum, so that it does not come and go with each append. */
@@ -116,7 +116,7 @@ class MeasuredRoom implements Room {
   }
 
   async spend<T>(work: () => Promise<T>, isLarge = false): Promise<T> {
-    const release = (): Promise<boolean> => this.inOrder((ballast) => ballast.release(isLarge ? BALLAST_FILES : 1));
+    const release = (): Promise<boolean> => this.inOrder((ballast) => ballast.release(isLarge ? BALLAST_PARTS : 1));
     this.spending += 1;
     try {
       if (isLarge && this.isExhausted) await release();

@@ -103,25 +103,30 @@ onSmallDisk(
   }),
 );
 
-onSmallDisk(
-  'a disk without free inodes is named, and a purge works there',
-  onCluster({ secondaries: [] }, async (cluster) => {
-    const { disk, env } = mount(cluster, 'master', 128, 4 * MIB);
-    const mountPoint = dirname(disk.dataDir);
-    execFileSync('mount', ['-o', 'remount,nr_inodes=100', mountPoint]);
-    const master = await start(cluster, { master: env });
-    for (let at = 0; at < 8; at += 1) await bulk(master, 'w=all', large(100));
-    // Each time: a temporary file of the master frees an inode when it is renamed.
-    await eventually('the full disk is named', async () => {
-      expect(() => {
-        for (let at = 0; ; at += 1) writeFileSync(join(mountPoint, `other-${at}`), '');
-      }).toThrow('ENOSPC');
-      expect(await master.health()).toMatchObject({ full: ['master'] });
-    });
-    expect(await trim(master, { before: 790, purge: true })).toMatch(/^200/);
-    expect(await master.entries()).toHaveLength(11);
-  }),
-);
+// 703 entries fill a segment. A purge splits the rest of its segment into a file for every 4 MiB.
+for (const [where, bulks, before] of [
+  ['near the end of the log', 8, 790],
+  ['near the start of a full segment', 15, 710],
+] as const)
+  onSmallDisk(
+    `a disk without free inodes is named, and a purge ${where} works there`,
+    onCluster({ secondaries: [] }, async (cluster) => {
+      const { disk, env } = mount(cluster, 'master', 192, 4 * MIB);
+      const mountPoint = dirname(disk.dataDir);
+      execFileSync('mount', ['-o', 'remount,nr_inodes=100', mountPoint]);
+      const master = await start(cluster, { master: env });
+      for (let at = 0; at < bulks; at += 1) await bulk(master, 'w=all', large(100));
+      // Each time: a temporary file of the master frees an inode when it is renamed.
+      await eventually('the full disk is named', async () => {
+        expect(() => {
+          for (let at = 0; ; at += 1) writeFileSync(join(mountPoint, `other-${at}`), '');
+        }).toThrow('ENOSPC');
+        expect(await master.health()).toMatchObject({ full: ['master'] });
+      });
+      expect(await trim(master, { before, purge: true })).toMatch(/^200/);
+      expect(await master.entries()).toHaveLength(bulks * 100 - before + 1);
+    }),
+  );
 
 onSmallDisk(
   'a trim frees a full master whose only live member needs a snapshot',
