@@ -13,7 +13,7 @@ import { isOutOfSpace, storageFault } from '../storage-fault';
 /** Enough for those files, and for the recent places of both indexes. */
 const BALLAST_BYTES = 2 * 1024 * 1024;
 export const BALLAST_PARTS = 8;
-/** A purge may create some 25 files before it removes one: the pieces of a split segment, runs and small files. */
+/** A purge may need some 25 new files at once: the pieces of a split segment, runs and small files. */
 const PART_FILES = 5;
 const NAMES = Array.from({ length: BALLAST_PARTS }, (_, part) =>
   Array.from({ length: PART_FILES }, (_, file) => (file === 0 ? `${part}` : `${part}.${file}`)),
