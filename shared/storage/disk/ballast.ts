@@ -13,7 +13,7 @@ import { isOutOfSpace, storageFault } from '../storage-fault';
 /** Enough for those files, and for the recent places of both indexes. */
 const BALLAST_BYTES = 2 * 1024 * 1024;
 export const BALLAST_PARTS = 8;
-/** A purge may need some 25 new files at once: the pieces of a split segment, runs and small files. */
+/** 40 in all. A purge may need some 25 at once: for the pieces of a split segment, runs and small files. */
 const PART_FILES = 5;
 const NAMES = Array.from({ length: BALLAST_PARTS }, (_, part) =>
   Array.from({ length: PART_FILES }, (_, file) => (file === 0 ? `${part}` : `${part}.${file}`)),
@@ -25,7 +25,7 @@ const PROBE = 'probe';
 export interface Ballast {
   /**
    * Completes the ballast. Resolves with false when the disk has no room; never rejects.
-   * @param mustSpare as much again has to be free
+   * @param mustSpare as many bytes again have to be free, and one inode for each part
    */
   hold(mustSpare: boolean): Promise<boolean>;
   /** Removes so many of its parts. Resolves with false when none was left; never rejects. */
