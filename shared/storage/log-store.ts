@@ -195,6 +195,9 @@ export interface LogStore extends StreamLookups {
    */
   patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void>;
 
+  /** Reads the holes from this node's disk again, and fills what it finds intact. Rejects like `patch`. */
+  reread(): Promise<void>;
+
   /** Removes the permission to begin a log, durably; without one it only resolves. */
   consumePermission(): Promise<void>;
 

@@ -171,6 +171,11 @@ export class MemoryLogStore implements LogStore {
     this.checkOpen();
   }
 
+  /** Memory has no holes. */
+  async reread(): Promise<void> {
+    this.checkOpen();
+  }
+
   async consumePermission(): Promise<void> {
     this.checkOpen();
   }

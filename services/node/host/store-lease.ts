@@ -31,6 +31,7 @@ const OPERATIONS: Readonly<Record<Exclude<Operation, 'close'>, 'read' | 'write' 
   takeSnapshot: 'write',
   dropUpTo: 'drop',
   patch: 'drop',
+  reread: 'drop',
   renew: 'replace',
   installSnapshot: 'replace',
   installIndexes: 'replace',

@@ -314,6 +314,11 @@ export class DiskLogStore implements LogStore {
     );
   }
 
+  async reread(): Promise<void> {
+    this.checkWritable();
+    await this.orFault('a hole could not be filled', () => this.dropping.between(() => this.filling.mend()));
+  }
+
   /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
   async mended(): Promise<void> {
     await this.dropping.settled();
