@@ -7,6 +7,7 @@
  * does not compile until it is performed.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { MachineDriver } from '#process/driver';
 import { logEvent } from '#process/logger';
@@ -26,8 +27,10 @@ import type { ReplicationLog } from './replication-log';
 import type { Node } from './role';
 import { SnapshotExchange } from './snapshot-exchange';
 
-/** How often the store is asked again for what it refused for want of room. */
+/** The first pause before the store is asked again for what it refused. */
 const STORE_RETRY_MS = 500;
+/** The pause doubles up to this. Room can return unnoticed, whereas a repair ends the pause. */
+const STORE_RETRY_MS_MAX = { full: 2_000, repairing: 60_000 };
 
 /** How often the store may free what its repairs have set aside. */
 const TEND_MS = 1_000;
@@ -224,14 +227,21 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
    * descriptor is free, or records that it needs are being repaired.
    */
   protected async untilRoom<T>(work: () => Promise<T>): Promise<T> {
-    for (;;) {
+    const { store, logger } = this.parts;
+    for (let waitedMs = 0; ; ) {
+      const { damage } = store;
+      let pauseMs = Math.max(waitedMs, STORE_RETRY_MS);
       try {
         return await work();
       } catch (error) {
         if (!isPassing(error)) throw error;
-        if (!isRepairing(error)) logEvent(this.parts.logger, 'warn', 'disk.waiting', { err: error });
+        if (!isRepairing(error)) logEvent(logger, 'warn', 'disk.waiting', { err: error });
+        pauseMs = Math.min(pauseMs, STORE_RETRY_MS_MAX[isRepairing(error) ? 'repairing' : 'full']);
       }
-      await new Promise((resolve) => setTimeout(resolve, STORE_RETRY_MS));
+      for (const endMs = waitedMs + pauseMs; waitedMs < endMs; waitedMs += STORE_RETRY_MS) {
+        await new Promise((resolve) => setTimeout(resolve, STORE_RETRY_MS));
+        if (!isDeepStrictEqual(store.damage, damage)) break;
+      }
     }
   }
 

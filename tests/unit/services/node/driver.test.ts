@@ -2,6 +2,7 @@ import { pino } from 'pino';
 import { type DriverParts, NodeDriver, type SharedEffect, type SharedEvent, writeFailureOf } from '#node/driver';
 import { type LogStore, type Shortage, StorageError } from '#storage/log-store';
 import { MemoryLogStore } from '#storage/memory';
+import { repairingFault } from '#storage/storage-fault';
 
 type Effect = SharedEffect | { readonly do: 'own' };
 type Event = { readonly type: 'go' } | { readonly type: 'tick' } | SharedEvent;
@@ -118,6 +119,22 @@ test('work on the store that is refused for want of room is tried again', async 
   await settled();
   jest.useRealTimers();
   expect(told).toEqual([['restart', expect.stringContaining('under a new store id')]]);
+});
+
+test('a drop that a hole blocks backs off, and is tried again as soon as the hole is filled', async () => {
+  jest.useFakeTimers({ doNotFake: ['setImmediate', 'nextTick'] });
+  const dropUpTo = jest.fn().mockRejectedValue(repairingFault('corruption has damaged entry 9'));
+  const damage = { holes: [{ keptIndex: 8, next: 9, last: 9, isIndexed: true }], lacksIndex: false };
+  const store = Object.assign(new MemoryLogStore(), { dropUpTo, damage });
+  const { driver, told } = driverOf([{ do: 'drop', index: 5, isExact: true, isUrgent: true }], store);
+  driver.dispatch({ type: 'go' });
+  await jest.advanceTimersByTimeAsync(200_000);
+  dropUpTo.mockResolvedValue(undefined);
+  store.damage = { ...damage, holes: [] };
+  await jest.advanceTimersByTimeAsync(600);
+  jest.useRealTimers();
+  expect(dropUpTo.mock.calls.length).toBeLessThan(15);
+  expect(told).toMatchObject([{ type: 'dropped' }]);
 });
 
 describe('while a backup is being sent, the files of trimmed records are kept', () => {
