@@ -53,14 +53,25 @@ export class Repairer {
   private readonly sought = new Map<string, Unrepaired & { readonly at: number }>();
   /** Operations of the store that are under way. The next question depends on their result. */
   private working = 0;
+  private rereading: Promise<void> | null = null;
 
   constructor(private readonly parts: RepairerParts) {
     this.fetches = new FetchServer(parts);
   }
 
   tick(): void {
+    if (this.repair.isRereadDue) void this.reread();
     if (this.working > 0) return;
     for (const effect of this.repair.tick(this.parts.now(), this.facts)) this.perform(effect);
+  }
+
+  /** Fills the holes whose read error has passed. Concurrent calls share one read. Never rejects. */
+  async reread(): Promise<void> {
+    const { store } = this.parts;
+    this.repair.isRereadDue = false;
+    if (store.damage.holes.length === 0) return;
+    this.rereading ??= this.work(() => store.reread().finally(() => (this.rereading = null)));
+    await this.rereading;
   }
 
   /** @returns false for a message that the core takes */
@@ -102,7 +113,7 @@ export class Repairer {
     if (lastIndex > store.durableIndex) return false;
     const { holes, lacksIndex } = store.damage;
     if (lacksIndex || holes.some(({ last, isIndexed }) => last <= lastIndex && !isIndexed))
-      this.work(async () => {
+      void this.work(async () => {
         if (await store.installIndexes()) restart(new Error('the indexes are replaced by those of another node'));
       });
     return true;
@@ -126,7 +137,7 @@ export class Repairer {
       case 'ask':
         return role.ask(effect.node, effect.message);
       case 'patch':
-        return this.work(() =>
+        return void this.work(() =>
           store.patch(effect.records, effect.prevChecksum).then(() => setImmediate(() => this.tick())),
         );
       case 'takeIndexes':
@@ -138,7 +149,7 @@ export class Repairer {
       case 'serve':
         return run(this.fetches.serve(effect.node, async () => send(effect.to, await this.fetches.read(effect))));
       case 'setAside':
-        return this.work(async () => {
+        return void this.work(async () => {
           const damage = 'the log was forced, and no reachable node had an intact copy of a damaged record';
           await store.renew({ keptIndex: effect.keptIndex, damage });
           restart(new Error(damage));
@@ -146,13 +157,14 @@ export class Repairer {
     }
   }
 
-  /** After a fault that passes, such as a full disk, a later tick asks for the same again. */
-  private work(operation: () => Promise<unknown>): void {
+  /** After a fault that passes, such as a full disk, a later tick asks for the same again. Never rejects. */
+  private async work(operation: () => Promise<unknown>): Promise<void> {
     this.working += 1;
     const done = operation().catch((error: unknown) => {
       if (!isPassing(error)) throw error;
       if (!isRepairing(error)) this.repair.expectCopy(this.parts.now());
     });
     this.parts.run(done.finally(() => (this.working -= 1)));
+    await Promise.allSettled([done]);
   }
 }

@@ -9,8 +9,9 @@
  * | Trimmed records that the indexes cover | They are dropped. |
  * | Index entries of trimmed records | The indexes come from another node's snapshot. |
  *
- * A *round* puts each question to each node, until the node is silent. Rounds repeat without limit. Each fetch
- * follows an answered probe, so that a narrow link carries the records once (as in gap-repair.ts).
+ * A *round* rereads the node's own disk, and then puts each question to each node, until the node is silent.
+ * Rounds repeat without limit. Each fetch follows an answered probe, and only one is under way, so that a
+ * narrow link carries the records once (as in gap-repair.ts).
  */
 import { BATCH_RECORDS_MAX } from '../limits';
 import { othersOf } from '../nodes';
@@ -65,8 +66,10 @@ export type RepairEffect =
   | DropEffect
   | FetchEffect;
 
-/** Time for an answer, and between two rounds. It doubles with each round. */
-const WAIT_MS = { first: 500, longest: 2_000 };
+/** The shortest time that a round takes. It doubles, but a read error that has passed ends within seconds. */
+const ROUND_MS = { first: 500, longest: 5_000 };
+/** An answer is awaited for the time of a round, up to this. */
+const WAIT_MS_MAX = 2_000;
 /** For so long, the records of an unanswered fetch may still be on their way. */
 const TRANSFER_MS = 30_000;
 /** After an operator's order the rounds continue for so long, which outlasts a lost or late answer. */
@@ -85,12 +88,18 @@ interface Asked extends Question {
 
 /** The repairs of one role. Times are milliseconds of the monotonic clock. */
 export class Repair {
+  /** A round has begun. The owner clears this, and rereads the holes before the next tick. */
+  isRereadDue = false;
   /** Of this round: the nodes that were silent, and each `from` with the node that was asked for it. */
   private readonly tried = new Set<string>();
-  private waitMs = WAIT_MS.first;
+  private roundMs = ROUND_MS.first;
+  /** The round's first tick. It follows the reread, which a failing disk may take seconds for. */
+  private roundAt: number | null = null;
   /** The last question, until it is answered or overdue. */
   private asked: Asked | null = null;
   private askedAt = 0;
+  /** The fetch whose records may be on their way; `arrived`: they are being written. */
+  private transfer: (Asked & { readonly at: number }) | 'arrived' | null = null;
   private transferEndsAt = 0;
   private droppedTo = 0;
   /** The record that an operator gives up, unless the last rounds find it. */
@@ -98,13 +107,16 @@ export class Repair {
 
   tick(now: number, facts: RepairFacts): RepairEffect[] {
     const { holes, lacksIndex } = facts;
+    this.roundAt ??= now;
+    if (this.transfer === 'arrived') this.transfer = null;
     if (this.asked !== null && now < this.askedAt + this.waitMs) return [];
     if (this.asked !== null) this.tried.add(this.asked.node);
     if (this.asked?.isProbe === false) this.expectCopy(now);
     this.asked = null;
     if (holes.length === 0 && !lacksIndex) {
       this.abandoned = null;
-      return this.beginRound(WAIT_MS.first);
+      this.transfer = null;
+      return this.beginRound(ROUND_MS.first);
     }
     const [trimmed, wanted] = [trimmedIndexOf(facts), wantedHoles(facts)];
     if (trimmed > this.droppedTo && wanted.length < holes.length && wanted.every(({ next }) => next > trimmed)) {
@@ -133,12 +145,13 @@ export class Repair {
     if (message.type === 'abandon' && this.abandoned === null) {
       if (peersOf(facts).length > 0) this.expectCopy(now, LAST_CALL_MS);
       [this.abandoned, this.asked] = [message.index, asked?.isProbe === false ? asked : null];
-      return this.beginRound(this.waitMs);
+      return this.beginRound(this.roundMs);
     }
     // The core would take these two for answers about the end of its log.
     if (message.type === 'diverged' && asked !== null && message.endIndex < asked.from) return [];
     if (message.type !== 'trimmed' || asked === null || message.baseIndex < asked.from) return null;
     this.asked = null;
+    if (!asked.isProbe) this.transfer = null;
     if (asked.hole === null) return takeIndexes(replyTo, message.baseIndex, facts);
     // The store indexes the records after the new base from its log, so that base lies behind every trimmed hole.
     const trimmed = facts.holes.findLast(({ last }) => last <= trimmedIndexOf(facts));
@@ -158,19 +171,39 @@ export class Repair {
     if (question === undefined) return probed === undefined ? null : [];
     if (probed !== undefined && question.hole !== null) {
       if (this.asked?.isProbe === false || this.tried.has(`${question.from} ${probed} fetch`)) return [];
-      return this.ask(now, { ...question, node: probed, isProbe: false }, facts);
+      return this.fetch(now, { ...question, node: probed, isProbe: false }, facts);
     }
     if (facts.isSuspect && prevChecksum !== undefined) return null;
     if (asked !== null) this.asked = null;
     if (asked?.hole === null) return takeIndexes(replyTo, facts.baseIndex, facts);
+    this.transfer = records.length > 0 ? 'arrived' : null;
     if (records.length > 0) return [{ do: 'patch', records, prevChecksum }];
     // Releases up to 0.5.0 do not mark their answer to a probe.
     return asked?.isProbe === true ? this.ask(now, { ...asked, isProbe: false }, facts) : [];
   }
 
-  private beginRound(waitMs: number): RepairEffect[] {
+  /** The node has answered a probe. */
+  private fetch(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {
+    const { transfer } = this;
+    if (transfer === 'arrived') return [];
+    if (transfer === null || now >= transfer.at + TRANSFER_MS) {
+      this.transfer = { ...asked, at: now };
+      return this.ask(now, asked, facts);
+    }
+    // Its records would have come before this answer, so they are lost, and it is the next node's turn.
+    if (transfer.node === asked.node) this.transfer = null;
+    this.expectCopy(now);
+    return [];
+  }
+
+  private get waitMs(): number {
+    return Math.min(this.roundMs, WAIT_MS_MAX);
+  }
+
+  private beginRound(roundMs: number): RepairEffect[] {
     if (this.tried.size > 0) this.tried.clear();
-    this.waitMs = waitMs;
+    [this.roundAt, this.roundMs] = [null, roundMs];
+    this.isRereadDue = true;
     return [];
   }
 
@@ -182,7 +215,9 @@ export class Repair {
       const hole = wantedHoles(facts).find(({ keptIndex, last }) => keptIndex < abandoned && abandoned <= last);
       if (hole !== undefined) return [{ do: 'setAside', keptIndex: hole.keptIndex }];
     }
-    return now < this.askedAt + this.waitMs ? [] : this.beginRound(Math.min(2 * this.waitMs, WAIT_MS.longest));
+    const roundMs = abandoned === null ? this.roundMs : this.waitMs;
+    const endsAt = Math.max(this.askedAt + this.waitMs, (this.roundAt ?? now) + roundMs);
+    return now < endsAt ? [] : this.beginRound(Math.min(2 * this.roundMs, ROUND_MS.longest));
   }
 
   private ask(now: number, asked: Asked, facts: RepairFacts): RepairEffect[] {

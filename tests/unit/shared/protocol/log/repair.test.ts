@@ -87,6 +87,32 @@ test('a late or repeated answer to a probe leads to one fetch, from the node tha
   expect([shown(receive(answer)), shown(receive(answer)), ...asked(1, 0)]).toEqual(['b 10', '', '']);
 });
 
+describe('after a fetch that is not answered in time', () => {
+  function overdue() {
+    const repair = repairOf({ holes: [holeAt(10)] });
+    const answerOf = (probed: string) => shown(repair.receive({ ...batch(10, 0), probed }));
+    expect([...repair.asked(1), answerOf('b'), ...repair.asked(1)]).toEqual(['b 10?', 'b 10', 'c 10?']);
+    return { ...repair, answerOf };
+  }
+
+  test('no second copy is fetched while the first one travels or is written', () => {
+    const { answerOf, receive } = overdue();
+    expect([answerOf('c'), shown(receive(batch(10, 1))), answerOf('c')]).toEqual(['', 'patch', '']);
+  });
+
+  test('the next node is fetched from once a probe shows that the records are lost', () => {
+    const { answerOf, asked } = overdue();
+    expect([...asked(2), answerOf('b'), ...asked(1), answerOf('c')]).toEqual(['', 'b 10?', '', 'c 10?', 'c 10']);
+  });
+
+  test('a source that stays silent is given up, and no force passes over the next one', () => {
+    const { answerOf, asked, receive } = overdue();
+    receive(abandon(10));
+    const steps = Array.from({ length: 20 }, () => asked(1).map((step) => (step === 'c 10?' ? answerOf('c') : step)));
+    expect(steps.flat().find((step) => step === 'c 10' || step === 'setAside')).toBe('c 10');
+  });
+});
+
 describe('an order to abandon a record', () => {
   test('takes effect after every node was asked once more', () => {
     const { asked, receive, tick } = repairOf({ holes: [holeAt(10, { keptIndex: 7 })] });
