@@ -12,10 +12,10 @@ import { PROBE_TYPE } from '#amqp/probe';
 import { readWire, replyToOf } from '#amqp/wire';
 import type { EdgeEvents, EdgeStatus } from '#node/broker-edge';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
+import { AnswerQueue } from '#node/control/answer-queue';
 import { ControlLink, type ControlOptions } from '#node/control/control-link';
 import { type Broadcast, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { SecondaryTracing } from '../tracing';
-import { AnswerQueue } from './answer-queue';
 
 /** `ControlOptions`, and what a secondary needs. */
 export interface SecondaryBrokerOptions extends ControlOptions {

@@ -7,7 +7,7 @@ import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { AmqpChannel } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import type { AmqpSession } from '#amqp/session';
-import { INBOX } from '#node/control/control-link';
+import { INBOX } from './control-link';
 
 const CLOSE_TIMEOUT_MS = 1_000;
 
