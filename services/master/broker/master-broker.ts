@@ -12,7 +12,8 @@
  *
  * A promotable node sends and receives all other wire messages on its control connection, which is this
  * session's anchor. It can then lead before this session is up, and after it has ended. Fetched records
- * leave on this session as soon as it is connected, so that they delay no announcement.
+ * leave on this session as soon as it is connected, so that they delay no announcement. Those of a repair
+ * arrive on it, so that they delay no ack.
  */
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -22,10 +23,11 @@ import type { LinkOptions } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
 import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '#node/broker-edge';
+import { AnswerQueue } from '#node/control/answer-queue';
 import type { PromotableLink } from '#node/control/promotable-link';
 import { SharedHomes } from '#node/control/shared-homes';
 import type { RetryPolicy } from '#protocol/retry-policy';
-import type { Broadcast, EntriesMessage, WireMessage } from '#protocol/wire/messages';
+import { type Broadcast, type EntriesMessage, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
 import { EntriesPublisher } from './publisher';
 import { QueueRenewal } from './renewal';
@@ -100,6 +102,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
   private readonly standbyListener: StandbyListener;
+  private readonly answers: AnswerQueue;
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
   private lastMismatch: string | null = null;
   private repairing: Promise<void> | null = null;
@@ -122,6 +125,10 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     this.standbyListener = new StandbyListener(topology, node, {
       heard: (delivery) => this.receive(topology.controlQueue(node), delivery),
       threw: (error) => events.callbackThrew(error),
+    });
+    this.answers = new AnswerQueue(topology.controlQueue(node), {
+      delivery: (queue, delivery) => this.take(queue, delivery),
+      callbackThrew: (error) => events.callbackThrew(error),
     });
   }
 
@@ -224,7 +231,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
    */
   sendControl(message: Broadcast): boolean {
     const { topology, controlExpiresMs, control } = this.options;
-    if (control !== undefined) return control.broadcast(message);
+    if (control !== undefined) return control.broadcast(withAnswerQueue(message, this.answers.name));
     return this.post({ exchange: topology.controlExchange, routingKey: '' }, message, controlExpiresMs);
   }
 
@@ -317,6 +324,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
       await this.outbox.attach(session, 'answers');
       this.sending = session;
       this.sizes.prefer(session);
+      this.answers.attach(session);
     }
     await this.takeLock(session);
     const freshBroker = await this.topology.isFresh(session);

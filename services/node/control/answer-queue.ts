@@ -1,6 +1,6 @@
 /**
- * Holds the queue in which a secondary takes fetched records. It is on the backlog's connection, so that
- * megabytes on a narrow link delay no announcement. Without it the records come to the inbox.
+ * Holds the queue in which a node takes fetched records. It is not on the control connection, so that
+ * megabytes on a narrow link delay no announcement or ack. Without it the records come to the inbox.
  */
 import { randomInt } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';

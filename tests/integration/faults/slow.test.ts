@@ -1,8 +1,10 @@
 /** Slow disks and narrow links slow a log of promotable nodes down, and depose only a master that is slower than the rest. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { type DiskPace, pacedBy, setPace } from '#tests/support/real/disk-pace';
+import { flipEntry } from '#tests/support/real/flip-bits';
 import { RUN_DIR } from '#tests/support/real/process';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';
 
@@ -108,6 +110,29 @@ describe('behind a proxy', () => {
         expect(fetched).toEqual([...new Set(fetched)]);
       }
     }),
+  );
+
+  test.each(['master', 'secondary-1'])('at 5 Mbit/s, %s repairs 1 MB with one copy and no election', (id) =>
+    onCluster({ env: EQUAL }, async (cluster) => {
+      const master = await start(cluster, { AMQP_URL: proxy.url });
+      await master.post({ message: `<1>${'x'.repeat(1_000_000)}`, w: 'all' });
+      // These push it out of the cache.
+      await append(master, 30, 100_000);
+      await eventually('the commit is saved', async () => {
+        expect(readFileSync(join(cluster.dataDirOf(id), 'promise.json'), 'utf8')).toMatch(/"commit":\d\d/);
+      });
+      proxy.slow({ bytesPerSecond: 625_000 });
+      const before = proxy.deliveredBytes;
+      flipEntry(cluster.dataDirOf(id), 1);
+      await cluster.node(id).get('/messages/1');
+      const isOver = async () => {
+        await append(master, 1, 10);
+        expect([linesOf(cluster, 'store.repaired').length, proxy.isBacklogged]).toEqual([1, false]);
+      };
+      await eventually('the entry is repaired and the links are idle', isOver, { withinMs: ANSWER_MS });
+      expect(linesOf(cluster, 'role.changing')).toEqual([]);
+      expect(proxy.deliveredBytes - before).toBeLessThan(1_900_000);
+    })(),
   );
 
   test(

@@ -128,6 +128,10 @@ class Pair {
     return this.pipes.some(({ heldBytes }) => heldBytes > 0);
   }
 
+  get deliveredBytes(): number {
+    return this.node.bytesWritten;
+  }
+
   /** Connects to the broker, if it has not yet, and forwards from now on. */
   open(target: URL, slowness: Slowness): void {
     this.isFrozen = false;
@@ -206,6 +210,11 @@ export class TcpProxy {
   /** Connections that one end or both believe to be open. */
   get connections(): number {
     return this.pairs.size;
+  }
+
+  /** From the broker, on the open connections. */
+  get deliveredBytes(): number {
+    return [...this.pairs].reduce((sum, { deliveredBytes }) => sum + deliveredBytes, 0);
   }
 
   /** Whether bytes wait in it. */
