@@ -10,8 +10,8 @@
  */
 import type { Health } from '#client/answers';
 import type { RlogClient } from '#client/client';
-import { RefusedError, RlogError } from '#client/errors';
-import { pause } from '#client/transport/retries';
+import { isRefusal, RefusedError, RlogError } from '#client/errors';
+import { isPassing, pause } from '#client/transport/retries';
 import { keptEntries } from '#protocol/entry';
 
 const HALFWAY = 'Nodes may have set entries aside already. The log then takes no appends until a force completes.';
@@ -19,9 +19,9 @@ const POLL_MS = 250;
 /** Time that the running members get to follow the forced log. */
 const FOLLOW_MS = 5_000;
 /** Refusals that pass while the master prepares, or while promotable nodes take turns as candidate. */
-const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'standby', 'shutting-down', 'not-ready'];
+const TRANSIENT = ['not-yet', 'plan-changed', 'no-master', 'shutting-down', 'not-ready'];
 /** A promotable node that loses the race for the lock is a standby briefly. A real standby stays one. */
-const STANDBY_POLLS_MAX = 12;
+const SEARCH_MS_MIN = 3_000;
 
 interface Order {
   /** The LOG_NAME that the master must have; null: any. */
@@ -30,6 +30,8 @@ interface Order {
   readonly isNew: boolean;
   /** Limit of each wait. Time at the prompt and a fetch that makes progress do not count. */
   readonly timeoutMs: number;
+  /** For how long all nodes may be standbys or unreachable, unless the force is half done. */
+  readonly retryMs?: number;
 }
 
 interface Operator {
@@ -76,7 +78,8 @@ interface MasterHealth extends Health {
 
 /**
  * Resolves once the forced log has a master.
- * @param clients the next one is used when a standby answers
+ * @param clients one for each node, without retries. A client of several nodes avoids a master that has no
+ *   quorum, and would send the order elsewhere.
  * @throws RlogError
  */
 export function force(order: Order, clients: readonly RlogClient[], operator: Operator): Promise<Forced> {
@@ -87,7 +90,9 @@ class Force {
   private approved: string | null = null;
   private told = '';
   private waitingSince = performance.now();
-  private standbyPolls = 0;
+  private turn = 0;
+  /** The last poll that met neither a standby nor an unreachable node. */
+  private served = { at: performance.now(), turn: 0 };
   /** Nodes were ordered to set aside the entries after this one, because of damage. Null: they were not. */
   private keptSeq: number | null = null;
 
@@ -98,17 +103,12 @@ class Force {
   ) {}
 
   private get client(): RlogClient {
-    return this.clients[this.standbyPolls % this.clients.length] as RlogClient;
+    return this.clients[this.turn % this.clients.length] as RlogClient;
   }
 
   async run(): Promise<Forced> {
     for (;;) {
-      const ordered = await this.tryOrder().catch((error: unknown) => {
-        if (!(error instanceof RefusedError) || !TRANSIENT.includes(error.kind)) throw error;
-        if (error.kind !== 'plan-changed' && error.problem.state === undefined)
-          this.tell(error.problem.detail ?? error.message);
-        return null;
-      });
+      const ordered = await this.tryOrder().catch((error: unknown) => this.tolerate(error));
       if (ordered !== null) return this.untilLeading(ordered.accepted, ordered.before);
       const state = this.keptSeq !== null ? HALFWAY : 'Nothing was forced.';
       await this.wait(
@@ -117,14 +117,40 @@ class Force {
     }
   }
 
+  /** Turns to the next node, unless this one works on the order. Throws an error that ends the force. */
+  private tolerate(error: unknown): null {
+    const isHalfway = this.keptSeq !== null;
+    if (error instanceof RefusedError && TRANSIENT.includes(error.kind)) {
+      if (error.kind !== 'plan-changed' && error.problem.state === undefined) {
+        this.tell(error.problem.detail ?? error.message);
+        this.turn += 1;
+      }
+      this.served = { at: performance.now(), turn: this.turn };
+      return null;
+    }
+    const mayRepeat = error instanceof RlogError && isPassing(error) && (isHalfway || error.stored === false);
+    if (!mayRepeat && !isRefusal(error, 'standby')) throw error;
+    this.turn += 1;
+    const isLate = performance.now() - this.served.at > Math.max(this.order.retryMs ?? 0, SEARCH_MS_MIN);
+    if (isLate && !isHalfway && this.turn - this.served.turn >= this.clients.length) throw error;
+    return null;
+  }
+
+  /** Turns to the node that leads or tries to. If none is listed, the present one answers. */
+  private async health(): Promise<MasterHealth> {
+    for (const last = this.turn + this.clients.length; this.turn < last; this.turn += 1) {
+      const health = await this.client.call<MasterHealth>('GET', '/health').catch(() => null);
+      if (health !== null && health.role !== 'secondary' && health.status !== 'standby') return health;
+    }
+    // Its redirection tells the client where the master is.
+    await this.client.call('GET', '/members/force');
+    return this.client.call('GET', '/health');
+  }
+
   /** Null: there is no plan to order yet. */
   private async tryOrder(): Promise<{ readonly accepted: Accepted; readonly before: MasterHealth } | null> {
     const { log, ...plan } = await this.currentPlan();
-    if (plan.state === 'refused') {
-      this.tell(plan.detail);
-      return null;
-    }
-    const before = await this.client.call<MasterHealth>('GET', '/health');
+    const before = await this.health();
     if (plan.state === 'listening') {
       this.tell(this.keptSeq === null ? plan.detail : 'Waiting for the nodes to report their logs.');
       const accepted = await this.keepListening(log);
@@ -142,11 +168,16 @@ class Force {
       this.waitingSince = performance.now();
       return this.tryOrder();
     }
+    const { keptSeq } = this;
     if (id.startsWith('damaged:')) {
       this.keptSeq = plan.lastSeq ?? 0;
       this.tell('The nodes look for an intact copy once more.');
     }
-    return { accepted: await this.send(log, plan.plan), before };
+    const accepted = await this.send(log, plan.plan).catch((error: unknown) => {
+      if (isRefusal(error, 'plan-changed')) this.keptSeq = keptSeq;
+      throw error;
+    });
+    return { accepted, before };
   }
 
   /**
@@ -166,15 +197,14 @@ class Force {
     return this.client.call('POST', '/members/force', { log: this.order.isNew ? 'new' : log, plan });
   }
 
-  /** @throws RlogError for another log than the one that was named, and for a final refusal */
+  /** @throws RlogError for another log than the one that was named, and for a refusal */
   private async currentPlan(): Promise<Plan & { readonly log: string }> {
     const { log, isNew } = this.order;
     const plans = await this.client.call<Plans>('GET', '/members/force');
     if (log !== null && log !== plans.log)
       throw new RlogError(`This log is named ${plans.log}, not ${log}. Nothing was forced.`, false);
     const plan = isNew ? plans.new : plans;
-    if (plan.problem === 'standby' && this.standbyPolls < STANDBY_POLLS_MAX) this.standbyPolls += 1;
-    else if (plan.state === 'refused') {
+    if (plan.state === 'refused') {
       const { problem, detail } = plan;
       throw new RefusedError({ type: `/problems/${problem}`, title: `Refused (${problem})`, status: 409, detail });
     }
@@ -186,7 +216,7 @@ class Force {
     const { isNew } = this.order;
     this.waitingSince = performance.now();
     for (;;) {
-      const health = await this.client.call<MasterHealth>('GET', '/health').catch((error: unknown) => {
+      const health = await this.health().catch((error: unknown) => {
         if (!(error instanceof RlogError)) throw error;
         this.tell(error.message);
         return null;

@@ -3,6 +3,7 @@ import { defineProgram, flag, option } from '#process/cli/program';
 import { type Context, defineCommand, given, numberField } from '../command';
 import { confirm, YES } from '../consent';
 import { force, type Plans } from '../force';
+import { findNodes } from '../nodes';
 import { EXIT, WrongUse } from '../outcome';
 
 const TIMEOUT_S = 60;
@@ -55,8 +56,10 @@ export async function forceLog(
 ): Promise<void> {
   const { urls, connect, retryMs, host, output } = context;
   const target = name === 'new' ? { log: null, isNew: true } : { log: name ?? null, isNew };
-  const clients = urls.map((_, at) => connect([...urls.slice(at), ...urls.slice(0, at)], retryMs));
-  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS }, clients, {
+  // A secondary that sets its entries aside forgets where the master is.
+  const found = (await findNodes(context)).flatMap(({ url, health }) => (health === null ? [] : url));
+  const clients = [...new Set([...found, ...urls])].map((url) => connect([url], 0));
+  const forced = await force({ ...target, timeoutMs: 1_000 * timeoutS, retryMs }, clients, {
     tell: (text) => host.complain(text),
     confirm: isSure
       ? null

@@ -79,6 +79,33 @@ describe.each([['force'], ['members force']])('rlog %s', (command) => {
   });
 });
 
+it('a master that is a standby for a while is asked again, until a half-done force is complete', async () => {
+  const [order, plan] = [master.force.bind(master), master.forcePlan.bind(master)];
+  const standby: ForcePlan = { state: 'refused', problem: 'standby', detail: 'Another process has the lock.' };
+  let standbyPolls = 0;
+  master.plans.best = { ...keeping(5), plan: 'damaged:5' } as ForcePlan;
+  master.forcePlan = async (begin) => {
+    if (begin === 'best') standbyPolls -= 1;
+    return standbyPolls > 0 ? standby : plan(begin);
+  };
+  master.force = async () => {
+    [master.plans.best, master.force, standbyPolls] = [keeping(5), order, 15];
+    return { state: 'listening', from: null, detail: 'Searching.' };
+  };
+  const { code } = await runRlog(['force', 'rlog', '--yes', '--url', service.url], {});
+  expect([code, master.forced]).toEqual([0, ['best']]);
+});
+
+it('a plan for damage that changes before its order is confirmed again', async () => {
+  const order = master.force.bind(master);
+  master.plans.best = { ...keeping(5), plan: 'damaged:5' } as ForcePlan;
+  master.force = (...args) => {
+    master.plans.best = { ...keeping(5), plan: 'damaged:5:the trim before entry 3' } as ForcePlan;
+    return order(...args);
+  };
+  expect((await runRlog(['force', '--url', service.url], { answer: 'rlog' })).questions).toHaveLength(2);
+});
+
 it('--dry-run changes nothing, even with --yes', async () => {
   const { out } = await runRlog(['force', 'rlog', '--yes', '--dry-run', '--url', service.url], {});
   expect([out, master.forced]).toEqual(['rlog\tIt keeps 7 entries.\n', []]);
