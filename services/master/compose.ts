@@ -57,7 +57,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     admitMember: (node) => operators.changeMember('admit', node),
     ...withDamage(
       {
-        forcePlan: (begin) => view.forcePlan(performance.now(), begin),
+        forcePlan: (begin) => driver.repairer.reread().then(() => view.forcePlan(performance.now(), begin)),
         force: (begin, approved) => operators.force(begin, approved),
       },
       driver,

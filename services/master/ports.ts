@@ -192,7 +192,7 @@ export interface MasterPort {
   /** Moves the log to format 3. Resolves when that is committed. */
   upgrade(): Promise<Upgrade>;
   /** The plan of a force at this moment, and the entries that would be lost. */
-  forcePlan(begin: 'best' | 'new'): ForcePlan;
+  forcePlan(begin: 'best' | 'new'): Promise<ForcePlan>;
   /**
    * Forces a configuration (`best`), or a new log where there is none (`new`). A plan that is not
    * `ready` is only prepared.

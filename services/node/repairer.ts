@@ -4,6 +4,7 @@ import type { Logger } from 'pino';
 import type { DropEffect } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import { Repair, type RepairEffect, type RepairFacts, wantedHoles } from '#protocol/log/repair';
+import { lossOf, type Unrepaired } from '#protocol/log/repair-cut';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
 import { isPassing, isRepairing } from '#storage/storage-fault';
@@ -30,16 +31,6 @@ interface RepairerParts {
   /** Runs work in the background, and handles its failure. */
   readonly run: (work: Promise<unknown>) => void;
   readonly restart: (error: unknown) => void;
-}
-
-/** A damaged record for which a node has found no copy so far. */
-export interface Unrepaired {
-  readonly node: string;
-  readonly index: number;
-  readonly seq: number;
-  /** The node's last entry if the record is abandoned, and its last one now. */
-  readonly keptSeq: number;
-  readonly lastSeq: number;
 }
 
 /** Longer than a round of a repair among five nodes. */
@@ -89,8 +80,10 @@ export class Repairer {
     const { node, outline, baseIndex } = facts;
     const [hole] = wantedHoles(facts);
     if (hole === undefined) return null;
-    const keptSeq = outline.seqAt(Math.max(hole.keptIndex, baseIndex));
-    return { node, index: hole.next, seq: outline.seqAt(hole.next), keptSeq, lastSeq: outline.lastSeq };
+    const last = facts.holes.at(-1)?.last ?? hole.last;
+    const trim = facts.holes.every(({ isIndexed }) => isIndexed) && { trimBefore: outline.seqAt(last) + 1 };
+    const loss = lossOf(node, outline, Math.max(hole.keptIndex, baseIndex));
+    return { node, index: hole.next, seq: outline.seqAt(hole.next), ...loss, ...trim };
   }
 
   /** The hole of another node that keeps this one from catching up with it; null: none was heard of lately. */

@@ -149,8 +149,8 @@ export function forceBody(logName: string) {
 
 function addForceRoutes(router: Router, { master, logName, waits }: MemberRoutesOptions, readBody: BodyReader): void {
   const schema = forceBody(logName);
-  const sendPlans = (ctx: Context): void => {
-    const { [logName]: force, new: begin } = { [logName]: master.forcePlan('best'), new: master.forcePlan('new') };
+  const sendPlans = async (ctx: Context): Promise<void> => {
+    const [force, begin] = await Promise.all([master.forcePlan('best'), master.forcePlan('new')]);
     ctx.body = { log: logName, ...force, new: begin };
   };
   router.get('/members/force', sendPlans);

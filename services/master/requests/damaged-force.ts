@@ -3,14 +3,14 @@
  * that hole asks all others once more, and then sets aside its log from there (`#protocol/log/repair`). The
  * ordinary force follows. Nothing is remembered, so a lost order or a restart only repeats the step.
  */
-import type { Repairer, Unrepaired } from '#node/repairer';
 import { type ForcePlan, ifApproved } from '../core/election/force';
+import { type KnownHoles, obstacleTo, planWithout } from '../core/election/force-damage';
 import type { MasterPort } from '../ports';
 
 type Forcing = Pick<MasterPort, 'forcePlan' | 'force'>;
 
 interface RepairingNode {
-  readonly repairer: Pick<Repairer, 'unrepaired' | 'unrepairedOn'>;
+  readonly repairer: KnownHoles;
   abandon(index: number): void;
 }
 
@@ -21,30 +21,23 @@ const SEARCHING: ForcePlan = {
 };
 
 export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
-  const obstacleTo = (plan: ForcePlan, begin: 'best' | 'new'): Unrepaired | null => {
-    const isLeading = plan.state === 'refused' && plan.problem === 'not-recovering';
-    if (begin === 'new' || !('plan' in plan || isLeading)) return null;
-    const { unrepaired } = node.repairer;
-    if (unrepaired !== null || plan.state !== 'fetching') return unrepaired;
-    const ofSource = node.repairer.unrepairedOn(plan.from);
-    return ofSource !== null && plan.lastSeq >= ofSource.lastSeq ? ofSource : null;
-  };
   return {
-    forcePlan(begin) {
-      const plan = intact.forcePlan(begin);
-      const obstacle = obstacleTo(plan, begin);
-      return obstacle === null ? plan : planWithout(obstacle);
+    async forcePlan(begin) {
+      const plan = await intact.forcePlan(begin);
+      const obstacle = begin === 'new' ? null : obstacleTo(plan, node.repairer);
+      return obstacle === null ? plan : planWithout(obstacle, plan);
     },
     async force(begin, approved) {
-      const ordinary = intact.forcePlan(begin);
-      const obstacle = obstacleTo(ordinary, begin);
+      if (begin === 'new') return intact.force(begin, approved);
+      const ordinary = await intact.forcePlan(begin);
+      const obstacle = obstacleTo(ordinary, node.repairer);
       if (obstacle === null) {
         const result = await intact.force(begin, approved);
         // While the order waited, this node may have been elected with its hole.
-        const late = result.state === 'refused' ? obstacleTo(result, begin) : null;
-        return late === null ? result : ifApproved(planWithout(late), 'none');
+        const late = result.state === 'refused' ? obstacleTo(result, node.repairer) : null;
+        return late === null ? result : ifApproved(planWithout(late, result), 'none');
       }
-      const plan = ifApproved(planWithout(obstacle), approved);
+      const plan = ifApproved(planWithout(obstacle, ordinary), approved);
       if (plan.state !== 'ready') return plan;
       // Either keeps the lock. The first also lets a blank master adopt the log, and neither forces anything.
       await intact.force(begin, ordinary.state === 'fetching' ? ordinary.plan : 'none');
@@ -52,11 +45,4 @@ export function withDamage(intact: Forcing, node: RepairingNode): Forcing {
       return SEARCHING;
     },
   };
-}
-
-function planWithout({ node, seq, keptSeq, lastSeq }: Unrepaired): ForcePlan {
-  const damaged = seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`;
-  const lost = lastSeq > keptSeq ? `entries ${keptSeq + 1} to ${lastSeq}` : `the records after entry ${keptSeq}`;
-  const detail = `${node} cannot read ${damaged}. Unless a reachable node has a copy, a force gives up ${lost} and any later ones. The intact ones stay in a set-aside folder, and rlog inspect --entries prints them.`;
-  return { state: 'ready', plan: `damaged:${keptSeq}`, from: node, lastSeq: keptSeq, detail };
 }

@@ -18,6 +18,7 @@ import { othersOf } from '../nodes';
 import type { LogRecord } from '../record';
 import { type MessageOf, type Sender, saidEnd, type WireMessage } from '../wire/messages';
 import type { DropEffect } from './drops';
+import { lossOf } from './repair-cut';
 import { answerRepair, type SourceFacts } from './repair-source';
 import type { FetchEffect } from './replica-log';
 
@@ -262,7 +263,7 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
   const [previous, first] = [positionAt(from - 1), positionAt(from)];
   const store = outline.newestConfiguration().members?.voters.find((voter) => voter.node === node)?.store ?? 'none';
   const last = Math.min(hole?.last ?? from, outline.endOfEpoch(first.epoch).index);
-  const keptSeq = outline.seqAt(Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex));
+  const keptIndex = Math.max(hole?.keptIndex ?? outline.lastIndex, baseIndex);
   return {
     type: 'fetch',
     ...sender,
@@ -270,7 +271,7 @@ function fetchOf({ hole, from, node, isProbe }: Asked, facts: RepairFacts): Mess
     ...{ from, lastEpoch: previous.epoch, lastReign: previous.reign },
     limit: Math.min(last - from + 1, BATCH_RECORDS_MAX),
     expects: { store, ...saidEnd({ ...first, log: outline.identity }, outline.seqAt(from)) },
-    repair: { node, keptSeq, lastSeq: outline.lastSeq },
+    repair: { node, ...lossOf(facts.node, outline, keptIndex) },
     ...(isProbe ? { probe: true } : from !== hole?.next && { withChecksum: true }),
   };
 }

@@ -63,6 +63,8 @@ const knowsStreams = z.literal(true).optional();
 const first = position.optional();
 /** The entries between this seq and `first` were bookkeeping. Left out: none are known to be. */
 const lastInput = position.optional();
+/** What a force would cut off beside entries (log/repair-cut.ts). Left out: a release up to 0.6.0. */
+const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
 /**
  * The zod schema of each kind except `entries`. `head`, `applied`, `lastSeq`, `differsAt`, `purge` and
@@ -139,7 +141,7 @@ export const wireSchemas = {
      * The sender's copy is damaged, and only `node` answers, from any store and epoch (log/repair-source.ts).
      * A force would keep the sender's entries up to `keptSeq`, of `lastSeq`. Releases up to 0.5.0 go by `expects`.
      */
-    repair: z.object({ node, keptSeq: position, lastSeq: position }).optional(),
+    repair: z.object({ node, keptSeq: position, lastSeq: position, cut }).optional(),
     /** The answer is to carry `prevChecksum`. */
     withChecksum: z.literal(true).optional(),
     /**

@@ -1,4 +1,5 @@
 /** The procedures of docs/operations/recovery.md for an entry with few intact copies or none, on real nodes. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
@@ -41,6 +42,14 @@ async function fill(cluster: RealCluster, ids: readonly string[], [first, last] 
   await eventually('the commit is saved', async () => {
     for (const id of ids) expect(saved(cluster, id, 'promise.json').commit).toBeGreaterThan(last);
   });
+}
+
+/** Zeroes the 4 KiB around this entry. */
+function loseSector(cluster: RealCluster, id: string, seq: number): void {
+  const path = join(cluster.dataDirOf(id), '0000000000000001.log');
+  const bytes = readFileSync(path);
+  const at = 4096 * Math.floor(bytes.indexOf(`<${seq}>`) / 4096);
+  writeFileSync(path, bytes.fill(0, at, at + 4096));
 }
 
 async function crashed(cluster: RealCluster, ids = NODES): Promise<void> {
@@ -97,12 +106,89 @@ it(
   }),
 );
 
+it(
+  'a force that would cut off the first configuration is refused, and names the trim that helps',
+  onCluster(SOLE, async (cluster) => {
+    await cluster.start();
+    await fill(cluster, ['master']);
+    await cluster.master.stop();
+    const master = await cluster.start();
+    loseSector(cluster, 'master', 1);
+    expect((await master.get('/messages/1')).status).toBe(503);
+    const { code, complaints } = await rlog([master], 'force', cluster.log, '--yes');
+    expect([code, complaints]).toEqual([1, expect.stringContaining('rlog trim')]);
+    const [, before = ''] = /rlog trim (\d+)/.exec(complaints) ?? [];
+    expect(await rlog([master], 'trim', before, '--yes')).toMatchObject({ code: 0 });
+    expect((await master.post({ message: 'm', id: 'new' })).json()).toMatchObject({ seq: 401 });
+  }),
+);
+
+it(
+  'a force names the trim that it cuts off, and the trimmed entries stay deleted after a restart',
+  onCluster(SOLE, async (cluster) => {
+    await cluster.start();
+    await fill(cluster, ['master']);
+    expect(await rlog([cluster.master], 'trim', '11', '--yes')).toMatchObject({ code: 0 });
+    await cluster.master.kill();
+    flipEntry(cluster.dataDirOf('master'), 350);
+    expect(await rlog([await cluster.start()], 'force', cluster.log, '--yes')).toMatchObject({
+      code: 0,
+      complaints: expect.stringContaining('undoes the trim before entry 11'),
+    });
+    await cluster.master.stop();
+    expect(await (await cluster.start()).health()).toMatchObject({ first: 11, head: 300 });
+  }),
+);
+
+it(
+  'a plan offers no cut for an entry that the disk reads again',
+  onCluster(SOLE, async (cluster) => {
+    await crashed(cluster, ['master']);
+    const path = join(cluster.dataDirOf('master'), '0000000000000001.log');
+    const intact = readFileSync(path);
+    flipEntry(cluster.dataDirOf('master'), 350);
+    const master = await cluster.start();
+    expect((await master.get('/messages/350')).status).toBe(503);
+    writeFileSync(path, intact.subarray(0, intact.indexOf('<351>')), { flag: 'r+' });
+    expect((await rlog([master], 'force', '--dry-run')).out).toContain('nothing to force');
+    expect((await master.get('/messages/350')).status).toBe(200);
+  }),
+);
+
+needing('POSIX signals')(
+  'where holes differ in size, the merged entries of all nodes lack only the one without a copy',
+  onCluster({}, async (cluster) => {
+    await crashed(cluster);
+    loseSector(cluster, 'master', 310);
+    for (const id of cluster.secondaryIds) flipEntry(cluster.dataDirOf(id), 310);
+    const nodes = await Promise.all(NODES.map((id) => start(cluster, id)));
+    expect(await rlog(nodes, 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
+    const input = (await Promise.all(NODES.map((id) => inspected(cluster, id)))).join('');
+    const file = `${cluster.dataDirOf('master')}.ndjson`;
+    writeFileSync(file, execFileSync('sort', ['-u', '-t:', '-k3,3n', '-k2,2n'], { input }));
+    const imported = await rlog(nodes, 'import', file, '--allow-partial', '--renumber', '--drop-positions');
+    expect(imported).toMatchObject({ code: 0 });
+    expect((await cluster.agreed(399)).map(({ id }) => id)).toEqual(allBut(310).map((seq) => `id-${seq}`));
+  }),
+);
+
+it(
+  'a force finds the last of three equal nodes among the URLs of all',
+  onCluster({ env: { PROMOTABLE: 'true' } }, async (cluster) => {
+    await cluster.start();
+    await fill(cluster, NODES);
+    await Promise.all(['master', 'secondary-2'].map((id) => cluster.node(id).kill()));
+    const forced = await rlog(cluster.nodes, 'force', cluster.log, '--yes');
+    expect(forced).toMatchObject({ code: 0, out: expect.stringContaining('1 to 400 of secondary-1') });
+  }),
+);
+
 describe.each([
   ['fixed roles', {}],
   ['equal nodes', { PROMOTABLE: 'true' }],
 ])('with %s', (_, env) => {
-  async function expectForced(cluster: RealCluster, holders: readonly string[]): Promise<void> {
-    expect(await rlog(cluster.nodes, 'force', cluster.log, '--yes')).toMatchObject({
+  async function expectForced(cluster: RealCluster, holders: readonly string[], asked = cluster.nodes): Promise<void> {
+    expect(await rlog(asked, 'force', cluster.log, '--yes')).toMatchObject({
       code: 0,
       complaints: expect.stringContaining('gives up entries 251 to 400'),
       out: expect.stringContaining('1 to 250'),
@@ -113,7 +199,7 @@ describe.each([
   }
 
   it(
-    'an entry that is damaged on every node leaves a master, and one force makes the log writable',
+    'an entry that is damaged on every node leaves a master, and one force at any node makes the log writable',
     onCluster({ env }, async (cluster) => {
       await crashed(cluster);
       for (const id of NODES) flipEntry(cluster.dataDirOf(id), 300);
@@ -122,7 +208,7 @@ describe.each([
         for (const node of nodes) expect(await node.health()).toMatchObject({ status: 'degraded', head: 400 });
       };
       await eventually('every node names the hole', isDegraded, LONG);
-      await expectForced(cluster, NODES);
+      await expectForced(cluster, NODES, [cluster.node('secondary-1')]);
     }),
   );
 

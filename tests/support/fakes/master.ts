@@ -230,7 +230,7 @@ export class FakeMaster implements MasterPort {
     return this.onTrim(before, way);
   }
 
-  forcePlan(begin: 'best' | 'new'): ForcePlan {
+  async forcePlan(begin: 'best' | 'new'): Promise<ForcePlan> {
     return this.plans[begin];
   }
 

@@ -113,10 +113,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
   if (isAmbiguous)
     return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). Name one in LOG_ID first.`);
   if (hasListened && !holdsLog(facts))
-    return refuse(
-      'nothing-to-force',
-      'Neither this master nor a reachable node holds this log. To bootstrap a new one, send {"log": "new"}.',
-    );
+    return refuse('nothing-to-force', `Neither this master nor a reachable node holds this log. ${startOver(facts)}`);
   if (!hasListened) return listening('the log', facts);
   if (best !== null && isAhead(best.end, own))
     return {
@@ -176,6 +173,11 @@ const LOCKED_OUT = 'Another process has the lock of this log: send the request t
 /** What a master waits for whose committed entries are missing from the log of a node that is ahead. */
 export function contradiction(node: string): string {
   return `an operator: entries that are committed here are missing from the log of ${node}, which is ahead. Decide which of the two logs to keep, and empty the folders of the other one`;
+}
+
+function startOver(facts: ForceFacts): string {
+  if (planNew(facts).state !== 'refused') return 'To bootstrap a new one, send {"log": "new"}.';
+  return 'Restore a backup, or import the output of rlog inspect --entries into a new log with empty folders.';
 }
 
 function refuse(problem: ForceRefusal, detail: string): ForcePlan {

@@ -102,6 +102,11 @@ describe('an operator who gives a lost majority up', () => {
     expect(planForce(facts)).toMatchObject({ state: 'refused', problem });
   });
 
+  test('advises a new log only where that is not refused', () => {
+    expect(planForce(WAITING).detail).toContain('"new"');
+    expect(planForce({ ...WAITING, identity: LOG }).detail).not.toContain('"new"');
+  });
+
   test('is told which logs there are to choose from', () => {
     const plan = planForce({ ...WAITING, heard: two, isAmbiguous: true });
     expect(plan.detail).toContain(`s1 (log ${LOG}, up to 3)`);

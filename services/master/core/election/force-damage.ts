@@ -1,0 +1,45 @@
+/**
+ * Decides what a force does about a hole in the log that it would continue: this master's, or the one that it
+ * fetches. The plan cuts that log before the hole. Other nodes may cut theirs elsewhere, but the force then
+ * continues the longest one, so it loses no more than the plan names.
+ */
+import type { Unrepaired } from '#protocol/log/repair-cut';
+import type { ForcePlan } from './force';
+
+/** The holes that a master knows of. */
+export interface KnownHoles {
+  readonly unrepaired: Unrepaired | null;
+  unrepairedOn(node: string): Unrepaired | null;
+}
+
+/** The hole that is in the way of the plan for an intact log; null: none is. */
+export function obstacleTo(intact: ForcePlan, holes: KnownHoles): Unrepaired | null {
+  if (!('plan' in intact || isLeading(intact))) return null;
+  const { unrepaired } = holes;
+  if (unrepaired !== null || intact.state !== 'fetching') return unrepaired;
+  const ofSource = holes.unrepairedOn(intact.from);
+  return ofSource !== null && intact.lastSeq >= ofSource.lastSeq ? ofSource : null;
+}
+
+/** The plan that takes the place of `intact`. Its id changes with what it undoes. */
+export function planWithout(hole: Unrepaired, intact: ForcePlan): ForcePlan {
+  const { node, seq, keptSeq, lastSeq, trimBefore } = hole;
+  // Entries follow the first configuration.
+  const { canRun, undone } = hole.cut ?? { canRun: keptSeq > 0, undone: ['any later trim or change of members'] };
+  const damage = `${node} cannot read ${seq > keptSeq ? `entry ${seq}` : `the control record after entry ${seq}`}.`;
+  const canTrim = trimBefore !== undefined && isLeading(intact);
+  const trim = canTrim ? ` Or give up only the entries before ${trimBefore}: rlog trim ${trimBefore}.` : '';
+  const others = `To lose nothing, start a node that has a copy, or restore a backup.${trim}`;
+  if (!canRun) {
+    const detail = `${damage} A force would cut off the configuration that it needs to lead, so it is refused. ${others} As a last resort, import the output of rlog inspect --entries into a new log.`;
+    return { state: 'refused', problem: isLeading(intact) ? 'not-recovering' : 'nothing-to-force', detail };
+  }
+  const lost = lastSeq > keptSeq ? `entries ${keptSeq + 1} to ${lastSeq}` : `the records after entry ${keptSeq}`;
+  const undoes = undone.length > 0 ? ` It also undoes ${undone.join(', ')}.` : '';
+  const detail = `${damage} Unless a reachable node has a copy, a force gives up ${lost} and any later ones. The intact ones stay in a set-aside folder on each node, and rlog inspect --entries prints them.${undoes} ${others}`;
+  return { state: 'ready', plan: ['damaged', keptSeq, ...undone].join(':'), from: node, lastSeq: keptSeq, detail };
+}
+
+function isLeading(intact: ForcePlan): boolean {
+  return intact.state === 'refused' && intact.problem === 'not-recovering';
+}
