@@ -1,43 +1,18 @@
 /** The procedure of docs/operations/erasure.md, on real nodes. */
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/client';
 import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { filesWith } from '#tests/support/files-with';
 import { onCluster } from '#tests/support/real/cluster';
+import { replaceLog, rlog } from '#tests/support/real/erasure';
 import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
-import { runRlog } from '#tests/support/run-rlog';
 
 const SECRET = 'hunter2';
 const MAJORITY = { w: 'majority' };
 const COUNT = { initial: () => 0, evolve: (count) => count + 1, decide: () => [{ stream: 'user', message: '1' }] };
-
-async function rlog(node, ...args) {
-  const ran = await runRlog(args, { environment: { RLOG_URL: node.url } });
-  expect(ran).toEqual({ ...ran, code: 0 });
-  return ran.out;
-}
-
-/** Restores `backup` for the master, and takes the printed steps up to the start of the nodes, on their old ports. */
-async function replaceLog(cluster, backup, ...selection) {
-  const { nodes, master } = cluster;
-  await Promise.all(nodes.map((node) => node.kill()));
-  const old = cluster.dataDirOf('old');
-  rmSync(old, { recursive: true, force: true });
-  mkdirSync(old);
-  for (const { id } of nodes) renameSync(cluster.dataDirOf(id), join(old, id));
-  const out = await rlog(master, 'restore', backup, '--data', cluster.dataDirOf('master'), ...selection);
-  for (const [, queue] of out.matchAll(/delete_queue (\S+)/g)) await cluster.onBroker((on) => on.deleteQueue(queue));
-  const [, LOG_ID] = /LOG_ID=(\w+)/.exec(out);
-  for (const { id, url } of nodes) {
-    const env = { LOG_ID, HTTP_PORT: new URL(url).port };
-    await (id === 'master' ? cluster.startMaster(env) : cluster.startSecondary(id, env));
-  }
-  await cluster.untilAllVote();
-  return LOG_ID;
-}
 
 async function firstEvent(log, options) {
   for await (const event of log.tail({ committed: true, ...options })) return event;
@@ -93,6 +68,7 @@ it(
       writeFileSync(list, '{"seq":2,"id":"leak"}\n');
       await rlog(master, 'backup', backup, '--allow-stale');
       await replaceLog(cluster, backup, '--erase', list, '--erase-stream', 'user');
+      expect(filesWith(cluster.dataDirOf('old'), SECRET)).not.toEqual([]);
       const before = acked.length;
       await eventually('the load continues', () => expect(acked.length).toBeGreaterThan(before + 100));
       ended.abort();
