@@ -3,7 +3,6 @@
  * increments that follow it.
  */
 
-import { logIdOf } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
 import { decodeRecord } from '#protocol/record';
 import type { LogBase } from '../disk/base';
@@ -130,8 +129,8 @@ export function withSnapshot(
   });
 }
 
-/** The id of a full backup's log, after its `formerLogs`. Rejects like `readBackup`; a scan reports a damaged record. */
-export function lineageOf(fileSystem: FileSystem, backup: BackupFile): Promise<readonly string[]> {
+/** The outline of a full backup's snapshot or first record. Rejects like `readBackup`. */
+export function startOf(fileSystem: FileSystem, backup: BackupFile): Promise<LogOutline> {
   return withFile(fileSystem, backup.path, async (file) => {
     const [outline, base] = [new LogOutline(), await checkBase(file, backup)];
     const takeFirst = ({ bytes }: Frame): boolean => {
@@ -141,7 +140,7 @@ export function lineageOf(fileSystem: FileSystem, backup: BackupFile): Promise<r
     if (base === null)
       await scanFile(file, { offset: backup.framesFrom, index: 0, running: 0 }, backup.framesTo, takeFirst);
     else outline.restore(base.outline);
-    return [...outline.formerLogs, logIdOf(backup.header.log)];
+    return outline;
   });
 }
 

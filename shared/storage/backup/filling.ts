@@ -16,17 +16,19 @@ import type { Frame } from '../disk/segments/frame';
 import type { LogStore } from '../log-store';
 import type { BackupPlace } from './format';
 import { movedEntry } from './moved-entry';
-import { beginningBy } from './new-log';
+import { beginningBy, type Origin } from './new-log';
 import type { RecordSink } from './restore-point';
 
 /** The folder is not empty, or the backups do not make a log. Nothing was changed. */
 export class RestoreRefused extends Error {}
 
-interface FillingOptions {
+export interface FillingOptions {
   readonly node: string;
   readonly sameLog: boolean;
   readonly erasure?: { apply(record: LogRecord): LogRecord } | undefined;
-  readonly formerLogs: readonly string[] | undefined;
+  readonly origin: Origin;
+  /** RETENTION_AGE counts from the former log's last restore, and not from this one. */
+  readonly keepsAges: boolean;
 }
 
 /** Appends the records of backups to a store, whose outline it keeps. */
@@ -75,7 +77,7 @@ export class Filling implements RecordSink {
     const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
     if (lastIndex === 0)
       await this.appendControls([
-        beginningBy(self, this.options.formerLogs),
+        beginningBy(self, this.options.origin),
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)
@@ -142,9 +144,11 @@ export class Filling implements RecordSink {
     const place = { ...this.nextPlace(epoch), seq };
     if (control?.control === 'trim') this.trim = control;
     if (this.options.sameLog) this.records.push(record);
-    else if (control?.control === 'epoch')
-      this.records.push(controlRecord(place, { control: 'epoch', reign: control.reign, ...this.self }));
-    else if (control?.control === 'members') this.configuration = control;
+    else if (control?.control === 'epoch') {
+      const { reign, restoredAt } = control;
+      const kept = this.options.keepsAges && restoredAt !== undefined && { restoredAt };
+      this.records.push(controlRecord(place, { control: 'epoch', reign, ...this.self, ...kept }));
+    } else if (control?.control === 'members') this.configuration = control;
     else if (control?.control === 'trim') this.isTrimDue = true;
     else if (control?.control === 'format' && this.options.erasure !== undefined) this.isUpgraded = true;
     else if (control !== null) this.records.push(controlRecord(place, control));

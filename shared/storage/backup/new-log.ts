@@ -16,10 +16,12 @@ import type { Control, EpochControl, Voter } from '#protocol/record';
 import { type Places, withIndexes } from '../disk/ids/places';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
-/** The first record of a new log, which is restored now. */
-export function beginningBy(self: Voter, formerLogs?: readonly string[]): EpochControl {
-  const reign = randomBytes(REIGN_LENGTH / 2).toString('hex');
-  return { control: 'epoch', reign, ...self, restoredAt: new Date().toISOString(), ...(formerLogs && { formerLogs }) };
+/** What the first record of a new log says of its past. */
+export type Origin = Pick<EpochControl, 'restoredAt' | 'formerLogs'>;
+
+/** The first record of a new log. */
+export function beginningBy(self: Voter, origin: Origin): EpochControl {
+  return { control: 'epoch', reign: randomBytes(REIGN_LENGTH / 2).toString('hex'), ...self, ...origin };
 }
 
 /** The snapshot for a log that begins with this record. */

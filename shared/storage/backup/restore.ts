@@ -31,8 +31,8 @@ import { openLogStore } from '../open';
 import { RESTORE_NOTE, readRestoreNote, writeRestoreNote } from '../restore-note';
 import { type Deviations, deviationsAt } from './deviations';
 import type { Erased, Erasure } from './erasure';
-import { type BackupFile, lineageOf, scanBackup, withSnapshot } from './file';
-import { Filling, RestoreRefused } from './filling';
+import { type BackupFile, scanBackup, startOf, withSnapshot } from './file';
+import { Filling, type FillingOptions, RestoreRefused } from './filling';
 import { asNewLog, beginningBy } from './new-log';
 import { RestorePoint, type Until } from './restore-point';
 
@@ -73,7 +73,10 @@ export interface Restored {
   readonly erased?: Erased;
 }
 
-type RestorePlan = RestoreOptions & { readonly formerLogs: readonly string[] | undefined };
+type RestorePlan = RestoreOptions & Pick<FillingOptions, 'origin' | 'keepsAges'>;
+
+/** The outage of an erasure is shorter. Without a grace period, an older backup could expire at once. */
+const FRESH_MS_MAX = 24 * 3_600_000;
 
 /** Folder in the folder, with the lock of the restore: the store's own is that of its node. */
 const WORK = 'restoring';
@@ -99,7 +102,7 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
     await checkEmpty(directory);
     await clear(directory);
     const restored = await restoreInto(directory, async () => {
-      const plan = { ...options, formerLogs: options.erasure && (await lineageOf(nodeFileSystem, first)) };
+      const plan = await planOf(options, first);
       const configuration = await beginTrimmed(plan, logName, first);
       return fill(plan, logName, first, configuration);
     });
@@ -109,6 +112,18 @@ export async function restoreStore(options: RestoreOptions): Promise<Restored> {
     await lock.release();
     await rm(work, { recursive: true });
   }
+}
+
+/** An erasure continues the former log, so it keeps its tokens valid and does not postpone its expiry. */
+async function planOf(options: RestoreOptions, first: BackupFile): Promise<RestorePlan> {
+  const now = new Date().toISOString();
+  if (options.erasure === undefined) return { ...options, origin: { restoredAt: now }, keepsAges: false };
+  const former = await startOf(nodeFileSystem, first);
+  const { madeAt, log } = (options.backups.at(-1) ?? first).header;
+  const keepsAges = Date.now() - Date.parse(madeAt) <= FRESH_MS_MAX;
+  const restoredAt = keepsAges ? former.restoredAt : now;
+  const formerLogs = [...former.formerLogs, logIdOf(log)];
+  return { ...options, origin: { ...(restoredAt !== null && { restoredAt }), formerLogs }, keepsAges };
 }
 
 async function restoreInto(directory: string, fillStore: () => Promise<Restored>): Promise<Restored> {
@@ -155,7 +170,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
  * @returns the configuration of the former log at that point
  */
 async function beginTrimmed(
-  { directory, node, sameLog, formerLogs }: RestorePlan,
+  { directory, node, sameLog, origin }: RestorePlan,
   logName: string,
   backup: BackupFile,
 ): Promise<MembersControl | null> {
@@ -167,7 +182,7 @@ async function beginTrimmed(
     try {
       const storeId = newStoreId();
       const self = { node, store: storeId };
-      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, beginningBy(self, formerLogs)));
+      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, beginningBy(self, origin)));
       await createStore(place, { logName, storeId });
     } finally {
       await lock.release();

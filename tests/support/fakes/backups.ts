@@ -35,8 +35,9 @@ export class FakeBackups extends BackupSource {
 export async function backupBytes(
   source: BackupSource,
   since: Parameters<BackupSource['begin']>[0] = null,
+  madeAt = new Date('2026-05-01T12:00:00Z'),
 ): Promise<Buffer> {
-  const backup = await source.begin(since, new Date('2026-05-01T12:00:00Z'));
+  const backup = await source.begin(since, madeAt);
   if ('refused' in backup) throw new Error(backup.refused);
   const chunks: Buffer[] = [];
   for await (const chunk of backup.chunks) chunks.push(chunk);
