@@ -9,6 +9,9 @@
  *
  * Within one branch the epoch identifies the entry. A restored or new log uses epochs again; the
  * id, or the reign and log of a token, tell those apart.
+ *
+ * Each erasure moves the entries one epoch on. A receipt does not name its log, so only its id tells such an
+ * entry from one that a failover has put in its place.
  */
 import { idFault } from './entry';
 import { extendsLog, type Identity, isForeign } from './identity';
@@ -51,6 +54,12 @@ export function presenceOf(position: Position, place: ResumePlace, outline: LogS
   if (isForeign(log, place.log)) return presenceOfForeign(position, place, outline);
   const hasOtherId = id !== undefined && idHere !== null && id !== idHere;
   if (!hasOtherId && isInOutline(position, outline)) return seq <= place.head ? 'held' : 'pending';
+  const erasures = outline.formerLogs.length;
+  if (erasures > 0 && id !== undefined && epoch !== undefined) {
+    if (seq > place.head && seq <= (place.logHead ?? seq)) return 'pending';
+    const shift = (reignRunAt(outline, seq)?.epoch ?? 0) - epoch;
+    if (id === idHere && shift > 0 && shift <= erasures) return 'held';
+  }
   if (log !== place.log) return extendsLog(place.log, log) ? 'lost' : 'pending';
   return seq <= place.commit || (epoch !== undefined && outline.lastEpoch > epoch) ? 'lost' : 'pending';
 }

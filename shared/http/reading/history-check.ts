@@ -6,7 +6,7 @@ import { type Position, presenceOf } from '#protocol/position';
 import { entryOf } from '#protocol/record';
 import { type Presence, tokenAt } from '#protocol/resume-token';
 import { PROBLEM_KINDS, type Problem } from '../problem';
-import type { LogReader } from './log-reader';
+import type { LogReader, ReaderPosition } from './log-reader';
 
 /** Whether the log still has the entries that it had when the pin was made. */
 export type Pin = () => boolean;
@@ -29,15 +29,23 @@ export async function checkPositions(reader: LogReader, positions: readonly Posi
   const isStillHeld = pinHistory(reader, highestSeq(positions));
   let check: PositionCheck = { presence: 'held', isStillHeld };
   for (const position of positions) {
-    const { seq, id } = position;
-    const hasIdToCompare = id !== undefined && seq >= place.first && seq <= place.head;
-    const [entry] = hasIdToCompare ? await reader.read({ from: seq, to: seq, maxBytes: 1 }) : [];
+    const { seq } = position;
+    const idHere = await idAt(position, place, reader);
     if (!isStillHeld()) return checkPositions(reader, positions);
-    const presence = presenceOf(position, place, reader.outline, entry === undefined ? null : entryOf(entry).id);
+    const presence = presenceOf(position, place, reader.outline, idHere);
     if (presence === 'lost') return { presence, seq };
     if (presence === 'pending') check = { presence, seq };
   }
   return check;
+}
+
+/** The id to compare with that of the position; null: none is needed or known. */
+async function idAt({ seq, id }: Position, { first, head }: ReaderPosition, reader: LogReader): Promise<string | null> {
+  if (id === undefined || seq > head) return null;
+  // The epoch identifies a trimmed entry, unless an erasure has changed it.
+  if (seq < first) return reader.outline.formerLogs.length > 0 && (await reader.findId(id)) === seq ? id : null;
+  const [entry] = await reader.read({ from: seq, to: seq, maxBytes: 1 });
+  return entry === undefined ? null : entryOf(entry).id;
 }
 
 /** 0 for no position. */
