@@ -34,7 +34,7 @@ import {
 } from '@event-driven-io/emmett';
 import type { ConflictError, Entry, NewEntry, RlogClient } from '#client/index';
 import { checked } from '#client/options';
-import { undecodable } from '#client/values/value-codec';
+import { parseStored, undecodable } from '#client/values/value-codec';
 
 type Metadata = ReadEventMetadataWithGlobalPosition;
 
@@ -221,13 +221,10 @@ export function toEmmettEvent<Stored extends Event = Event>(entry: Entry): ReadE
   try {
     // Releases up to 0.5.0 stored the checkpoint of another store, by which a reactor would skip events.
     const { checkpoint: _, ...own } = {
-      ...(JSON.parse(headers?.[METADATA_HEADER] ?? '{}') as { checkpoint?: unknown }),
+      ...(parseStored(headers?.[METADATA_HEADER] ?? '{}', 'the metadata') as { checkpoint?: unknown }),
     };
     const metadata = { messageId: id, ...own, ...recorded };
-    return { kind: 'Event', type, data: JSON.parse(message) as unknown, metadata } as unknown as ReadEvent<
-      Stored,
-      Metadata
-    >;
+    return { kind: 'Event', type, data: parseStored(message), metadata } as unknown as ReadEvent<Stored, Metadata>;
   } catch (cause) {
     throw new Error(undecodable(entry, cause), { cause });
   }

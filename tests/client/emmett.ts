@@ -154,6 +154,17 @@ export function emmett(target: Target) {
     expect(() => entry.value).toThrow(`entry ${seq} was erased`);
   });
 
+  it.each([{}, { 'rlog-erased': 'true' }])('quotes no message that is not JSON (headers %j)', async (headers) => {
+    const stream = `text-${Object.keys(headers).length}`;
+    await target.log.append('hunter2', { stream, type: 'Added', headers, w: 'majority' });
+    const [entry] = await all(target.log.json().read({ stream, linearizable: true }));
+    for (const read of [() => store().readStream(stream), async () => entry.value]) {
+      const error = await read().catch((thrown) => thrown);
+      expect(error.message).toContain('is not JSON');
+      expect(`${error.stack} ${error.cause.stack}`).not.toContain('hunter2');
+    }
+  });
+
   it('keeps metadata, and casts events down and up', async () => {
     const downcast = ({ type, data }) => ({ type, data: { n: String(data.n) } });
     const upcast = ({ type, data }) => ({ type, data: { n: BigInt(data.n) } });

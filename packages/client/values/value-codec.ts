@@ -43,7 +43,7 @@ export class ValueCodec {
       throw new RlogError(`entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}`, false);
     }
     return settle(
-      () => (this.parse === null ? JSON.parse(entry.message) : this.parse(JSON.parse(entry.message), entry.type)),
+      () => (this.parse === null ? parseStored(entry.message) : this.parse(parseStored(entry.message), entry.type)),
       (value: unknown) => ({ ...entry, value }),
       (cause) => {
         const get = (): never => {
@@ -76,6 +76,15 @@ export class ValueCodec {
     if (fault !== null) throw new TypeError(fault);
     if (this.requiresType && typeof fields.type !== 'string') throw new TypeError('an event needs a type');
     return { ...fields, headers: { 'content-type': 'application/json', ...headers }, message: jsonText(value) };
+  }
+}
+
+/** As `JSON.parse`, whose own error quotes the text. That would reach logs, where no erasure finds it. */
+export function parseStored(text: string, what = 'the message'): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new SyntaxError(`${what} is not JSON`);
   }
 }
 
