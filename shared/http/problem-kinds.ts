@@ -132,7 +132,7 @@ export const PROBLEM_KINDS = {
     status: 409,
     title: 'The id belongs to another message',
     meaning: 'The log has an entry with this id and a different message, stream, type or position.',
-    remedy: 'To append a new message, give it a new id.',
+    remedy: 'With "removed", that entry was erased or trimmed: drop a retry. Otherwise give a new message a new id.',
   },
   idsKnown: {
     name: 'ids-known',

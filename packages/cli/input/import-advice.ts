@@ -21,7 +21,8 @@ const ID_CONFLICT = {
   export: 'To add that entry, give it another "id" in the input and run the import again.',
   field:
     'If the input uses the id twice, correct it and run the import again. If an earlier import stored this event, use the same field options; if the id is from another source, add --id-prefix.',
-  hash: 'An earlier import stored this event with another stream or type. Use the same field options to continue it, or add --id-prefix to store all events again.',
+  hash: 'An earlier import stored this event with another stream or type. Use the same field options to continue it, or add --id-prefix to store all events again, also erased ones.',
+  removed: 'If an earlier import stored it, use the same options, or import only the events that are new since then.',
 };
 
 export function importAdvice(error: RlogError, unit: InputUnit | undefined, run: ImportRun): string {
@@ -35,7 +36,7 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
     return run.ids === 'export'
       ? `With ids, this append takes ${requestBytes(unit)} bytes. It must fit MAX_BODY_BYTES, and each message MAX_MESSAGE_BYTES: give this log the limits of the source, check those of any proxy, and run the import again.`
       : 'Raise MAX_MESSAGE_BYTES and the limit of any proxy, or remove that event, and run the import again.';
-  if (isRefusal(error, 'id-conflict')) return ID_CONFLICT[run.ids];
+  if (isRefusal(error, 'id-conflict')) return ID_CONFLICT[error.problem.removed === true ? 'removed' : run.ids];
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
   if (isRefusal(error, 'ids-expired'))

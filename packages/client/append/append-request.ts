@@ -71,7 +71,7 @@ export class AppendRequest {
         if (append === undefined || this.hangUp.signal.aborted) return false;
         const answered = outcomeOf(Object(answer) as Problem, reply.base);
         if (!(answered instanceof RlogError)) nodes.lastWrite.record(reply.base, answered);
-        const outcome = append.take(answered);
+        const outcome = append.take(this.receiptIfErased(append, answered) ?? answered);
         if (outcome === 'more') return true;
         this.answered += 1;
         if (outcome === 'unfinished') append.call.advanced();
@@ -83,8 +83,20 @@ export class AppendRequest {
       return this.answered < this.appends.length ? cutOffError(reply.base, new Error('the answer lacks lines')) : null;
     } catch (error) {
       this.hangUp.abort();
-      return error instanceof RlogError ? error : cutOffError('the node', error);
+      const receipt = this.form === 'true' ? this.receiptIfErased(this.first, error) : null;
+      if (receipt === null) return error instanceof RlogError ? error : cutOffError('the node', error);
+      tell(this.first, receipt);
+      return null;
     }
+  }
+
+  /** An import skips what an earlier one has stored, also if it was erased since. */
+  private receiptIfErased(append: PendingAppend, error: unknown): Receipt | BulkReceipt | null {
+    if (!this.isImport || !isRefusal(error, 'id-conflict') || error.problem.erased !== true) return null;
+    const { seq, first = seq, last = seq } = error.problem;
+    const ids = append.openIds;
+    const entries = append.content.isBulk ? { first, last, count: ids.length } : { seq };
+    return { ...entries, id: ids[0], acks: [], repeated: true } as Receipt | BulkReceipt;
   }
 
   private skims(line: string): boolean {

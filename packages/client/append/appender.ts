@@ -148,7 +148,7 @@ export class Appender {
     if (signal && typeof signal.addEventListener !== 'function') throw new TypeError('signal must be an AbortSignal');
     const call = this.nodes.newCall({ effect: 'idempotent', isTimedByNode: true, ids, hasGivenId }, content.options);
     this.counts.calls += 1;
-    const append = new PendingAppend(this.counts.calls, content, call);
+    const append = new PendingAppend(this.counts.calls, content, call, ids);
     this.own.track(ids, append.receipt);
     this.queue.push(append);
     if (!append.waitsLike(this.latestW)) this.latestW = { w: content.options.w, since: append.order };

@@ -87,6 +87,7 @@ export class PendingAppend {
     readonly order: number,
     readonly content: AppendContent,
     readonly call: Call,
+    private readonly ids: readonly string[],
   ) {
     this.offered = content.body;
     this.lineCount = this.linesLeft;
@@ -127,6 +128,11 @@ export class PendingAppend {
 
   get summary(): EachReceipt {
     return { count: this.content.count, repeated: this.repeated, last: this.newest?.seq ?? 0 };
+  }
+
+  /** Of the entries that have no receipt. */
+  get openIds(): readonly string[] {
+    return this.ids.slice(this.acknowledged);
   }
 
   private get linesLeft(): number {

@@ -22,7 +22,10 @@ export interface Writer {
 export type EachOptions = Pick<AppendOptions, 'w' | 'signal'>;
 
 export interface WriterOptions {
-  /** The entries come from an export, so what it adds to them does not count against MAX_BODY_BYTES. */
+  /**
+   * The entries come from an export, so what it adds to them does not count against MAX_BODY_BYTES. Those
+   * that this log has erased count as repeated.
+   */
   readonly importing?: boolean | undefined;
 }
 

@@ -195,12 +195,12 @@ export class Update<State> {
   }
 
   /** Whether the entry with the id is this update's. If so, the streams are folded up to it. */
-  private async isOwn(found: Entry | 'trimmed' | null): Promise<boolean> {
+  private async isOwn(found: Entry | 'trimmed' | null, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
     // Without a snapshot, the reads would have failed for a trimmed entry of these streams.
     const mayBeCovered = [...snapshots.values()].some(({ version }) => version > 0);
-    const isGenerated = this.options.id === undefined;
-    if (found === null || !(isGenerated || (found === 'trimmed' ? mayBeCovered : isUpdateOf(found, streams))))
+    const isCertain = isErasedRetry || this.options.id === undefined;
+    if (found === null || !(isCertain || (found === 'trimmed' ? mayBeCovered : isUpdateOf(found, streams))))
       return false;
     this.folds.hasOwnEntry = true;
     await this.folds.confirm();
@@ -239,7 +239,8 @@ export class Update<State> {
   private async afterKnownId(error: unknown): Promise<void> {
     const { attempts = ATTEMPTS, signal } = this.options;
     const found = await this.log.findId(this.id, this.bounds.request());
-    if (await this.isOwn(found)) return;
+    // An erasure also removes the header by which `isUpdateOf` knows an entry of another stream.
+    if (await this.isOwn(found, isRefusal(error, 'id-conflict') && error.problem.erased === true)) return;
     this.conflicts += 1;
     if (found !== null || !isRefusal(error, 'id-conflict') || this.conflicts >= attempts) throw error;
     await backOff(this.conflicts, signal);

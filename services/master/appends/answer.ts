@@ -62,6 +62,7 @@ export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lin
     case 'unsatisfiable':
       return unsatisfiable(outcome);
     case 'id-conflict':
+      if (outcome.removed) return notStored(removedConflict(outcome, named));
       return notStored(named ? idsConflict(named) : idConflict(outcome));
     case 'id-reserved':
       return notStored(named ? idsConflict(named) : invalidRequest([{ path: 'id', message: ID_RESERVED }]));
@@ -125,6 +126,14 @@ function idsConflict(lines: readonly number[]): Problem {
 function idConflict({ seq }: OutcomeOf<'id-conflict'>): Problem {
   const detail = `entry ${seq} has this id and a different message, stream, type or position; to append a new message, give it a new id`;
   return { kind: PROBLEM_KINDS.idConflict, detail, members: { seq } };
+}
+
+function removedConflict({ seq, erased }: OutcomeOf<'id-conflict'>, lines: Lines): Problem {
+  const detail = erased
+    ? `entry ${seq} was appended with the same id, stream and type, and was erased since; a retry has nothing to add`
+    : 'an id belongs to an entry that was erased or trimmed, so an earlier attempt may have been stored; this request added nothing';
+  const members = { ...(lines ? { lines, ...erased } : { seq }), removed: true, ...(erased && { erased: true }) };
+  return { kind: PROBLEM_KINDS.idConflict, detail, members };
 }
 
 /** The problem for a refusal, without `stored`: also for requests that store no entry. */

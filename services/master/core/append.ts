@@ -179,8 +179,7 @@ export type Outcome =
   | UnmetCondition
   /** `stored`: an earlier attempt appended the entries. */
   | { readonly outcome: 'unsatisfiable'; readonly w: number; readonly nodes: number; readonly stored?: true }
-  /** The ids belong to other messages, the first to the entry `seq`. */
-  | { readonly outcome: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
+  | ({ readonly outcome: 'id-conflict' } & IdConflict)
   /** Ids of the generated form that this log has not given. */
   | { readonly outcome: 'id-reserved'; readonly lines: readonly number[] }
   /** Only these ids are known. `idsFrom`: ids below this seq have expired, maybe the others too. */
@@ -189,6 +188,16 @@ export type Outcome =
   | { readonly outcome: 'too-large'; readonly lines: readonly number[]; readonly bytesMax: number }
   /** The entries and checks name more than `UNIT_STREAMS_MAX` streams. */
   | { readonly outcome: 'too-many-streams' };
+
+/** The ids of these lines belong to other messages, the first to the entry `seq`. */
+export interface IdConflict {
+  readonly lines: readonly number[];
+  readonly seq: number;
+  /** One of those entries was erased or trimmed. A new id could bring an erased message back. */
+  readonly removed?: true;
+  /** The append repeats the entries with these seqs, but for what was erased. */
+  readonly erased?: { readonly first: number; readonly last: number };
+}
 
 export type OutcomeOf<Name extends Outcome['outcome']> = Extract<Outcome, { readonly outcome: Name }>;
 

@@ -272,15 +272,20 @@ export class Admission {
   /** A client acts on these answers for good, so they come only from a log that will not be replaced. */
   private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
     const { master } = this;
-    const isCommitted = clash.is !== 'id-reserved' && clash.seq <= master.commit;
+    const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
+    const isCommitted = clash.is !== 'id-reserved' && (erased?.last ?? clash.seq) <= master.commit;
     const canKnow = master.isAuthoritative || (clash.is === 'id-conflict' && isCommitted);
     const refusal = canKnow ? null : master.refusal(now);
     if (refusal !== null) return { ...refusal, stored: 'unknown' };
-    if (clash.is === 'id-conflict') return { outcome: clash.is, lines: clash.lines, seq: clash.seq };
+    if (clash.is === 'id-conflict' && (isCommitted || erased === undefined)) {
+      const { is: outcome, ...conflict } = clash;
+      return { outcome, ...conflict };
+    }
     const { lines } = clash;
     if (clash.is === 'id-reserved') return { outcome: clash.is, lines };
     const idsFrom = master.outline.idsFromAt(master.outline.lastIndex);
-    if (isCommitted) return { outcome: clash.is, lines, ...(mayHaveExpired(entries, lines, idsFrom) && { idsFrom }) };
+    if (isCommitted)
+      return { outcome: 'ids-known', lines, ...(mayHaveExpired(entries, lines, idsFrom) && { idsFrom }) };
     const detail = 'Some of the lines are in the log but not committed yet. Retry the whole request.';
     return { ...refused('ids-pending', detail, master.situation(now)), stored: 'unknown' };
   }

@@ -26,10 +26,18 @@
  * An id in the generated form of a former reign may be new: its entry may have been truncated with
  * that reign, and the client sends it again.
  */
-import { type Entry, type EntryContent, isSameEntry, type NewEntry, parseGeneratedId } from '#protocol/entry';
+import {
+  type Entry,
+  type EntryContent,
+  ERASED_HEADER,
+  isSameEntry,
+  type NewEntry,
+  parseGeneratedId,
+} from '#protocol/entry';
+import { headersSpan, scanHeader } from '#protocol/line/scanner';
 import { entryWithoutHeadersOf, type LogRecord } from '#protocol/record';
 import { HEADERS_BYTES_MAX } from '#protocol/stream';
-import type { StreamVersions } from '../append';
+import type { IdConflict, StreamVersions } from '../append';
 import { sliceEnd } from './slices';
 
 /**
@@ -79,7 +87,7 @@ export type Verdict =
 /** The append is refused, and nothing is appended. Lines count its entries from 1. */
 export type Clash =
   /** Ids of other texts, and reserved ids; `seq` of the first entry with another text. */
-  | { readonly is: 'id-conflict'; readonly lines: readonly number[]; readonly seq: number }
+  | ({ readonly is: 'id-conflict' } & IdConflict)
   /** No text differs, but these ids are reserved. */
   | { readonly is: 'id-reserved'; readonly lines: readonly number[] }
   /** These ids are known with the same texts; the other ids are new. `seq` of the newest. */
@@ -90,6 +98,10 @@ type KnownEntry = Pick<Entry, 'seq' | 'id'>;
 /** An entry that was trimmed, or cannot match. `isSame` null: nothing was kept to compare the text with. */
 interface UnparsedEntry extends KnownEntry {
   readonly isSame: boolean | null;
+  /** It was trimmed or erased. */
+  readonly isRemoved: boolean;
+  /** It was erased, and has the stream and type that were asked for. */
+  readonly mayBeSame?: boolean;
 }
 
 type Place =
@@ -99,6 +111,7 @@ type Place =
   | { readonly at: 'stored'; readonly index: number };
 
 const NEW: Place = { at: 'new' };
+const decoder = new TextDecoder();
 
 /** Bytes that JSON takes for one UTF-16 unit, at most. */
 const UNIT_BYTES_MAX = 6;
@@ -149,13 +162,16 @@ function placeOf(id: string, content: EntryContent, ids: KnownIds): Place {
   if (seq === 'unreadable') return { at: 'unreadable' };
   if (seq !== null && seq < ids.firstSeq) {
     const isSame = ids.hadText(id, content);
-    return isSame === 'unreadable' ? { at: 'unreadable' } : { at: 'trimmed', entry: { seq, id, isSame } };
+    return isSame === 'unreadable'
+      ? { at: 'unreadable' }
+      : { at: 'trimmed', entry: { seq, id, isSame, isRemoved: true } };
   }
   const index = seq === null ? null : ids.indexOf(seq);
   if (index !== null) return { at: 'stored', index };
   return parseGeneratedId(id)?.reign === ids.reign ? { at: 'reserved' } : NEW;
 }
 
+/** A whole `Entry` is the same as the one that was asked for. */
 type Known = Entry | UnparsedEntry | 'new' | 'reserved';
 
 function knownAt(place: Place, asked: NewEntry, read: ReadonlyMap<number, LogRecord>): Known {
@@ -167,9 +183,18 @@ function knownAt(place: Place, asked: NewEntry, read: ReadonlyMap<number, LogRec
 }
 
 /** A record that is too long to match is not parsed: a short request can name gigabytes of them. */
-function comparable({ seq, id, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
+function comparable({ seq, id, stream, bytes }: LogRecord, asked: NewEntry): Entry | UnparsedEntry {
   const bytesMax = UNIT_BYTES_MAX * asked.message.length + OTHER_BYTES_MAX;
-  return bytes.length > bytesMax ? { seq, id: id ?? '', isSame: false } : entryWithoutHeadersOf(bytes);
+  const entry = bytes.length > bytesMax ? null : entryWithoutHeadersOf(bytes);
+  if (entry !== null && isSameEntry(entry, asked)) return entry;
+  const isRemoved = id === asked.id && scanHeader(bytes, 0, ERASED_HEADER) === 'true';
+  const mayBeSame = isRemoved && stream === asked.stream && typeOf(bytes) === asked.type;
+  return { seq, id: id ?? '', isSame: false, isRemoved, mayBeSame };
+}
+
+/** Of a record with headers. The type precedes them, so a long mask is not parsed. */
+function typeOf(bytes: Uint8Array): string | undefined {
+  return (JSON.parse(`${decoder.decode(bytes.subarray(0, headersSpan(bytes)?.start))}}`) as Entry).type;
 }
 
 /** The results of comparing the first `count` entries of an append with the log. */
@@ -179,7 +204,11 @@ export class Findings {
   private readonly clashLines: number[] = [];
   /** Seq of the first entry that has an id of the append and another text; null: none. */
   private conflictSeq: number | null = null;
-  /** The oldest and the newest of the entries that are repeated; null: none is. */
+  /** As `IdConflict.removed`. */
+  private hasRemoved = false;
+  /** Clashing lines that may repeat an erased entry. */
+  private erasedCount = 0;
+  /** The oldest and the newest of the entries that are repeated, or may be; null: none is. */
   private ends: { first: KnownEntry; last: KnownEntry } | null = null;
   /** No trimmed entry lacked a hash of its text. */
   private isCompared = true;
@@ -194,15 +223,25 @@ export class Findings {
   add(asked: NewEntry, known: Known): void {
     this.count += 1;
     if (known === 'new') return;
-    if (known !== 'reserved' && isSameAppend(known, asked)) return this.addRepeat(known, asked);
+    if (known !== 'reserved' && (!('isSame' in known) || known.isSame !== false)) return this.addRepeat(known, asked);
     this.clashLines.push(this.count);
-    if (known !== 'reserved' && known.id === asked.id) this.conflictSeq ??= known.seq;
+    if (known === 'reserved' || known.id !== asked.id) return;
+    this.conflictSeq ??= known.seq;
+    this.hasRemoved ||= known.isRemoved;
+    if (known.mayBeSame !== true) return;
+    this.erasedCount += 1;
+    this.extendEnds(known);
   }
 
   /** @param firstSeq of the first entry that is kept */
   verdict(firstSeq: number): Verdict {
     const { ends, clashLines, sameLines, conflictSeq } = this;
-    if (conflictSeq !== null) return { is: 'id-conflict', lines: clashLines, seq: conflictSeq };
+    if (conflictSeq !== null) {
+      const isRetry = ends !== null && sameLines.length + this.erasedCount === this.count;
+      const erased = isRetry && { erased: { first: ends.first.seq, last: ends.last.seq } };
+      const removed = this.hasRemoved && { removed: this.hasRemoved };
+      return { is: 'id-conflict', lines: clashLines, seq: conflictSeq, ...removed, ...erased };
+    }
     if (clashLines.length > 0) return { is: 'id-reserved', lines: clashLines };
     if (ends === null) return { is: 'new' };
     if (sameLines.length < this.count) return { is: 'ids-known', lines: sameLines, seq: ends.last.seq };
@@ -225,13 +264,12 @@ export class Findings {
     }
     this.sameLines.push(this.count);
     if ('isSame' in entry && entry.isSame === null) this.isCompared = false;
+    this.extendEnds(entry);
+  }
+
+  private extendEnds(entry: KnownEntry): void {
     this.ends ??= { first: entry, last: entry };
     if (entry.seq < this.ends.first.seq) this.ends.first = entry;
     if (entry.seq > this.ends.last.seq) this.ends.last = entry;
   }
-}
-
-function isSameAppend(entry: Entry | UnparsedEntry, asked: NewEntry): boolean {
-  if ('isSame' in entry) return entry.isSame !== false;
-  return isSameEntry(entry, asked);
 }

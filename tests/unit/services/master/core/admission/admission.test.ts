@@ -597,3 +597,17 @@ test('a record that is too long to match is a conflict without being parsed', ()
   desk.loaded([{ ...record, bytes: new Uint8Array(record.bytes.length) }]);
   expect(desk.answerTo(request)).toEqual({ outcome: 'id-conflict', lines: [1], seq: 1 });
 });
+
+test('a retry counts as erased once all its entries are committed, however long the mask is', () => {
+  desk.append([{ ...A, type: 'set', headers: { 'rlog-erased': 'true' }, message: 'x'.repeat(20_000) }]);
+  desk.append([B]);
+  desk.harness.store();
+  const answerAt = (commit: number) => {
+    desk.commit = commit;
+    const request = desk.append([{ ...A, type: 'set' }, B]);
+    desk.loaded();
+    return desk.answerTo(request);
+  };
+  expect(answerAt(1)).toMatchObject({ outcome: 'refused', problem: 'ids-pending' });
+  expect(answerAt(2)).toMatchObject({ outcome: 'id-conflict', lines: [1], erased: { first: 1, last: 2 } });
+});
