@@ -1,9 +1,10 @@
 /** Passes backups from and to pipes through a temporary file, because verification needs to seek. */
-import { open, stat, writeFile } from 'node:fs/promises';
+import { stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { decodeHeader, LINE_BYTES_MAX } from '#storage/backup/format';
 import type { Write } from '../files/sink';
 import { bytesFrom, isStandardInput, sourceName } from '../files/source';
-import { withTemporaryPath } from '../files/temporary';
+import { withTemporaryFile } from '../files/temporary';
 import type { Host } from '../host';
 import { WrongUse } from '../outcome';
 import { sizeOf } from '../output';
@@ -16,13 +17,9 @@ export function spoolTo<Result>(
   host: Host,
   fill: (spool: Unfinished) => Promise<Result>,
 ): Promise<Result> {
-  return withTemporaryPath(async (path) => {
-    const file = await open(path, 'ax');
-    const result = await explained(
-      `${path} (in TMPDIR)`,
-      fill({ path, file }).finally(() => file.close()),
-    );
-    for await (const chunk of backupBytes(path, host)) await write(chunk);
+  return withTemporaryFile(async (path, file) => {
+    const result = await explained(`${tmpdir()} (TMPDIR)`, fill({ path, file }));
+    for await (const chunk of backupBytes(file.createReadStream({ start: 0 }), host)) await write(chunk);
     return result;
   });
 }
@@ -41,8 +38,8 @@ export async function withSeekable<Result>(
 ): Promise<Result> {
   const found = isStandardInput(path) ? null : await stat(path);
   if (found?.isFile() || found?.isDirectory()) return use(path);
-  return withTemporaryPath(async (copy) => {
-    await explained(`${copy} (in TMPDIR)`, writeFile(copy, backupBytes(path, host)));
+  return withTemporaryFile(async (copy, file) => {
+    await explained(`${tmpdir()} (TMPDIR)`, writeFile(file, backupBytes(bytesFrom(path, host), host)));
     return use(copy).catch((error: unknown) => {
       if (error instanceof Error) error.message = error.message.replaceAll(copy, sourceName(path));
       throw error;
@@ -60,10 +57,10 @@ export function withAllSeekable<Result>(
 }
 
 /** Stops early without a backup header, so that a wrong or endless input cannot fill the disk. */
-async function* backupBytes(path: string, host: Host): AsyncGenerator<Uint8Array> {
+async function* backupBytes(source: AsyncIterable<Uint8Array>, host: Host): AsyncGenerator<Uint8Array> {
   let start = Buffer.alloc(0);
   let size = 0;
-  for await (const chunk of bytesFrom(path, host)) {
+  for await (const chunk of source) {
     yield chunk;
     size += chunk.length;
     host.progress(`${sizeOf(size)} copied`);

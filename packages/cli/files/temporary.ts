@@ -1,6 +1,6 @@
 /** Removes temporary files when their work ends, also if a signal ends the process. */
-import { rmSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { existsSync, rmSync } from 'node:fs';
+import { type FileHandle, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FileError } from '#process/file-error';
@@ -22,10 +22,22 @@ export async function removedAfter<Result>(path: string, work: () => Promise<Res
   }
 }
 
-/** Calls `use` with an unused path in a private folder under TMPDIR. */
-export async function withTemporaryPath<Result>(use: (path: string) => Promise<Result>): Promise<Result> {
+/**
+ * Calls `use` with an empty file in a private folder under TMPDIR. Where /dev/fd can name it, it is unlinked
+ * first, so that not even SIGKILL leaves its content behind.
+ */
+export async function withTemporaryFile<Result>(
+  use: (path: string, file: FileHandle) => Promise<Result>,
+): Promise<Result> {
   const folder = await mkdtemp(join(tmpdir(), 'rlog-')).catch((error: unknown) => {
     throw new FileError(`${tmpdir()} (TMPDIR)`, error);
   });
-  return removedAfter(folder, () => use(join(folder, 'spool')));
+  return removedAfter(folder, async () => {
+    const path = join(folder, 'spool');
+    const file = await open(path, 'ax+');
+    const alias = `/dev/fd/${file.fd}`;
+    const hasAlias = existsSync(alias);
+    if (hasAlias) await rm(folder, WHOLE);
+    return use(hasAlias ? alias : path, file).finally(() => file.close());
+  });
 }
