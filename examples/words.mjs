@@ -20,14 +20,15 @@ if (existsSync(file)) model = JSON.parse(readFileSync(file, 'utf8'));
 
 function take({ content, properties: { headers } }) {
   const { seq, log, 'x-stream-offset': offset } = headers;
-  // The stream repeats some entries. With another `log` the seqs may begin anew.
-  if (log === model.log && seq <= model.seq) return;
+  const { ts, message } = JSON.parse(content);
+  // The stream repeats some entries. With another `log` the seqs may begin anew, but restored entries keep
+  // their time.
+  if (seq <= model.seq && (log === model.log || ts <= model.ts)) return;
   if (seq <= model.seq) console.error(`The log was reset: entries ${seq} to ${model.seq} stay in the counts.`);
   if (seq > model.seq + 1) console.error(`Entries ${model.seq + 1} to ${seq - 1} are not in the stream.`);
   const counts = new Map(model.counts);
-  for (const word of JSON.parse(content).message.match(/\p{L}{4,}/gu) ?? [])
-    counts.set(word, (counts.get(word) ?? 0) + 1);
-  model = { log, seq, offset, counts: [...counts] };
+  for (const word of message.match(/\p{L}{4,}/gu) ?? []) counts.set(word, (counts.get(word) ?? 0) + 1);
+  model = { log, seq, ts, offset, counts: [...counts] };
   writeFileSync(`${file}.new`, JSON.stringify(model));
   renameSync(`${file}.new`, file);
   const top = model.counts.sort(([, a], [, b]) => b - a).slice(0, 5);
@@ -42,9 +43,26 @@ const fail = ({ code, message }) => {
 
 const connection = await amqp.connect(url).catch(fail);
 connection.on('error', fail);
+
+/** A rebuilt stream, as after an erasure, has another entry at the saved offset, or none. */
+async function isOffsetValid() {
+  const probe = await connection.createChannel();
+  await probe.prefetch(1);
+  const found = await new Promise((resolve) => {
+    probe.consume(stream, resolve, { arguments: { 'x-stream-offset': model.offset } }).catch(fail);
+    // RabbitMQ does not report an offset beyond the end. A slow answer only costs a replay.
+    setTimeout(resolve, 2_000);
+  });
+  await probe.close();
+  const { log, seq } = found?.properties.headers ?? {};
+  return log === model.log && seq === model.seq;
+}
+
+if (model.log !== null && !(await isOffsetValid())) model.offset = 'first';
 const channel = await connection.createChannel();
 await channel.prefetch(100);
 const read = (message) => {
+  if (message === null) fail({ message: `The stream ${stream} was deleted: start this program again` });
   take(message);
   channel.ack(message);
 };
