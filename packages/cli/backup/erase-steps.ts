@@ -2,9 +2,9 @@
 import { topologyOf } from '#protocol/topology';
 import type { Restored } from '#storage/backup/restore';
 
-/** @param formerName LOG_NAME of the log in the backups, whose queues hold the entries */
+/** @param formerName LOG_NAME of the log in the backups. That log stays if the copy has another name. */
 export function eraseSteps({ log, logName, formerMembers }: Restored, formerName: string, node: string): string[] {
-  const names = topologyOf(formerName);
+  const names = topologyOf(logName);
   const queues = [
     ...[node, ...formerMembers].map(names.entriesQueue),
     names.committedStream,
@@ -12,14 +12,31 @@ export function eraseSteps({ log, logName, formerMembers }: Restored, formerName
   ];
   const others =
     formerMembers.length > 0 ? ` and SECONDARIES=${formerMembers.join()}, then the others on empty folders` : '';
-  return [
+  const start = [`Start ${node} with the new folder${others}.`];
+  if (logName !== formerName)
+    return numbered([
+      [`Set LOG_NAME=${logName} and LOG_ID=${log} on the nodes of this copy.`],
+      start,
+      [`Check the copy with rlog verify --url URL. The log ${formerName} and its backups still hold the entries.`],
+    ]);
+  return numbered([
     [
       'With all nodes stopped, delete those of these queues that exist:',
       ...queues.map((queue) => `rabbitmqctl delete_queue ${queue}`),
     ],
+    [
+      `If the broker serves this log alone, and ${names.appendsQueue} and all other queues are drained, clear its disk:`,
+      'export its definitions, stop it, delete its data directory, start it, and import the definitions.',
+      "Otherwise the erased messages remain in RabbitMQ's files. See docs/operations/erasure.md.",
+    ],
     [`Set LOG_ID=${log} on every node, also on absent ones.`],
-    [`Start ${node} with the new folder${others}.`],
+    start,
+    [`Restart any readers of ${names.committedStream} at the offset "first": their saved offsets are invalid.`],
     ['Check the log, and back it up:', 'rlog verify', `rlog backup ${logName}-${log}.backup`],
     ['Delete the old data folders and every earlier backup: they still hold the entries.'],
-  ].map((lines, at) => `${at + 1}. ${lines.join('\n     ')}`);
+  ]);
+}
+
+function numbered(steps: readonly (readonly string[])[]): string[] {
+  return steps.map((lines, at) => `${at + 1}. ${lines.join('\n     ')}`);
 }

@@ -18,7 +18,7 @@ const CTL_MS = 60_000;
 export class PrivateNode implements TestBroker {
   private constructor(
     readonly server: OwnBroker,
-    private readonly dataDir: string,
+    readonly dataDir: string,
     private readonly script: string,
   ) {}
 

@@ -79,6 +79,20 @@ it('blanks or masks the listed entries by their last line, and changes nothing e
   expect(out).toContain(`LOG_ID=${store.opened.identity}`);
 });
 
+it('keeps a secret that the list misses, where a search of the files finds it', async () => {
+  await erase(await logWith(), line(1) + line(2));
+  expect(filesWith(data, SECRET)).toHaveLength(1);
+});
+
+it('prints steps for the broker and its readers, but deletes nothing for a copy with another name', async () => {
+  const stepsFor = async (name) =>
+    (await erase(await logWith(), line(1), '--log-name', name)).out.split('To finish')[1];
+  expect(await stepsFor('rlog')).toMatch(/delete_queue.*this log alone.*drained.*remain in.*offset "first"/s);
+  const drill = await stepsFor('drill');
+  expect(drill).toMatch(/LOG_NAME=drill.*log rlog and its backups still hold/s);
+  expect(drill).not.toMatch(/delete/i);
+});
+
 it('blanks whole streams, also where the list has a mask', async () => {
   await erase(await logWith(), line(4, { message: 'mask' }), '--erase-stream', 'user', '--erase-stream', 'other');
   const messages = (await entriesOf(await restored())).map(({ message }) => message);
