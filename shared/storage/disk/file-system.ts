@@ -176,9 +176,9 @@ const UNSYNCABLE = new Set([
   'ENOTTY',
 ]);
 
-/** Codes with which Windows refuses a rename while a reader, such as a virus scanner, has a file open. */
+/** Codes with which Windows refuses a change while a reader, such as a virus scanner, has a file open. */
 const IN_USE: ReadonlySet<string> = new Set(['EPERM', 'EACCES', 'EBUSY']);
-const RENAME_PAUSES_MS: readonly number[] = [10, 20, 40, 80, 150, 300, 600, 800];
+const IN_USE_PAUSES_MS: readonly number[] = [10, 20, 40, 80, 150, 300, 600, 800];
 
 const NO_DIRECTORY: OpenDirectory = { sync: async () => undefined, close: async () => undefined };
 
@@ -219,26 +219,16 @@ export const nodeFileSystem: FileSystem = {
     const direct = mode === 'direct' ? await openDirect(path) : null;
     if (direct !== null) return new DirectFile(direct);
     if (mode === 'read' || mode === 'direct') return new ReadFile(fs.openSync(path, FLAGS.read));
-    return new NodeFile(await call<number>((cb) => fs.open(path, FLAGS[mode], 0o640, cb)));
+    return new NodeFile(await retryWhileInUse(() => call<number>((cb) => fs.open(path, FLAGS[mode], 0o640, cb))));
   },
 
   readAll: (path) => fs.promises.readFile(path).catch(nullIfMissing),
 
-  async rename(from, to) {
-    for (const pauseMs of process.platform === 'win32' ? RENAME_PAUSES_MS : []) {
-      try {
-        return await fs.promises.rename(from, to);
-      } catch (error) {
-        if (!IN_USE.has(errorCode(error))) throw error;
-        await pause(pauseMs);
-      }
-    }
-    await fs.promises.rename(from, to);
-  },
+  rename: (from, to) => retryWhileInUse(() => fs.promises.rename(from, to)),
 
-  remove: (path) => fs.promises.unlink(path),
+  remove: (path) => retryWhileInUse(() => fs.promises.unlink(path)),
 
-  removeDirectory: (path) => fs.promises.rmdir(path),
+  removeDirectory: (path) => retryWhileInUse(() => fs.promises.rmdir(path)),
 
   /**
    * Opens nothing on Windows, which can neither open a folder nor needs to: NTFS journals its
@@ -263,6 +253,18 @@ export const nodeFileSystem: FileSystem = {
     }
   },
 };
+
+async function retryWhileInUse<T>(operation: () => Promise<T>): Promise<T> {
+  for (const pauseMs of process.platform === 'win32' ? IN_USE_PAUSES_MS : []) {
+    try {
+      return await operation();
+    } catch (error) {
+      if (!IN_USE.has(errorCode(error))) throw error;
+      await pause(pauseMs);
+    }
+  }
+  return operation();
+}
 
 /** The file system with some operations replaced. */
 export function withOperations(fileSystem: FileSystem, replaced: Partial<FileSystem>): FileSystem {

@@ -26,13 +26,13 @@
  * others start.)
  */
 import { readFileSync } from 'node:fs';
-import { type FileHandle, open, readFile, unlink } from 'node:fs/promises';
+import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing } from '#process/system-error';
 import { StorageError } from '#storage/log-store';
 import { storageFault } from '#storage/storage-fault';
-import { errorCode } from '../file-system';
+import { errorCode, nodeFileSystem } from '../file-system';
 import { encodeHolder, type Holder, isAlive, isIdentified, isVisible, newHolder, parseHolder } from './lock-holder';
 
 /** A lock that is held. */
@@ -136,7 +136,7 @@ class HeldLock implements StoreLock {
     await this.beating;
     clearTimeout(this.timer);
     await file.close();
-    if (this.isOwn(await readIfThere(path))) await unlink(path);
+    if (this.isOwn(await readIfThere(path))) await nodeFileSystem.remove(path);
   }
 
   /** Does not keep the process alive. */
@@ -199,7 +199,7 @@ async function createLock(path: string, own: Holder): Promise<FileHandle | null>
     return file;
   } catch (error) {
     await file.close();
-    await unlink(path);
+    await nodeFileSystem.remove(path);
     throw error;
   }
 }
@@ -248,13 +248,13 @@ async function removeAbandoned(
   const guard = `${path}.takeover`;
   const file = await createLock(guard, own);
   if (file === null) {
-    if ((await abandonedLock(guard, options)) !== null) await unlink(guard).catch(nullIfMissing);
+    if ((await abandonedLock(guard, options)) !== null) await nodeFileSystem.remove(guard).catch(nullIfMissing);
     return false;
   }
   await file.close();
   const isSame = (await readIfThere(path)) === found;
-  if (isSame) await unlink(path);
-  await unlink(guard);
+  if (isSame) await nodeFileSystem.remove(path);
+  await nodeFileSystem.remove(guard);
   return isSame;
 }
 

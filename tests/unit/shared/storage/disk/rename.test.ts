@@ -40,3 +40,14 @@ test.each([
   await expect(nodeFileSystem.rename('new', 'old')).rejects.toMatchObject({ code });
   expect(rename).toHaveBeenCalledTimes(attempts);
 });
+
+test.each([
+  ['remove', 'unlink'],
+  ['removeDirectory', 'rmdir'],
+] as const)('on Windows, %s is retried while the path is in use', async (operation, call) => {
+  Object.defineProperty(process, 'platform', { value: 'win32' });
+  const busy = Object.assign(new Error('in use'), { code: 'EBUSY' });
+  const attempts = jest.spyOn(fs.promises, call).mockRejectedValueOnce(busy).mockResolvedValueOnce();
+  await nodeFileSystem[operation]('old');
+  expect(attempts).toHaveBeenCalledTimes(2);
+});
