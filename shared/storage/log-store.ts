@@ -64,7 +64,7 @@ export interface Shortage {
   readonly freeBytesMin: number;
 }
 
-/** `page-cache`: the platform has no direct reads, so the scrub misses damage under cached pages. */
+/** `page-cache`: some reads did not reach the device, so the scrub misses damage under cached pages. */
 export type ScrubSource = 'disk' | 'page-cache';
 
 /** A record after which the log could begin, so that the files before it are freed. */

@@ -48,7 +48,6 @@ function tolerant(file: OpenFile, openDirect: () => Promise<OpenFile>): OpenFile
   };
   return {
     descriptor: file.descriptor,
-    isDirect: file.isDirect,
     read: (into, at) => file.read(into, at).catch((error: unknown) => ifUnreadable(error, () => reread(into, at))),
     readSync(into, at) {
       try {

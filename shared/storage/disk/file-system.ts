@@ -21,8 +21,6 @@ export const SECTOR_BYTES = 4096;
 export interface OpenFile {
   /** The system's descriptor, which another thread can read; absent in a test double. */
   readonly descriptor?: number | undefined;
-  /** `read` passes the page cache. */
-  readonly isDirect?: boolean | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
   /** Fills `into` as far as the file goes; resolves with the number of bytes read. */
   read(into: Uint8Array, position: number): Promise<number>;
@@ -152,8 +150,6 @@ class ReadFile extends NodeFile {
 }
 
 class DirectFile extends ReadFile {
-  readonly isDirect = true;
-
   override read(into: Uint8Array, position: number): Promise<number> {
     return readDirect(this.fd, into, position);
   }

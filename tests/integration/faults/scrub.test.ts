@@ -73,6 +73,15 @@ async function expectWhole(dataDir: string, { storeId }: DiskLogStore, records: 
     await expectWhole(disk.dataDir, store, records);
   });
 
+  test('scrubSource is page-cache where the file system serves direct reads from its cache', async () => {
+    disk.remove();
+    disk = new LoopDisk(true);
+    const { store } = await written(disk.dataDir);
+    await scrub(store);
+    await store.close();
+    expect(store.scrubSource).toBe('page-cache');
+  });
+
   test.each([100, 200, 400])('entry %i, damaged in a stopped store, is a hole that a copy fills', async (seq) => {
     const { store: former, records } = await written(disk.dataDir);
     await former.close();

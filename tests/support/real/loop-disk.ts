@@ -25,13 +25,15 @@ export class LoopDisk {
   private readonly mountPoint = join(this.folder, 'mounted');
   readonly dataDir = join(this.mountPoint, 'data');
 
-  constructor() {
+  /** @param isCached the file system accepts direct reads, and serves them from the page cache */
+  constructor(isCached = false) {
     try {
       mkdirSync(this.mountPoint);
       writeFileSync(this.image, '');
       truncateSync(this.image, (TYPE === 'ext4' ? 32 : 128) * 2 ** 20);
       run(`mkfs.${TYPE}`, '-q', this.image);
-      run('mount', '-o', 'loop', this.image, this.mountPoint);
+      const caching = TYPE === 'ext4' ? 'data=journal' : 'compress-force';
+      run('mount', '-o', isCached ? `loop,${caching}` : 'loop', this.image, this.mountPoint);
     } catch (error) {
       rmSync(this.folder, { recursive: true });
       throw error;

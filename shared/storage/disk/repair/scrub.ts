@@ -36,6 +36,8 @@ import type { RepairReport } from './patch';
 import type { Safeguards } from './safeguards';
 
 const COPY_BYTES = 1024 * 1024;
+/** The unit of `fsRead`. */
+const FS_READ_BYTES = 512;
 /** A segment that changes under so many attempts is left to the next pass. */
 const ATTEMPTS_MAX = 3;
 
@@ -62,6 +64,7 @@ export class Scrub {
   /** The store's folder, read past the page cache. */
   private readonly disk: StorePlace;
   private readonly byName: SegmentFiles = { withSegment: ({ name }, read) => this.withName(name, read) };
+  private source: ScrubSource = 'disk';
 
   constructor(
     private readonly parts: ScrubParts,
@@ -83,13 +86,14 @@ export class Scrub {
     );
     // Writing the marker costs less than checking it.
     await this.parts.inTurn(async () => log.advanceMarker());
-    const isDirect = await this.withName(MANIFEST, async (file) => file.isDirect === true);
+    // An empty store has nothing else to measure.
+    if (log.all.length === 0) await this.withName(MANIFEST, (file) => readRange(file, 0, 1));
     const jobs = log.all.map((segment) => () => checkpoints.watch(() => this.segment(segment)));
     for (const name of [IDS, STREAMS] as const)
       for (const run of await indexes[name].withRuns(async (runs) => runs)) jobs.push(() => this.indexRun(name, run));
     jobs.push(...jobs.splice(0, Math.floor(Math.random() * jobs.length)));
     for (const job of jobs) if (!(await job())) return null;
-    return isDirect ? 'disk' : 'page-cache';
+    return this.source;
   }
 
   private async smallFiles(): Promise<void> {
@@ -200,6 +204,18 @@ export class Scrub {
     const path = join(this.disk.directory, name);
     const file = await this.disk.fileSystem.open(path, 'direct').catch(nullIfMissing);
     if (file === null) throw damagedFault(`${path} is missing`);
-    return withFile(Promise.resolve(file), read);
+    return withFile(Promise.resolve(this.measured(file)), read);
+  }
+
+  /** A file system may accept O_DIRECT and still read its cache, so only the kernel's accounting tells. */
+  private measured(file: OpenFile): OpenFile {
+    const read = file.read.bind(file);
+    file.read = async (into, position) => {
+      const before = process.resourceUsage().fsRead;
+      const count = await read(into, position);
+      if ((process.resourceUsage().fsRead - before) * FS_READ_BYTES < count) this.source = 'page-cache';
+      return count;
+    };
+    return file;
   }
 }
