@@ -3,8 +3,7 @@
  * tail and makes no file. So it works on the folder of a running node, on a read-only one and on a
  * damaged one; everything up to the damage is reported, and the intact entries beyond it are read too.
  *
- * It calls damage what an open would call damage (disk/segments/recovery.ts): both scan the frames with
- * frame-scan.ts and judge the tail with tail-verdict.ts (log-walk.ts). The files of a running node are
+ * It calls damage what an open would call damage (disk/segments/log-scan.ts). The files of a running node are
  * read one after the other, so the newest records may be missing or look torn. A purge can also remove
  * or split files between two reads, so a fault counts only when the next scan finds it again.
  */
@@ -34,7 +33,7 @@ import { setAsideAmong } from './disk/set-aside/folder';
 import { segmentsAmong } from './disk/set-aside/parts';
 import { inspectUnreached, type Unreached } from './inspect-set-aside';
 import { StorageError } from './log-store';
-import { type DamageFound, type EpochInspection, type ListInspection, LogWalk, type TakeEntries } from './log-walk';
+import { type DamageFound, type EpochInspection, type ListInspection, type TakeEntries, walkLog } from './log-walk';
 import { readRestoreNote } from './restore-note';
 import { identityOfRecords } from './store-identity';
 
@@ -170,7 +169,9 @@ class Inspector {
     const promised = await this.unlessDamaged(readPromise(this.place), 'promise.json');
     // Read before the segments, so that the records of a running node up to the marker are there.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
-    const walk = new LogWalk(this.place, {
+    const commit = promised?.commit ?? 0;
+    const walked = await walkLog(this.place, segments, {
+      commit,
       storeId: manifest?.storeId ?? null,
       synced,
       base,
@@ -178,9 +179,7 @@ class Inspector {
       takeEntries: this.takeEntries,
       damage: (found) => this.damage(found),
     });
-    const walked = await walk.run(segments);
     const log = manifest?.log ?? salvage?.kept.log ?? null;
-    const commit = promised?.commit ?? 0;
     this.checkWhole(walked.outline, { log, synced, commit });
     const { outline } = walked;
     const identity = isForeign(identityOfRecords(outline), log) ? log : longerOf(identityOfRecords(outline), log);

@@ -16,7 +16,7 @@ import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
 import type { RepairReport } from './disk/repair/patch';
 import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/room';
 import type { SalvageReason } from './disk/salvage';
-import type { RecoveryProgress } from './disk/segments/recovery';
+import type { ScanProgress } from './disk/segments/log-scan';
 import { DiskLogStore } from './disk/store';
 import type { LogStore, Shortage } from './log-store';
 import { MemoryLogStore } from './memory';
@@ -41,7 +41,7 @@ interface LogStoreOptions {
   /** A restore makes the store: no node opens the folder before it has finished (restore-note.ts). */
   readonly isRestore?: boolean;
   /** Called between chunks while a long log is verified. */
-  readonly onProgress?: (progress: RecoveryProgress) => void;
+  readonly onProgress?: (progress: ScanProgress) => void;
   /** Rate of the scrub. Left out or 0: there is none. */
   readonly scrubBytesPerSecond?: number;
   /** Pause between two passes. Left out: as after one that found no room. */

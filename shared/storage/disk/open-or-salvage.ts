@@ -5,7 +5,6 @@
  */
 import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
-import { decodeRecord, RecordError } from '#protocol/record';
 import { StorageError } from '../log-store';
 import {
   damagedFault,
@@ -19,18 +18,17 @@ import {
 import { ForeignStoreError } from '../store-identity';
 import { toleratingBadSectors } from './bad-sectors';
 import { NO_BASE, readBase } from './base';
-import type { FileSystem } from './file-system';
 import { isRenewalAsked, readManifest, readRenewal, type StorePlace } from './files';
 import { type DiskOptions, type OpenedDiskStore, openDiskLogStore, TornUnit } from './open';
 import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
-import { finishPatch, patchHeaders } from './repair/patch';
+import { finishPatch } from './repair/patch';
 import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
 import { trimmedIndexOf } from './repair/safeguards';
+import { findPrefix } from './repair/survey';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
-import { scanFile } from './segments/frame-scan';
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, segmentName } from './segments/segment';
 import { finishSplit } from './segments/split';
+import { NOTHING_SYNCED } from './segments/sync-marker';
 import { removeSnapshots } from './snapshots/snapshot';
 
 /** One that keeps the store id if it can, and one that does not. Beyond that the disk is failing. */
@@ -77,7 +75,6 @@ export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSa
   await finishSplit(options);
   let change = await withBallast(options, () => resume(options));
   await withBallast(options, () => finishAdoption(options, report));
-  await withBallast(options, () => patchHeaders(options, report));
   for (let repairs = 0; ; repairs += 1) {
     const found = await openOrFind(options);
     if ('store' in found) {
@@ -181,39 +178,8 @@ async function checkBelongs(
 /**
  * Reign of record 1, which is the log id; null when there is no such record or it cannot be read.
  */
-async function firstReignIn({ fileSystem, directory }: StorePlace): Promise<Identity | null> {
-  const { outline } = (await unlessDamaged(readBase({ fileSystem, directory }))) ?? NO_BASE;
-  const [first] = outline.epochs;
-  if (first !== undefined) return first.reign;
-  const name = segmentName(1);
-  if (!(await fileSystem.list(directory)).includes(name)) return null;
-  return firstReignOf(fileSystem, join(directory, name));
-}
-
-async function firstReignOf(fileSystem: FileSystem, path: string): Promise<Identity | null> {
-  const file = await fileSystem.open(path, 'read');
-  try {
-    const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
-    await file.read(header, 0);
-    if (decodeSegmentHeader(header)?.firstIndex !== 1) return null;
-    const start = { offset: SEGMENT_HEADER_BYTES, index: 0, running: 0 };
-    let reign: Identity | null = null;
-    await scanFile(file, start, await file.size(), ({ bytes }) => {
-      reign = reignIn(bytes);
-      return false;
-    });
-    return reign;
-  } finally {
-    await file.close();
-  }
-}
-
-function reignIn(bytes: Uint8Array): Identity | null {
-  try {
-    const { control } = decodeRecord(1, bytes);
-    return control?.control === 'epoch' ? control.reign : null;
-  } catch (error) {
-    if (error instanceof RecordError) return null;
-    throw error;
-  }
+async function firstReignIn(place: StorePlace): Promise<Identity | null> {
+  const base = (await unlessDamaged(readBase(place))) ?? NO_BASE;
+  const terms = { base, log: null, synced: NOTHING_SYNCED, commit: 0, keptIndex: 1, onProgress: () => undefined };
+  return (await findPrefix({ ...place, ...terms })).outline.reignAt(1) || null;
 }

@@ -24,15 +24,15 @@ import { Gatherer } from './gathering/gatherer';
 import { forgottenIndexOf, StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { reclaiming } from './reclaiming';
-import { HoleFinder } from './repair/hole-finder';
 import type { RepairReport } from './repair/patch';
 import { readControls } from './repair/safeguards';
 import type { Room } from './room';
+import type { ScanProgress } from './segments/log-scan';
 import { OpenSegments } from './segments/open-segments';
-import { type RecoveryProgress, recoverLog } from './segments/recovery';
+import { recoverLog } from './segments/recovery';
 import { SegmentedLog } from './segments/segmented-log';
 import { finishSplit } from './segments/split';
-import { SyncMarker } from './segments/sync-marker';
+import { NOTHING_SYNCED, SyncMarker } from './segments/sync-marker';
 import { SetAsideKeeper } from './set-aside/keeper';
 import { DiskLogStore } from './store';
 import { countingSyncs, type SyncCount } from './sync-count';
@@ -64,7 +64,7 @@ export interface DiskOptions {
   /** Bytes that one step of a split copies; for tests. */
   readonly splitBytes?: number;
   /** Called between chunks of some MiB while the log is verified. */
-  readonly onProgress: (progress: RecoveryProgress) => void;
+  readonly onProgress: (progress: ScanProgress) => void;
   /** Called when work that no reader waits for, or a snapshot, meets corruption. */
   readonly onDamage?: ((error: unknown) => void) | undefined;
   /** Called when damaged records are found, and when something was repaired in place. */
@@ -160,35 +160,32 @@ async function recoverStore(
   const { storeId } = manifest;
   const opened = new LogOutline();
   const base = pointOf(parts.base);
-  for (const each of [outline, opened]) each.restore(parts.base.outline);
+  outline.restore(parts.base.outline);
   indexes.beginAfter(base.index);
   for (const consumer of await readDroppedConsumers(options)) indexes.consumers.note(...consumer);
   const checkpoint = await readCheckpoint(options, storeId);
   const isUsable = checkpoint !== null && (checkpoint.after ?? 0) <= base.index && indexes.canRestore(checkpoint);
   const controls = await readControls(options, storeId);
-  const scan = { ...options, synced: marker.found, commit: files.promised.commit, outlines: [outline, opened] };
-  const finder = new HoleFinder({ ...scan, controls });
-  const { holes } = finder;
   let coveredIndex = Number.POSITIVE_INFINITY;
-  const { segments, tornBytes, readBytes } = await recoverLog({
-    ...scan,
-    storeId,
-    base,
+  const { segments, holes, tornBytes } = await recoverLog({
+    ...{ fileSystem, directory, storeId, base, outline, controls },
+    synced: marker.found ?? NOTHING_SYNCED,
+    commit: files.promised.commit,
     covered: isUsable ? checkpoint.log : null,
     onCovered: () => {
       if (checkpoint === null) return;
-      for (const each of [outline, opened]) each.restore(continuedFacts(parts.base.outline, checkpoint.outline));
+      outline.restore(continuedFacts(parts.base.outline, checkpoint.outline));
       indexes.restore(checkpoint);
       coveredIndex = outline.lastIndex;
     },
-    onEntry: (frame) => indexes.recover(frame),
-    skipHole: async (file, before, segment, next) => {
-      const hole = await finder.skip(file, before, segment, next);
-      if (hole !== null) indexes.skip(hole);
-      return hole;
+    onFrame: (frame) => indexes.recover(frame),
+    onHole: (hole) => indexes.skip(hole),
+    onChunk: (progress) => {
+      options.onProgress(progress);
+      return indexes.flushIfLarge(() => outline.lastIndex);
     },
-    onChunk: () => indexes.flushIfLarge(() => outline.lastIndex),
   });
+  opened.restore(outline.factsUpTo(outline.lastIndex));
   checkLog(options, { outline, manifest, commit: files.promised.commit });
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
   indexes.endRecovery();
@@ -212,7 +209,7 @@ async function recoverStore(
     files,
     indexes,
     gatherer,
-    checkpoints: new CheckpointKeeper(options, checkpointBytes, readBytes, coveredIndex),
+    checkpoints: new CheckpointKeeper(options, checkpointBytes, log.bytes - log.unreadBytes, coveredIndex),
     setAside,
     onDamage: options.onDamage ?? (() => undefined),
     report: options.onRepair ?? (() => undefined),
@@ -231,6 +228,7 @@ async function recoverStore(
     room,
     lock,
   });
+  await store.repairHeaders(segments.filter(({ lacksHeader }) => lacksHeader));
   await store.mended();
   return { store, segments: segments.length, tornBytes, unreadBytes: log.unreadBytes };
 }

@@ -319,6 +319,19 @@ export class DiskLogStore implements LogStore {
     await this.orFault('a hole could not be filled', () => this.dropping.between(() => this.filling.mend()));
   }
 
+  /** No open needs the headers, so after a fault that passes they are left to the next scrub. */
+  readonly repairHeaders = async (segments: readonly Segment[]): Promise<void> => {
+    const { openSegments, report } = this.parts;
+    for (const segment of segments) {
+      try {
+        await this.dropping.between(() => this.patchSegment(segment, 0, segment.headerFor(this.storeId)));
+        report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+      }
+    }
+  };
+
   /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
   async mended(): Promise<void> {
     await this.dropping.settled();
@@ -439,10 +452,11 @@ export class DiskLogStore implements LogStore {
       await pause(bytes);
       return this.closing === null;
     };
-    const { holes, dropping, safeguards, keepIfRoom: keep, inTurn, patchSegment: patch } = this;
+    const { holes, dropping, safeguards, keepIfRoom: keep, inTurn, repairHeaders } = this;
     this.mend();
     try {
-      const source = await new Scrub({ ...this.parts, holes, dropping, safeguards, keep, inTurn, patch }, pace).run();
+      const parts = { ...this.parts, holes, dropping, safeguards, keep, inTurn, repairHeaders };
+      const source = await new Scrub(parts, pace).run();
       if (source === null) return false;
       this.scrubSource = source;
     } catch (cause) {

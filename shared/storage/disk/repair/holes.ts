@@ -20,7 +20,7 @@ import type { SegmentedLog } from '../segments/segmented-log';
 import { findStretches, type Stretch } from '../segments/stretches';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { RepairReport } from './patch';
-import { remedyFor } from './remedy';
+import { isHole } from './remedy';
 import { trimmedIndexOf } from './safeguards';
 
 /** Damage that a second read does not confirm so often in a row needs a reopen. */
@@ -233,13 +233,10 @@ export class Holes {
     const found = await reading;
     this.forgetPoints(segment);
     invalidateReads();
-    const terms = { of: 'records', commit: files.promised.commit, isExplained: true } as const;
-    const isHole = ({ before, after }: Stretch, at: number): boolean => {
-      const extent = { lastIndex: after.index, bytes: after.offset - before.offset, otherHoles: this.open.length + at };
-      return remedyFor({ ...terms, ...extent }) === 'hole';
-    };
-    const other = found.find((stretch, at) => !isHole(stretch, at));
-    this.add(found.filter(isHole));
+    const { commit } = files.promised;
+    const holes = found.filter((stretch, at) => isHole(stretch, { commit, otherHoles: this.open.length + at }));
+    const other = found.find((stretch) => !holes.includes(stretch));
+    this.add(holes);
     if (other === undefined) return;
     const hasHeader = other.header?.index === other.before.index + 1;
     throw new DamagedFrame(openSegments.pathOf(segment), { ...other.before, ...(hasHeader && { fault: BYTES_FAULT }) });
@@ -248,7 +245,6 @@ export class Holes {
   /** The synced frames from `start` on that are in no hole. */
   private intactParts(segment: Segment, start = segment.placeBefore(0)): Between[] {
     const holes = this.open.filter((hole) => hole.segment === segment && hole.after.index > start.index);
-    const end = segment.knownPlaceBehind(segment.lastIndex) as ScanPlace;
-    return [start, ...holes.map(({ after }) => after)].map((from, at) => [from, holes[at]?.before ?? end]);
+    return [start, ...holes.map(({ after }) => after)].map((from, at) => [from, holes[at]?.before ?? segment.endPlace]);
   }
 }

@@ -6,12 +6,8 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, repairingFault, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { pointOf, readBase } from '../base';
-import { type OpenFile, readRange, SECTOR_BYTES, withFile } from '../file-system';
-import { MARKER, readManifest, type StorePlace } from '../files';
-import { type ScanPlace, scanFile } from '../segments/frame-scan';
-import { decodeSegmentHeader, encodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
-import { findStretches } from '../segments/stretches';
+import { readRange, SECTOR_BYTES, withFile } from '../file-system';
+import { MARKER, type StorePlace } from '../files';
 import { readSynced } from '../segments/sync-marker';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../small-file';
 
@@ -92,7 +88,7 @@ export async function finishPatch(place: StorePlace): Promise<void> {
   const synced = await readSynced(fileSystem, join(directory, MARKER));
   if (journal !== null && (synced?.index ?? 0) <= journal.lastIndex) {
     const sectors = Buffer.from(journal.sectors, 'base64');
-    await withSegment(place, journal.name, 'write', async (file) => {
+    await withFile(fileSystem.open(join(directory, journal.name), 'write'), async (file) => {
       const size = await file.size();
       const end = Math.max(journal.size, journal.offset + sectors.length);
       // An unreadable last sector is replaced whole, which extends the file for a moment.
@@ -104,62 +100,4 @@ export async function finishPatch(place: StorePlace): Promise<void> {
     }).catch(nullIfMissing);
   }
   for (const name of names) await removeSmallFile(fileSystem, { directory, name });
-}
-
-/**
- * Rewrites the damaged segment headers of a closed store, each at the cost of reading the segment before.
- * A header stays as it is unless its records follow that segment. Rejects like `patchSegment`.
- */
-export async function patchHeaders(place: StorePlace, report: RepairReport): Promise<void> {
-  const names = (await place.fileSystem.list(place.directory)).filter((name) => firstIndexOf(name) !== null).sort();
-  for (const [at, name] of names.entries()) {
-    const header = await withSegment(place, name, 'read', (file) => readRange(file, 0, SEGMENT_HEADER_BYTES));
-    if (decodeSegmentHeader(header) !== null) continue;
-    const manifest = await unlessDamaged(readManifest(place));
-    const start = await endBefore(place, names[at - 1]);
-    if (manifest === null || start === null || start.index + 1 !== firstIndexOf(name)) continue;
-    if (!(await withSegment(place, name, 'read', (file) => follows(file, start)))) continue;
-    const bytes = encodeSegmentHeader({
-      storeId: manifest.storeId,
-      firstIndex: start.index + 1,
-      running: start.running,
-    });
-    await patchHeader(place, name, bytes);
-    report('store.repaired', { what: `the header of ${join(place.directory, name)}` });
-  }
-}
-
-/** A lost sector takes the first frames too. They are a hole, whose repair verifies the checksum behind it. */
-async function follows(file: OpenFile, start: ScanPlace): Promise<boolean> {
-  const size = await file.size();
-  if (size < SEGMENT_HEADER_BYTES) return false;
-  const { stop } = await scanFile(file, start, size, () => false);
-  if (stop === 'enough' || stop === 'end') return true;
-  const [first] = await findStretches(file, start, { index: Number.POSITIVE_INFINITY, offset: size });
-  return (first?.header?.index ?? 0) > start.index + 1;
-}
-
-/** Where the frames begin that follow this segment, or the base. Null when that is damaged too. */
-async function endBefore(place: StorePlace, name: string | undefined): Promise<ScanPlace | null> {
-  const offset = SEGMENT_HEADER_BYTES;
-  if (name === undefined) {
-    const base = await unlessDamaged(readBase(place));
-    return base === null ? null : { ...pointOf(base), offset };
-  }
-  return withSegment(place, name, 'read', async (file) => {
-    const start = decodeSegmentHeader(await readRange(file, 0, offset));
-    if (start === null) return null;
-    const from = { offset, index: start.firstIndex - 1, running: start.running };
-    const { stop, index, running } = await scanFile(file, from, await file.size(), () => true);
-    return stop === 'end' ? { offset, index, running } : null;
-  });
-}
-
-function withSegment<T>(
-  { fileSystem, directory }: StorePlace,
-  name: string,
-  mode: 'read' | 'write',
-  use: (file: OpenFile) => Promise<T>,
-): Promise<T> {
-  return withFile(fileSystem.open(join(directory, name), mode), use);
 }

@@ -5,7 +5,7 @@
  *   understood behind a hole, and a repair that sets its end aside would forget a trim.
  * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
-import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
+import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { isOutOfRoom, isPassing, unlessDamaged } from '#storage/storage-fault';
 import { readControlCount, type StoreFiles, type StorePlace } from '../files';
@@ -42,6 +42,25 @@ export function controlsOf(storeId: string, outline: OutlineView, commit: number
 
 export function writeControls({ fileSystem, directory }: StorePlace, controls: SavedControls): Promise<void> {
   return replaceSmallFile(fileSystem, { directory, name: CONTROLS }, controls);
+}
+
+/** `seq`: of the last entry, where a header tells it. */
+type HoleEnd = { readonly index: number; readonly seq: number | undefined };
+
+/** Continues the outline up to `end`. False unless the known control records are all that lie on the way. */
+export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownControls): boolean {
+  const controls = new Map(known.controls.map(({ index, control }) => [index, control]));
+  const epochs = new Map(known.epochs.map(({ index, epoch }) => [index, epoch]));
+  for (let index = outline.lastIndex + 1; index <= end.index; index += 1) {
+    const found = controls.get(index);
+    const control = found?.control === undefined ? null : found;
+    const seq = outline.lastSeq + Number(control === null);
+    const record = { index, epoch: epochs.get(index) ?? outline.lastEpoch, seq, control };
+    if (!outline.isFollowedBy(record)) return false;
+    outline.append(record);
+  }
+  if (end.seq !== undefined) return outline.lastSeq === end.seq;
+  return Math.max(known.count, outline.controlCountAt(end.index)) >= (known.committedCount ?? Number.POSITIVE_INFINITY);
 }
 
 /** The last record that the saved hard state calls trimmed; 0: none. */

@@ -25,7 +25,7 @@ import { BASE, MANIFEST, type StoreFiles, type StorePlace } from '../files';
 import type { Run } from '../ids/run';
 import { IDS, STREAMS } from '../ids/runs';
 import type { StoreIndexes } from '../indexes';
-import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
+import { SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
 import type { SegmentedLog } from '../segments/segmented-log';
 import { COPY } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
@@ -55,7 +55,7 @@ interface ScrubParts {
   readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;
   /** Changes segments between two groups. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
-  readonly patch: (segment: Segment, offset: number, bytes: Buffer) => Promise<void>;
+  readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
   readonly report: RepairReport;
 }
 
@@ -114,9 +114,8 @@ export class Scrub {
   }
 
   private async segment(segment: Segment): Promise<boolean> {
-    const { log, files, holes, dropping, patch, report } = this.parts;
+    const { log, files, holes, repairHeaders } = this.parts;
     const { firstIndex, name } = segment;
-    const header = encodeSegmentHeader({ storeId: files.storeId, firstIndex, running: segment.placeBefore(0).running });
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
       const { cuts } = segment;
       try {
@@ -126,10 +125,7 @@ export class Scrub {
           return readRange(file, 0, SEGMENT_HEADER_BYTES);
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
-        if (!found.equals(header)) {
-          await dropping.between(() => patch(segment, 0, header));
-          report('store.repaired', { what: `the header of ${join(this.disk.directory, name)}` });
-        }
+        if (!found.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
         if (segment.cuts !== cuts) continue;
         segment.unread = null;
         break;

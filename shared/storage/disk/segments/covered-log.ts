@@ -4,9 +4,9 @@
  * everything before them, and the last frames. The frames before those are not read.
  */
 import { join } from 'node:path';
-import { nullIfMissing } from '#process/system-error';
 import type { LogPoint } from '../base';
-import { type FileSystem, type OpenFile, withFile } from '../file-system';
+import { type OpenFile, readRange, withFile } from '../file-system';
+import type { StorePlace } from '../files';
 import { type ScanPlace, scanFile } from './frame-scan';
 import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 
@@ -36,12 +36,7 @@ export function coveredLogOf(segments: readonly Segment[]): CoveredLog {
  * dropped since is not looked for. Rejects with the system error of a file operation.
  */
 export async function confirmedSegments(
-  place: {
-    readonly fileSystem: FileSystem;
-    readonly directory: string;
-    readonly storeId: string;
-    readonly base: LogPoint;
-  },
+  place: StorePlace & { readonly storeId: string; readonly base: LogPoint; readonly synced: LogPoint },
   names: readonly string[],
   { segments, readFrom }: CoveredLog,
 ): Promise<Segment[] | null> {
@@ -52,14 +47,16 @@ export async function confirmedSegments(
     const segment = new Segment({ firstIndex, running: before.running });
     const isLast = at === kept.length - 1;
     const expected = { ...before, storeId: place.storeId, end, readFrom: isLast ? readFrom : null };
-    if (names[at] !== segment.name || !(await isSame(place, segment.name, expected))) return null;
+    if (names[at] !== segment.name) return null;
+    const opening = place.fileSystem.open(join(place.directory, segment.name), 'read');
+    if (!(await withFile(opening, (file) => holds(file, segment, expected)))) return null;
     segment.endAt(end);
     if (isLast) segment.addPoint(readFrom);
     segment.unread = end;
     confirmed.push(segment);
     before = segment;
   }
-  return confirmed;
+  return before.lastIndex === place.synced.index && before.running !== place.synced.running ? null : confirmed;
 }
 
 interface Expected {
@@ -71,23 +68,13 @@ interface Expected {
   readonly readFrom: ScanPlace | null;
 }
 
-async function isSame(
-  { fileSystem, directory }: { readonly fileSystem: FileSystem; readonly directory: string },
-  name: string,
-  expected: Expected,
-): Promise<boolean> {
-  const opening = fileSystem.open(join(directory, name), 'read');
-  return (await withFile(opening, (file) => holds(file, expected)).catch(nullIfMissing)) === true;
-}
-
-async function holds(file: OpenFile, expected: Expected): Promise<boolean> {
+async function holds(file: OpenFile, segment: Segment, expected: Expected): Promise<boolean> {
   const { end, readFrom } = expected;
   const size = await file.size();
   if (size < end.offset || (readFrom === null && size > end.offset)) return false;
-  const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
-  await file.read(header, 0);
-  const start = decodeSegmentHeader(header);
-  if (start === null || startFault(start, expected) !== null) return false;
+  const start = decodeSegmentHeader(await readRange(file, 0, SEGMENT_HEADER_BYTES));
+  segment.lacksHeader = start === null;
+  if (start !== null && startFault(start, expected) !== null) return false;
   if (readFrom === null) return true;
   const { stop, index, running } = await scanFile(file, readFrom, end.offset, () => true);
   return stop === 'end' && index === end.index && running === end.running;

@@ -34,11 +34,6 @@ export interface ScanEnd extends ScanPlace {
   readonly frameSize: number;
 }
 
-/** For the scan of a whole file. The length in a misplaced header may reach past its end. */
-export function isAtDamage({ stop }: ScanEnd): boolean {
-  return stop === 'bad' || stop === 'short';
-}
-
 /**
  * Receives each good frame; returns false to end the scan after it. The frame object, and later its
  * buffer, are reused: copy what is to be kept.

@@ -38,18 +38,24 @@ export async function framesFrom(file: OpenFile, span: Span, offset: number, byt
   }
 }
 
-function framesIn(buffer: Buffer, start: number, { place, end, lastIndex }: Span): FoundFrame[] {
+function framesIn(buffer: Buffer, start: number, span: Span): FoundFrame[] {
   const frames: FoundFrame[] = [];
   const frame = new Frame();
   for (let at = buffer.indexOf(FRAME_MAGIC); at >= 0; at = buffer.indexOf(FRAME_MAGIC, at + 1)) {
     if (at + FRAME_HEADER_BYTES > buffer.length || !readFrameHeader(buffer, at, frame)) continue;
-    const { index, running, size, epoch, seq, kind, hasStream } = frame;
-    const offset = start + at + size;
-    const isInSpan = index > place.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
-    if (isInSpan && (index === place.index + 1) === (start + at === place.offset))
-      frames.push({ index, running, offset, size, epoch, seq, kind, hasStream });
+    const found = foundIn(span, frame, start + at);
+    if (found !== null) frames.push(found);
   }
   return frames;
+}
+
+/** Null unless the span can have this frame at the offset `start`. */
+export function foundIn({ place, end, lastIndex }: Span, frame: Frame, start: number): FoundFrame | null {
+  const { index, running, size, epoch, seq, kind, hasStream } = frame;
+  const offset = start + size;
+  const isInSpan = index > place.index && (index === lastIndex ? offset === end : index < lastIndex && offset < end);
+  const fits = isInSpan && (index === place.index + 1) === (start === place.offset);
+  return fits ? { index, running, offset, size, epoch, seq, kind, hasStream } : null;
 }
 
 /**

@@ -106,6 +106,8 @@ export class Segment {
   unread: ScanPlace | null = null;
   /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its place. */
   cuts = 0;
+  /** The open has found its header damaged or torn. */
+  lacksHeader = false;
 
   private readonly points: ReadPoints;
 
@@ -123,6 +125,14 @@ export class Segment {
 
   get isEmpty(): boolean {
     return this.lastIndex < this.firstIndex;
+  }
+
+  get endPlace(): ScanPlace {
+    return { index: this.lastIndex, offset: this.end, running: this.running };
+  }
+
+  headerFor(storeId: string): Buffer {
+    return encodeSegmentHeader({ storeId, firstIndex: this.firstIndex, running: this.placeBefore(0).running });
   }
 
   /**
@@ -144,7 +154,7 @@ export class Segment {
 
   /** The place behind this record, if it is a read point or the end; otherwise null. */
   knownPlaceBehind(index: number): ScanPlace | null {
-    if (index === this.lastIndex) return { index, offset: this.end, running: this.running };
+    if (index === this.lastIndex) return this.endPlace;
     const place = this.placeBefore(index + 1);
     return place.index === index ? place : null;
   }
@@ -159,7 +169,7 @@ export class Segment {
   forgetPoints(): void {
     this.cuts += 1;
     this.points.cutAfter(0);
-    this.unread = this.knownPlaceBehind(this.lastIndex);
+    this.unread = this.endPlace;
   }
 
   /** Keeps the read points at least this far apart from now on. */

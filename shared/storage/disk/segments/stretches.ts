@@ -3,11 +3,12 @@
  * intact ones too. So all *chains* of consecutive frames are collected, and those count that together explain
  * the most bytes in ascending order. A stretch is what lies between two of them.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type OpenFile, readRange } from '../file-system';
-import { crcOf } from './crc';
-import { FRAME_HEADER_BYTES, FrameKind, RUNNING_AT } from './frame';
-import { type ScanPlace, scanFile } from './frame-scan';
-import { type FoundFrame, framesFrom } from './frame-search';
+import { FRAME_HEADER_BYTES, FrameKind } from './frame';
+import type { ScanPlace } from './frame-scan';
+import { type FoundFrame, foundIn } from './frame-search';
+import { framesIn, runningAcross } from './resync';
 
 /** Consecutive frames that cannot be verified, between two known checksums. */
 export interface Stretch {
@@ -23,22 +24,23 @@ export type FramesEnd = Omit<ScanPlace, 'running'> & { readonly running?: number
 interface Chain {
   /** Of its first frame, whose record is not verified. Null: it begins at the start. */
   readonly header: FoundFrame | null;
-  readonly end: ScanPlace;
+  end: ScanPlace;
   readonly previous: Chain | null;
   /** Of this chain and the previous ones. */
-  readonly bytes: number;
+  bytes: number;
 }
 
 /** Several for each hole that a store may have. Choosing among them takes quadratic time. */
 const CHAINS_MAX = 4_096;
 /** Every record has a seq and an epoch. */
 const FRAME_BYTES_MIN = FRAME_HEADER_BYTES + 20;
-/** Small, because each damaged frame starts a scan. */
-const CHUNK_BYTES = 64 * 1024;
+/** Verified in one turn of the event loop. */
+const TURN_BYTES = 1024 * 1024;
 
 /** Ascending. Damage that no checksum follows is left out. Rejects with the system error. */
 export async function findStretches(file: OpenFile, start: ScanPlace, end: FramesEnd): Promise<Stretch[]> {
-  const chains = await findChains(file, start, end);
+  const bytes = await readRange(file, start.offset, end.offset - start.offset);
+  const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
   // Where the next segment is lost, the file ends with an earlier record than expected.
@@ -52,7 +54,7 @@ export async function findStretches(file: OpenFile, start: ScanPlace, end: Frame
     stretches.push({ before: cut.end, after: { ...end, running }, header: null });
   for (; chain.previous !== null && chain.header !== null; chain = chain.previous) {
     const [before, header] = [chain.previous.end, chain.header];
-    stretches.push({ before, after: await endOf(file, before, header), header });
+    stretches.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });
   }
   return stretches.reverse();
 }
@@ -62,42 +64,43 @@ export function seqBefore({ seq, kind }: Pick<FoundFrame, 'seq' | 'kind'>): numb
   return seq - Number(kind !== FrameKind.control);
 }
 
-async function findChains(file: OpenFile, start: ScanPlace, { offset: size, index }: FramesEnd): Promise<Chain[]> {
-  const scan = (from: ScanPlace): Promise<ScanPlace> => scanFile(file, from, size, () => true, undefined, CHUNK_BYTES);
-  const span = { place: start, end: size + Number(!Number.isFinite(index)), lastIndex: index };
-  const first: Chain = { header: null, end: await scan(start), previous: null, bytes: 0 };
-  const chains = [first];
-  for (let from = first.end.offset; chains.length < CHAINS_MAX; ) {
-    const [header] = await framesFrom(file, span, from, size);
-    if (header === undefined) break;
-    const [offset, end] = [header.offset - header.size, await scan(header)];
-    const previous = bestBefore(chains, { index: header.index - 1, offset });
-    if (previous !== null && end.index <= index)
-      chains.push({ header, end, previous, bytes: previous.bytes + FRAME_HEADER_BYTES + end.offset - header.offset });
-    // The length in a misplaced header may reach over intact frames.
-    from = end.index > header.index ? end.offset : offset + 1;
+async function findChains(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<Chain[]> {
+  const span = { place: start, end: end.offset + Number(!Number.isFinite(end.index)), lastIndex: end.index };
+  const chains: Chain[] = [{ header: null, end: start, previous: null, bytes: 0 }];
+  for (const [frame, isIntact] of framesIn(bytes, start)) {
+    const { index, offset, size, running, runningBefore } = frame;
+    if ((offset % TURN_BYTES) + size >= TURN_BYTES) await nextTurn();
+    const isBefore = ({ end: at }: Chain) =>
+      at.offset === offset && at.index === index - 1 && at.running === runningBefore;
+    const chain = isIntact ? chains.findLast(isBefore) : undefined;
+    if (chain !== undefined) {
+      chain.end = { index, offset: offset + size, running };
+      chain.bytes += size;
+      continue;
+    }
+    if (chains.length === CHAINS_MAX) break;
+    const header = foundIn(span, frame, offset);
+    const previous = header && bestBefore(chains, { index: index - 1, offset });
+    if (header && previous) chains.push({ header, end: header, previous, bytes: previous.bytes + FRAME_HEADER_BYTES });
   }
-  return chains;
+  return chains.filter((chain) => chain.previous === null || chain.end.index <= end.index);
 }
 
 /** The longest of the chains that leave room for the frames up to `next`. */
 function bestBefore(chains: readonly Chain[], next: FramesEnd | null): Chain | null {
   let best: Chain | null = null;
   for (const chain of chains) {
-    const [frames, bytes] = next === null ? [0, 0] : [next.index - chain.end.index, next.offset - chain.end.offset];
+    const frames = (next ?? chain.end).index - chain.end.index;
+    const bytes = (next ?? chain.end).offset - chain.end.offset;
     const fits = frames === 0 ? bytes === 0 : frames > 0 && bytes >= frames * FRAME_BYTES_MIN;
     if (fits && chain.bytes >= (best?.bytes ?? 0)) best = chain;
   }
   return best;
 }
 
-/** A record is verified with the checksum before it. One damaged frame may still tell that, by its header or its record. */
-async function endOf(file: OpenFile, before: ScanPlace, header: FoundFrame): Promise<ScanPlace> {
+/** The stretch takes the frame of `header` too, unless that can be verified. `bytes` begin at `before`. */
+function endOf(bytes: Buffer, before: ScanPlace, header: FoundFrame): ScanPlace {
   if (header.index !== before.index + 2) return header;
-  const bytes = await readRange(file, before.offset, header.offset - before.offset);
-  const at = bytes.length - header.size;
-  const running = [bytes.readUInt32LE(RUNNING_AT), crcOf(bytes, FRAME_HEADER_BYTES, at, before.running)].find(
-    (each) => crcOf(bytes, at + FRAME_HEADER_BYTES, bytes.length, each) === header.running,
-  );
-  return running === undefined ? header : { index: header.index - 1, offset: before.offset + at, running };
+  const running = runningAcross(bytes.subarray(0, header.offset - before.offset), before.running, header);
+  return running === undefined ? header : { index: header.index - 1, offset: header.offset - header.size, running };
 }

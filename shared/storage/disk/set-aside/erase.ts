@@ -11,7 +11,7 @@ import { CHECKPOINT } from '../checkpoint';
 import type { StorePlace } from '../files';
 import { FRAME_HEADER_BYTES } from '../segments/frame';
 import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
-import { framesIn, stubOf } from './frames';
+import { framesOf, stubOf } from './frames';
 import { type LoadedSegment, loadSegment, moveTail, segmentsAmong, UNFINISHED_PART } from './parts';
 
 /** An unfinished part has entries, and a checkpoint of version 2 has ids in clear text. */
@@ -53,7 +53,7 @@ export async function eraseUpTo(folder: StorePlace, seq: number, mustFree = fals
 /** Null when nothing is kept. A damaged stretch is kept only if all its entries must be above `seq`. */
 function boundaryOf({ name, bytes }: LoadedSegment, seq: number): Boundary | null {
   let before: { readonly offset: number; readonly running: number; readonly seq: number } | null = null;
-  for (const frame of framesIn(bytes)) {
+  for (const [frame] of framesOf(bytes)) {
     if (frame.seq <= seq) {
       before = { offset: frame.offset + frame.size, running: frame.running, seq: frame.seq };
       continue;

@@ -99,6 +99,11 @@ test('a flipped bit in any covered byte is found at the start or later, and the 
         expect(opened).toMatchObject({ code: 'damaged' });
         continue;
       }
+      if (byte < 40) {
+        await storeOn(flipped, OFTEN);
+        expect(flipped.contentOf(path)).toEqual(fileSystem.contentOf(path));
+        continue;
+      }
       late += 1;
       const store = await storeOn(flipped, OFTEN);
       await expect(store.verify(TURN)).rejects.toMatchObject({ code: 'damaged' });

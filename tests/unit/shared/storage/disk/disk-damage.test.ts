@@ -60,7 +60,8 @@ test('a flipped bit in any byte of any file is refused by name or makes no diffe
   }
   for (const path of fileSystem.paths()) {
     const isNeeded = !path.includes('/ids/') && !path.endsWith('synced');
-    expect([path, refused.get(path) ?? 0]).toEqual([path, isNeeded ? fileSystem.sizeOf(path) : 0]);
+    const headerBytes = LAST_SEGMENT.test(path) ? 40 : 0;
+    expect([path, refused.get(path) ?? 0]).toEqual([path, isNeeded ? fileSystem.sizeOf(path) - headerBytes : 0]);
   }
 });
 
