@@ -63,7 +63,10 @@ export async function readBase({ fileSystem, directory }: StorePlace): Promise<L
 
 /** Whether base.json is there and matches its checksum. It is not parsed. */
 export async function isBaseIntact({ fileSystem, directory }: StorePlace): Promise<boolean> {
-  const content = await fileSystem.readAll(join(directory, BASE));
+  return isChecked(await fileSystem.readAll(join(directory, BASE)));
+}
+
+function isChecked(content: Buffer | null): content is Buffer {
   return content?.equals(withCheck(content.subarray(0, content.indexOf('\n')))) === true;
 }
 
@@ -111,7 +114,7 @@ export async function writeBase({ fileSystem, directory }: StorePlace, base: Log
 export async function keepSpare({ fileSystem, directory }: StorePlace): Promise<void> {
   try {
     const content = await fileSystem.readAll(join(directory, BASE));
-    if (content === null || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
+    if (!isChecked(content) || (await fileSystem.readAll(join(directory, SPARE_BASE)))?.equals(content)) return;
     await replaceSmallFile(fileSystem, { directory, name: SPARE_BASE }, content);
   } catch (error) {
     if (!isPassing(error) && !isOutOfRoom(error)) throw error;

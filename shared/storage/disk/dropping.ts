@@ -5,7 +5,8 @@
  */
 
 import type { LogOutline } from '#protocol/log/outline';
-import { isOutOfSpace, storageFault } from '../storage-fault';
+import { isOutOfSpace, isRepairing, repairingFault, storageFault } from '../storage-fault';
+import { hasFiller } from './bad-sectors';
 import { baseAt, encodeBase, keepSpare, writeBase } from './base';
 import type { Checkpoint, CheckpointKeeper } from './checkpoint';
 import { keepDroppedConsumers } from './dropped-consumers';
@@ -13,7 +14,9 @@ import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
 import { forgottenIndexOf, type StoreIndexes } from './indexes';
 import type { Holes } from './repair/holes';
 import { SPACING_BYTES_MAX } from './segments/read-points';
+import { SEGMENT_HEADER_BYTES, type Segment } from './segments/segment';
 import type { SegmentedLog } from './segments/segmented-log';
+import type { Stretch } from './segments/stretches';
 import type { SetAsideKeeper } from './set-aside/keeper';
 
 /** Appends wait while a piece is copied, so it is no larger than a large group. */
@@ -46,8 +49,19 @@ export class Dropping {
   private last: Promise<unknown> = Promise.resolve();
   /** Names are purged from memory, and not yet from the files. */
   private hasPurgedNames = false;
+  /** The last drop that damage has refused, until one gets as far. */
+  private blocked: { readonly index: number; readonly isExact: boolean; readonly why: string } | null = null;
 
   constructor(private readonly parts: DroppingParts) {}
+
+  /** As `LogStore.losses`. */
+  get losses(): readonly string[] {
+    if (this.blocked === null) return [];
+    const seq = this.parts.outline.seqAt(this.blocked.index);
+    return [
+      `damage blocks a purge or retention, so trimmed entries up to ${seq} stay on the disk: ${this.blocked.why}`,
+    ];
+  }
 
   /** As `LogStore.dropUpTo`; `index` is committed. */
   dropUpTo(index: number, isExact: boolean): Promise<void> {
@@ -56,6 +70,11 @@ export class Dropping {
       // The rest has to wait for a repair, which may need this room for a snapshot.
       if (completeTo < index) await this.dropSegments(completeTo);
       await (isExact ? this.dropExactly(index) : this.dropSegments(index));
+      if (this.blocked !== null && index >= this.blocked.index && (isExact || !this.blocked.isExact))
+        this.blocked = null;
+    }).catch((error: unknown) => {
+      if (isRepairing(error)) this.blocked = { index, isExact, why: error.message };
+      throw error;
     });
   }
 
@@ -81,12 +100,14 @@ export class Dropping {
       this.hasPurgedNames = false;
     }
     await this.dropSegments(index);
-    await setAside.purge(outline.seqAt(index));
-    if (log.base.index >= index) return;
-    await this.split(index);
-    await this.dropSegments(index);
-    // The old one describes other files, and one of version 2 has ids in clear text.
-    await this.replaceCheckpoint();
+    const unreadable = await setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
+    if (log.base.index < index) {
+      await this.split(index);
+      await this.dropSegments(index);
+      // The old one describes other files, and one of version 2 has ids in clear text.
+      await this.replaceCheckpoint();
+    }
+    if (unreadable !== undefined) throw repairingFault(`${unreadable} has an unreadable file`);
   }
 
   /** As `keepDroppedConsumers`; to be called in `keep`. */
@@ -106,25 +127,55 @@ export class Dropping {
 
   /**
    * Makes a segment begin after this record; to be called in `between`. It reads nothing before that record's
-   * span, and rejects with `repairing` while a hole is among the records that move. Pieces get smaller
-   * until they fit on the disk.
+   * span. Holes move with their records. Pieces get smaller until they fit on the disk.
    */
   async split(index: number): Promise<void> {
-    const { log, holes, checkpoints, inTurn, invalidateReads, splitBytes = PIECE_BYTES } = this.parts;
+    const { log, holes, checkpoints, inTurn, splitBytes = PIECE_BYTES } = this.parts;
     if (log.baseUpTo(index).index >= index) return;
     const segment = log.segmentOf(index);
+    // First, so that a retry does not read the segment again.
+    await this.checkMovable(segment, index);
     await checkpoints.watch(() => holes.verify(segment, index, async () => true));
     let bytes = splitBytes;
     while (log.baseUpTo(index).index < index) {
       const bytesMax = bytes;
-      if (index < segment.lastIndex) holes.checkIntact(index + 1, segment.lastIndex);
       try {
-        await checkpoints.watch(() => inTurn(() => log.splitToward(index, bytesMax, invalidateReads)));
+        await checkpoints.watch(() => inTurn(() => this.movePiece(segment, index, bytesMax)));
       } catch (error) {
         if (!isOutOfSpace(error) || bytes <= SPACING_BYTES_MAX) throw error;
         bytes /= 2;
       }
     }
+  }
+
+  private async movePiece(segment: Segment, index: number, bytesMax: number): Promise<void> {
+    const { log, holes } = this.parts;
+    await this.checkMovable(segment, index);
+    const near = segment.placeNearEnd(bytesMax);
+    const point = this.holeAround(segment, near.index)?.before ?? near;
+    const at = point.index > index ? point : await holes.placeBehind(index);
+    const moving = holes.behind(segment, at.index);
+    await log.split({ segment, at, holes: moving }, () => holes.move(moving, at.offset - SEGMENT_HEADER_BYTES));
+  }
+
+  /** Throws `repairing` if a hole hides where this record ends, or if unreadable bytes would have to move. */
+  private async checkMovable(segment: Segment, index: number): Promise<void> {
+    const { holes } = this.parts;
+    let obstacle = this.holeAround(segment, index);
+    for (const hole of holes.behind(segment, index))
+      if (obstacle === undefined && hasFiller(await holes.bytesOf(hole))) obstacle = hole;
+    if (obstacle !== undefined) throw repairingFault(`corruption has damaged ${holes.describe(obstacle)}`);
+  }
+
+  /**
+   * The first hole of those that leave the end of this record in doubt. Between two holes whose size no header
+   * confirms, the frames may be misplaced.
+   */
+  private holeAround(segment: Segment, index: number): Stretch | undefined {
+    const unsized = this.parts.holes.behind(segment).filter(({ before, header }) => header?.index !== before.index + 1);
+    return unsized.some(({ after }) => after.index > index)
+      ? unsized.find(({ before }) => before.index < index)
+      : undefined;
   }
 
   private async dropSegments(index: number): Promise<void> {

@@ -22,8 +22,8 @@ export interface OpenFile {
   /** The system's descriptor, which another thread can read; absent in a test double. */
   readonly descriptor?: number | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** Fills `into` as far as the file goes; resolves with the number of bytes read. */
-  read(into: Uint8Array, position: number): Promise<number>;
+  /** Fills `into` as far as the file goes; resolves with the number of bytes read. `strict`: see bad-sectors.ts. */
+  read(into: Uint8Array, position: number, mode?: 'strict'): Promise<number>;
   /** Like `read`, for a look-up that has to answer synchronously. */
   readSync(into: Uint8Array, position: number): number;
   /** fdatasync(2): the bytes, and the file size needed to read them, survive a power loss. */
@@ -295,14 +295,14 @@ export async function withFile<T>(opening: Promise<OpenFile>, use: (file: OpenFi
 }
 
 /** As `FileSystem.readAll`. */
-export function readWhole(opening: Promise<OpenFile>): Promise<Buffer | null> {
-  return withFile(opening, async (file) => readRange(file, 0, await file.size())).catch(nullIfMissing);
+export function readWhole(opening: Promise<OpenFile>, mode?: 'strict'): Promise<Buffer | null> {
+  return withFile(opening, async (file) => readRange(file, 0, await file.size(), mode)).catch(nullIfMissing);
 }
 
 /** `length` bytes of a file, with zeros beyond its end. */
-export async function readRange(file: OpenFile, position: number, length: number): Promise<Buffer> {
+export async function readRange(file: OpenFile, position: number, length: number, mode?: 'strict'): Promise<Buffer> {
   const bytes = Buffer.alloc(length);
-  await file.read(bytes, position);
+  await file.read(bytes, position, mode);
   return bytes;
 }
 

@@ -151,11 +151,12 @@ export class StoreIndexes implements StreamLookups {
     if (lacksIds || lacksStreams) this.gaps.push({ first, last, lacksIds, lacksStreams });
   }
 
-  /** Indexes those of the repaired records that lie in gaps. They end where their hole does. */
+  /** Indexes those of the repaired records that lie in gaps. */
   fill({ records, kinds }: KindedRecords): void {
     const { ids, streams } = this;
     const from = records[0]?.index ?? 0;
-    for (const gap of this.gaps.filter(({ last }) => last >= from && last < from + records.length)) {
+    const to = from + records.length - 1;
+    for (const gap of this.gaps.filter(({ first, last }) => last >= from && first <= to)) {
       const lacking = records.slice(Math.max(gap.first - from, 0), gap.last - from + 1);
       this.heads.clear();
       ids.insertAfter(gap.last, () => {
@@ -166,6 +167,7 @@ export class StoreIndexes implements StreamLookups {
         for (const record of lacking) if (record.index > streams.completeTo) this.addStream(record);
       });
       const rest = gap.first < from ? [{ ...gap, last: from - 1 }] : [];
+      if (gap.last > to) rest.push({ ...gap, first: to + 1 });
       this.gaps = this.gaps.flatMap((each) => (each === gap ? rest : each));
     }
   }

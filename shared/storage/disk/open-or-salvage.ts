@@ -24,6 +24,7 @@ import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
 import { finishPatch } from './repair/patch';
 import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
+import { finishRewrite } from './repair/rewrite';
 import { trimmedIndexOf } from './repair/safeguards';
 import { findPrefix } from './repair/survey';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
@@ -71,8 +72,9 @@ export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSa
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
+  await finishRewrite(options);
   await finishPatch(options);
-  await finishSplit(options);
+  await withBallast(options, () => finishSplit(options));
   let change = await withBallast(options, () => resume(options));
   await withBallast(options, () => finishAdoption(options, report));
   for (let repairs = 0; ; repairs += 1) {

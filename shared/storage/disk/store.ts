@@ -29,6 +29,7 @@
  * | 6 `snapshot-indexes` | A snapshot replaces the indexes (repair/adopt-indexes.ts); discarded if 4 or 5 has outdated it. | 2 to 5, 7 |
  * | 7 `renew` | The store gets a new id, by 5. | 2 to 6 |
  *
+ * Before 2, the open completes the copy `<segment>.new` of an unreadable segment (repair/rewrite.ts).
  * A patch and a split exclude each other, because both take a turn of the writer and of the drops.
  */
 
@@ -65,9 +66,11 @@ import {
   isDamage,
   isOutOfSpace,
   isPassing,
+  repairingFault,
   storageFault,
 } from '../storage-fault';
 import { checkExtends } from '../store-identity';
+import { onUnreadable } from './bad-sectors';
 import { type Checkpoint, type CheckpointKeeper, outlineToSave } from './checkpoint';
 import { Dropping } from './dropping';
 import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
@@ -81,12 +84,13 @@ import { ADOPTED } from './repair/adopt-indexes';
 import { Filling } from './repair/filling';
 import { Holes } from './repair/holes';
 import { patchSegment, type RepairReport } from './repair/patch';
+import { rewriteFile } from './repair/rewrite';
 import { Safeguards } from './repair/safeguards';
 import { Scrub } from './repair/scrub';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
 import type { OpenSegments } from './segments/open-segments';
-import type { Segment } from './segments/segment';
+import { SEGMENT_HEADER_BYTES, type Segment } from './segments/segment';
 import type { SegmentedLog } from './segments/segmented-log';
 import type { Stretch } from './segments/stretches';
 import type { SetAsideKeeper } from './set-aside/keeper';
@@ -178,6 +182,7 @@ export class DiskLogStore implements LogStore {
       ...parts,
       holes,
       cache: this.cache,
+      originalsOf: (segment) => parts.setAside.originalsOf(segment),
       recordAt: async (to) => (await this.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
       patch: this.patchSegment,
       setAside: (lost) => this.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
@@ -229,7 +234,7 @@ export class DiskLogStore implements LogStore {
   }
 
   get losses(): readonly string[] {
-    return [...this.holes.losses, ...this.parts.indexes.losses, ...this.parts.setAside.losses];
+    return [...this.holes.losses, ...this.dropping.losses, ...this.parts.indexes.losses, ...this.parts.setAside.losses];
   }
 
   /** A repair has set aside records that this store does not hold again. */
@@ -365,7 +370,8 @@ export class DiskLogStore implements LogStore {
     this.parts.lock.check();
     const needsRoom = this.shortage !== null || this.wasRefusedRoom;
     this.wasRefusedRoom = false;
-    await this.orFault('a set-aside folder could not be removed', () => this.parts.setAside.tend(needsRoom, peer));
+    const tend = () => this.reporting(this.parts.setAside.tend(needsRoom, peer, this.holes.areIn));
+    await this.orFault('a set-aside folder could not be removed', tend);
     await this.orFault('a snapshot could not be removed', () => this.snapshots.removeUnused());
   }
 
@@ -571,17 +577,21 @@ export class DiskLogStore implements LogStore {
 
   private readonly inTurn = async (work: () => Promise<void>): Promise<void> => {
     this.checkWritable();
-    return this.writer.inTurn(work);
+    return this.writer.inTurn(() => aroundUnreadable(this.parts, work));
   };
 
   /** Does nothing to a segment that a drop or a truncation has removed. */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
     const { place, log, room } = this.parts;
+    // An unreadable header is not worth a copy of the segment: it is written with the first records.
+    if (offset === SEGMENT_HEADER_BYTES)
+      return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.storeId), bytes]));
+    const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
+    const postpone = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
     await this.inTurn(async () => {
       if (await log.isGone(segment)) return;
-      await room.spend(() =>
-        patchSegment(place, { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end }),
-      );
+      const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
+      await room.spend(() => patchSegment(place, patch)).catch(postpone);
     });
   };
 
@@ -673,11 +683,28 @@ function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutli
   return isDeepStrictEqual(withControls(saved), withControls(next));
 }
 
+/** Repeats the writer's work on a copy of the segment whose unreadable bytes it would have destroyed. */
+function aroundUnreadable(
+  { place, files, log, setAside }: DiskLogStoreParts,
+  work: () => Promise<void>,
+): Promise<void> {
+  const repeat = onUnreadable(async ({ file: name, message }) => {
+    const segment = log.all.find((each) => each.name === name) as Segment;
+    const keepIn = (): Promise<StorePlace> => setAside.addFolder(name, message);
+    const rewrite = { name, size: segment.end, header: segment.headerFor(files.storeId), keepIn };
+    await log.withOwnFile(segment, (own) => rewriteFile(place, own, rewrite));
+    await log.reopen(segment);
+    await work();
+  });
+  return work().catch(repeat);
+}
+
 /**
  * Truncates the indexes before the records, so that a key never answers for a record that took
  * another's place, and removes before both a checkpoint of what is truncated.
  */
-function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, holes: Holes): GroupTarget {
+function groupTargetOf(parts: DiskLogStoreParts, holes: Holes): GroupTarget {
+  const { log, indexes, checkpoints, room } = parts;
   return {
     get lastIndex() {
       return log.lastIndex;
@@ -690,8 +717,9 @@ function groupTargetOf({ log, indexes, checkpoints, room }: DiskLogStoreParts, h
       room.take(bytes, mayUseReserve);
     },
     async appendGroup(group, isControl) {
+      const append = () => aroundUnreadable(parts, () => log.appendGroup(group));
       try {
-        await (isControl ? room.spend(() => log.appendGroup(group)) : log.appendGroup(group));
+        await (isControl ? room.spend(append) : append());
       } catch (error) {
         room.recordFault(error);
         throw error;

@@ -1,28 +1,35 @@
 /**
  * Fills holes. A copy replaces the damaged bytes once it fits the outline, and leads from the checksum before
- * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a cache
- * may have the records, and a damaged header leaves its record intact.
+ * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a read
+ * error may have passed, a cache or the outline may have the records, and a damaged header leaves its record intact.
  *
  * No drop, split or other filling may be under way.
  */
 
+import { nullIfMissing } from '#process/system-error';
 import type { OutlineView } from '#protocol/log/outline';
+import { rebuiltControls } from '#protocol/log/rebuilt-controls';
 import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
-import { errorCode, readRange } from '../file-system';
+import { isPassing } from '#storage/storage-fault';
+import { type OpenFile, readRange, withFile } from '../file-system';
+import type { StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
-import { encodeGroup, FRAME_HEADER_BYTES, Frame, readFrameHeader } from '../segments/frame';
+import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../segments/frame';
 import { type ScanPlace, scanBuffer } from '../segments/frame-scan';
 import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
+import { intactParts, stretchesIn } from '../segments/stretches';
 import type { TailCache } from '../tail-cache';
 import type { Holes, OpenHole } from './holes';
-import { missingFault, type RepairReport } from './patch';
+import type { RepairReport } from './patch';
 
 interface FillingParts {
+  readonly place: StorePlace;
   readonly holes: Holes;
+  readonly originalsOf: (segment: string) => readonly string[];
   readonly openSegments: OpenSegments;
   readonly outline: OutlineView;
   readonly indexes: StoreIndexes;
@@ -43,16 +50,17 @@ export class Filling {
 
   /** Fills what this node can by itself, and prepares the other holes to last. */
   async mend(): Promise<void> {
-    const { holes, cache, openSegments, patch, rollAfter } = this.parts;
-    for (const hole of holes.open) {
-      const { before, after, segment } = hole;
-      if (holes.at(after.index) !== hole) continue;
-      const records = recordsIn(await this.bytesOf(hole), before);
-      for (let index = before.index + 1 + records.length; index >= cache.firstIndex && index <= after.index; index += 1)
-        records.push(cache.at(index));
-      if (await this.fill(hole, { ...before, records })) continue;
-      await this.findUnit(hole);
-      if (hole.header !== null) continue;
+    const { holes, openSegments, patch, rollAfter } = this.parts;
+    // A hole that waits for room delays no other.
+    let refusal: Error | undefined;
+    for (const hole of holes.open)
+      await this.mendHole(hole).catch((error: unknown) => {
+        if (!isPassing(error)) throw error;
+        refusal = error;
+      });
+    for (const hole of holes.open) await this.findUnit(hole);
+    if (refusal !== undefined) throw refusal;
+    for (const { after, segment } of holes.open.filter(({ header }) => header === null)) {
       // The next open finds the hole's end by the size of the file, and its checksum in the next segment's header.
       const size = await openSegments.withSegment(segment, (file) => file.size());
       if (size < after.offset) await patch(segment, after.offset - 1, Buffer.alloc(1));
@@ -79,15 +87,65 @@ export class Filling {
     await this.fill(hole, copy);
   }
 
+  private async mendHole(hole: OpenHole): Promise<void> {
+    const { holes, place, originalsOf } = this.parts;
+    const { before, after, segment } = hole;
+    if (holes.at(after.index) !== hole) return;
+    const bytes = await holes.bytesOf(hole);
+    if (await this.fillFrom(hole, bytes)) return;
+    const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, bytes.length);
+    for (const path of originalsOf(segment.name)) {
+      const original = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
+      if (original !== null && (await this.fillFrom(hole, original))) return;
+    }
+    if (!hole.isWidened) await this.narrow(hole, bytes);
+  }
+
+  /** As `fill`, with the leading records of `bytes`, and then those that are in memory. */
+  private async fillFrom(hole: OpenHole, bytes: Buffer): Promise<boolean> {
+    const { cache, outline } = this.parts;
+    const { before, after } = hole;
+    const leading = recordsIn(bytes, before);
+    for (const controls of rebuiltControls(outline, before.index, after.index)) {
+      const records = [...leading];
+      for (let index = before.index + 1 + records.length; index <= after.index; index += 1) {
+        const record = index >= cache.firstIndex ? cache.at(index) : controls.get(index);
+        if (record === undefined) break;
+        records.push(record);
+      }
+      if (await this.fill(hole, { ...before, records })) return true;
+    }
+    return false;
+  }
+
+  /** Takes the records out of a hole that can be read again. */
+  private async narrow(hole: OpenHole, bytes: Buffer): Promise<void> {
+    const { holes, indexes } = this.parts;
+    const { before, after } = hole;
+    const rest = await stretchesIn(bytes, before, after);
+    const parts = intactParts(before, rest, after).filter(([from, to]) => to.index > from.index);
+    const found = parts.map(([from, to]) =>
+      recordsIn(bytes.subarray(from.offset - before.offset, to.offset - before.offset), from),
+    );
+    if (rest.length === 0 || parts.length === 0 || parts.some(([, to], at) => found[at]?.at(-1)?.index !== to.index))
+      return;
+    for (const records of found) indexes.fill(this.kinded(records));
+    for (const each of holes.replace([hole], rest)) await this.mendHole(each);
+  }
+
+  private kinded(records: readonly LogRecord[]): KindedRecords {
+    return { records, kinds: records.map((record) => kindOf(record, this.parts.outline.reignAt(record.index))) };
+  }
+
   /** Resolves with false, and changes nothing, unless the copy reaches the checksum behind the hole. */
   private async fill(hole: OpenHole, copy: OpenHole['copy']): Promise<boolean> {
-    const { holes, outline, indexes, patch, report } = this.parts;
+    const { holes, indexes, patch, report } = this.parts;
     const { before, after, segment } = hole;
     const lacking = after.index - copy.index - copy.records.length;
     if (lacking > 1) return false;
-    const old = await this.bytesOf(hole);
+    const old = await holes.bytesOf(hole);
     const records = copy.records.concat(lacking === 0 ? [] : ownLast(hole, copy, old));
-    const kinded = { records, kinds: records.map((record) => kindOf(record, outline.reignAt(record.index))) };
+    const kinded = this.kinded(records);
     const group = encodeGroup([kinded], copy.running);
     if (group?.lastIndex !== after.index || group.running !== after.running) return false;
     const start = { index: copy.index, running: copy.running, offset: after.offset - group.bytes.length };
@@ -107,18 +165,19 @@ export class Filling {
   /** The right records have another size than the hole, so the frames up to a neighbour are misplaced, or a file is lost. */
   private async widen(hole: OpenHole, copy: OpenHole['copy'], records: readonly LogRecord[]): Promise<boolean> {
     const { holes } = this.parts;
-    const { segment, before, after } = hole;
-    const own = holes.open.filter((each) => each.segment === segment);
+    const { segment, before } = hole;
+    const own = holes.behind(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
     if (own.length === 1) await this.parts.setAside({ keptIndex: hole.keptIndex ?? before.index, damage });
     const at = Math.min(own.indexOf(hole), own.length - 2);
     const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
     // The copy for the lower one will settle it, but none is fetched for a trimmed hole.
     if (hole === upper && lower.after.index > holes.trimmedIndex) return false;
-    const between = recordsIn(await this.bytesOf({ segment, before: lower.after, after: upper.before }), lower.after);
-    holes.replace([lower, upper], [{ ...upper, before: lower.before }]);
+    const between = recordsIn(await holes.bytesOf({ segment, before: lower.after, after: upper.before }), lower.after);
+    const [widened] = holes.replace([lower, upper], [{ ...upper, before: lower.before }]) as [OpenHole];
+    widened.isWidened = true;
     holes.forgetPoints(segment);
-    await this.findUnit(holes.at(after.index) as OpenHole);
+    await this.findUnit(widened);
     if (hole === lower) await this.take([...records, ...between], copy.running);
     else if (copy.index === before.index) await this.take([...between, ...records], lower.after.running);
     return true;
@@ -129,15 +188,6 @@ export class Filling {
     const { before } = hole;
     const index = wholeIndexAt((await recordAt(before.index)) ?? before);
     hole.keptIndex = holes.at(index)?.keptIndex ?? index;
-  }
-
-  private bytesOf({ segment, before, after }: Pick<OpenHole, 'segment' | 'before' | 'after'>): Promise<Buffer> {
-    const length = after.offset - before.offset;
-    return this.parts.openSegments
-      .withSegment(segment, (file) => readRange(file, before.offset, length))
-      .catch((error: Error) => {
-        throw errorCode(error.cause) === 'ENOENT' ? missingFault(segment.name) : error;
-      });
   }
 }
 

@@ -10,16 +10,16 @@ import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
-import type { OpenFile } from '../file-system';
+import { errorCode, type OpenFile, readRange } from '../file-system';
 import type { StoreFiles } from '../files';
 import type { StoreIndexes } from '../indexes';
 import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
 import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
 import type { SegmentedLog } from '../segments/segmented-log';
-import { findStretches, type Stretch } from '../segments/stretches';
+import { findStretches, intactParts, type Stretch } from '../segments/stretches';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
-import type { RepairReport } from './patch';
+import { missingFault, type RepairReport } from './patch';
 import { isHole } from './remedy';
 import { trimmedIndexOf } from './safeguards';
 
@@ -32,6 +32,8 @@ export interface OpenHole extends Stretch {
   copy: LogPoint & { readonly records: readonly LogRecord[] };
   /** As `Hole.keptIndex`; absent until the record before it has been read. */
   keptIndex?: number;
+  /** It has frames that look intact, and are misplaced. */
+  isWidened?: true;
   /** What reads wait for, and its early end; absent until one has needed the hole. */
   waiting?: Promise<void>;
   wake?: () => void;
@@ -56,13 +58,10 @@ export class Holes {
 
   constructor(private readonly parts: HoleParts) {}
 
-  /** Those that no drop has removed, and no split has rewritten. */
+  /** Those that no drop has removed. */
   get open(): readonly OpenHole[] {
-    const { base } = this.parts.log;
-    if (this.known.length > 0)
-      this.known = this.known.filter(
-        ({ after, segment }) => after.index > base.index && after.index <= segment.lastIndex,
-      );
+    const isKept = ({ after }: OpenHole): boolean => after.index > this.parts.log.base.index;
+    if (this.known[0] !== undefined && !isKept(this.known[0])) this.known = this.known.filter(isKept);
     return this.known;
   }
 
@@ -110,10 +109,37 @@ export class Holes {
     return { first: (below?.after.index ?? 0) + 1, last: above?.before.index ?? Number.POSITIVE_INFINITY };
   }
 
-  /** Throws `repairing` if one of these records is in a hole. */
-  checkIntact(first: number, last: number): void {
-    const next = this.intactAround(first).last + 1;
-    if (next <= last) this.intactAround(next);
+  /** Those of the segment that end after this record. */
+  behind(segment: Segment, index = 0): OpenHole[] {
+    return this.open.filter((hole) => hole.segment === segment && hole.after.index > index);
+  }
+
+  /** Whether a segment with one of these names has a hole. Reads them, unless one is known. */
+  readonly areIn = async (names: readonly string[]): Promise<boolean> => {
+    for (const segment of this.parts.log.all.filter(({ name }) => names.includes(name))) {
+      if (this.behind(segment).length === 0) await this.verify(segment, 0, async () => true);
+      if (this.behind(segment).length > 0) return true;
+    }
+    return false;
+  };
+
+  bytesOf({ segment, before, after }: Pick<OpenHole, 'segment' | 'before' | 'after'>): Promise<Buffer> {
+    return this.parts.openSegments
+      .withSegment(segment, (file) => readRange(file, before.offset, after.offset - before.offset))
+      .catch((error: Error) => {
+        throw errorCode(error.cause) === 'ENOENT' ? missingFault(segment.name) : error;
+      });
+  }
+
+  /** A split has moved these holes into a new segment, so many bytes nearer to its beginning. */
+  move(holes: readonly OpenHole[], bytes: number): void {
+    const moved = (place: ScanPlace): ScanPlace => ({ ...place, offset: place.offset - bytes });
+    for (const hole of holes) {
+      const segment = this.parts.log.segmentOf(hole.after.index);
+      Object.assign(hole, { segment, before: moved(hole.before), after: moved(hole.after) });
+      segment.addPoint(hole.after);
+    }
+    this.parts.invalidateReads();
   }
 
   /** As `SegmentedLog.placeBehind`. Rejects with `repairing` inside a hole. */
@@ -194,7 +220,7 @@ export class Holes {
     onFound();
   }
 
-  replace(old: readonly OpenHole[], stretches: readonly Stretch[]): void {
+  replace(old: readonly OpenHole[], stretches: readonly Stretch[]): OpenHole[] {
     const { log, invalidateReads } = this.parts;
     const added = stretches.map(({ before, after, header }) => {
       return { before, after, header, segment: log.segmentOf(after.index), copy: { ...before, records: [] } };
@@ -204,12 +230,13 @@ export class Holes {
     for (const { segment, after } of added) segment.addPoint(after);
     invalidateReads();
     for (const { wake } of old) wake?.();
+    return added;
   }
 
   /** As `Segment.forgetPoints`, but a truncation under way can still begin its scan behind a hole. */
   forgetPoints(segment: Segment): void {
     segment.forgetPoints();
-    for (const hole of this.open) if (hole.segment === segment) segment.addPoint(hole.after);
+    for (const hole of this.behind(segment)) segment.addPoint(hole.after);
   }
 
   at(index: number): OpenHole | undefined {
@@ -244,7 +271,6 @@ export class Holes {
 
   /** The synced frames from `start` on that are in no hole. */
   private intactParts(segment: Segment, start = segment.placeBefore(0)): Between[] {
-    const holes = this.open.filter((hole) => hole.segment === segment && hole.after.index > start.index);
-    return [start, ...holes.map(({ after }) => after)].map((from, at) => [from, holes[at]?.before ?? segment.endPlace]);
+    return intactParts(start, this.behind(segment, start.index), segment.endPlace);
   }
 }

@@ -1,12 +1,12 @@
 /**
  * Overwrites damaged bytes of a segment in place. A power loss can tear a sector that is being written,
- * and with it the intact records beside the damage. So the new content of the affected sectors is
- * first made durable in `patch.json`, from which the next open repeats the write.
+ * and with it the intact records beside the damage. So the first and the last sector that change are
+ * each first made durable in `patch.json`, from which the next open repeats the write.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, repairingFault, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { readRange, SECTOR_BYTES, withFile } from '../file-system';
+import { errorCode, type OpenFile, readRange, SECTOR_BYTES, withFile } from '../file-system';
 import { MARKER, type StorePlace } from '../files';
 import { readSynced } from '../segments/sync-marker';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from '../small-file';
@@ -34,42 +34,56 @@ interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
   readonly sectors: string;
 }
 
-/** Nothing else may write to the log meanwhile. Rejects with a `StorageError`; after `full` nothing has changed. */
-export async function patchSegment(
-  place: StorePlace,
-  { name, offset, bytes, lastIndex, framesEnd = Number.POSITIVE_INFINITY }: Patch,
-): Promise<void> {
+/**
+ * Nothing else may write to the log meanwhile. Rejects with a `StorageError`, and can be repeated after `full`.
+ * Rejects with `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
+ */
+export async function patchSegment(place: StorePlace, patch: Patch): Promise<void> {
   const { fileSystem, directory } = place;
+  const { name, offset, lastIndex } = patch;
   const what = `${name} could not be repaired`;
-  const file = await fileSystem
-    .open(join(directory, name), 'write')
-    .catch(nullIfMissing)
-    .catch((cause) => Promise.reject(storageFault(what, cause)));
-  if (file === null) throw missingFault(name);
-  try {
-    const size = await file.size();
-    const [start, end] = [offset - (offset % SECTOR_BYTES), offset + bytes.length];
-    const sectorEnd = Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
-    const sectors = await readRange(file, start, Math.max(end, Math.min(sectorEnd, size)) - start);
-    sectors.set(bytes, offset - start);
-    sectors.subarray(framesEnd - start).fill(0);
-    const journal: Journal = { name, offset: start, size, lastIndex, sectors: sectors.toString('base64') };
-    await replaceSmallFile(fileSystem, { directory, name: JOURNAL }, journal);
-    try {
-      await file.write(sectors, start);
-      await file.sync();
-      await removeSmallFile(fileSystem, { directory, name: JOURNAL });
-    } catch (cause) {
-      throw fatalFault(what, cause);
+  const fail = (cause: unknown): Promise<never> => Promise.reject(fatalFault(what, cause));
+  const open = (mode: 'write' | 'direct'): Promise<OpenFile> =>
+    fileSystem.open(join(directory, name), mode).catch((cause: unknown) => {
+      throw errorCode(cause) === 'ENOENT' ? missingFault(name) : storageFault(what, cause);
+    });
+  const start = offset - (offset % SECTOR_BYTES);
+  await withFile(open('write'), async (file) => {
+    const sectors = await patchedSectors(file, start, patch);
+    const [first, last] = await withFile(open('direct'), (disk) => changedSectors(disk, start, sectors));
+    if (first === undefined || last === undefined) return;
+    const write = async (from: number, to: number): Promise<void> => {
+      await file.write(sectors.subarray(from, to), start + from).catch(fail);
+      await file.sync().catch(fail);
+    };
+    if (last > first + SECTOR_BYTES) await write(first + SECTOR_BYTES, last);
+    for (const at of new Set([first, last])) {
+      const edge = sectors.toString('base64', at, at + SECTOR_BYTES);
+      const journal: Journal = { name, offset: start + at, size: await file.size(), lastIndex, sectors: edge };
+      await replaceSmallFile(fileSystem, { directory, name: JOURNAL }, journal);
+      await write(at, at + SECTOR_BYTES);
+      await removeSmallFile(fileSystem, { directory, name: JOURNAL }).catch(fail);
     }
-  } finally {
-    await file.close();
-  }
+  });
 }
 
-/** As `patchSegment`, in a closed store. */
-export function patchHeader(place: StorePlace, name: string, bytes: Buffer): Promise<void> {
-  return patchSegment(place, { name, offset: 0, bytes, lastIndex: Number.MAX_SAFE_INTEGER });
+/** The new content of the sectors from `start` on that the patch touches. */
+async function patchedSectors(file: OpenFile, start: number, { offset, bytes, framesEnd }: Patch): Promise<Buffer> {
+  const end = offset + bytes.length;
+  const sectorEnd = Math.max(end, Math.min(Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES, await file.size()));
+  const before = await readRange(file, start, offset - start, 'strict');
+  const after = await readRange(file, end, Math.min(sectorEnd, framesEnd ?? sectorEnd) - end, 'strict');
+  return Buffer.concat([before, bytes, after], sectorEnd - start);
+}
+
+/** Offsets in `sectors` of the first and the last one that the disk lacks; undefined if it has all. */
+async function changedSectors(disk: OpenFile, start: number, sectors: Buffer): Promise<(number | undefined)[]> {
+  const buffer = Buffer.alloc(sectors.length);
+  const found = buffer.subarray(0, await disk.read(buffer, start));
+  const changed: number[] = [];
+  for (let at = 0; at < sectors.length; at += SECTOR_BYTES)
+    if (!found.subarray(at, at + SECTOR_BYTES).equals(sectors.subarray(at, at + SECTOR_BYTES))) changed.push(at);
+  return [changed[0], changed.at(-1)];
 }
 
 /** Not fatal, because the scrub may restore the file from an open descriptor. */

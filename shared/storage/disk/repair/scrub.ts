@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { OutlineView } from '#protocol/log/outline';
 import type { ScrubSource } from '#storage/log-store';
-import { damagedFault, fatalFault, isDamage, isFailedSync, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../base';
 import { CHECKPOINT, type CheckpointKeeper } from '../checkpoint';
 import type { Dropping } from '../dropping';
@@ -33,9 +33,9 @@ import { placeOf } from '../set-aside/folder';
 import { readSmallFile } from '../small-file';
 import type { Holes } from './holes';
 import type { RepairReport } from './patch';
+import { rewriteFile } from './rewrite';
 import type { Safeguards } from './safeguards';
 
-const COPY_BYTES = 1024 * 1024;
 /** The unit of `fsRead`. */
 const FS_READ_BYTES = 512;
 /** A segment that changes under so many attempts is left to the next pass. */
@@ -148,8 +148,10 @@ export class Scrub {
         .withOwnFile(segment, async (own) => isMissing || (await holes.newIn(segment, own)).length === 0)
         .catch(() => false);
       if (!isRestored) return;
-      await log.withOwnFile(segment, (own) => this.rewrite(place, [COPY, segment.name], own, segment.end));
+      const { name, end: size } = segment;
+      await log.withOwnFile(segment, (own) => rewriteFile(place, own, { name, size, temporary: COPY }));
       await log.reopen(segment);
+      this.parts.report('store.repaired', { what: join(place.directory, name) });
     };
     await dropping.between(() => inTurn(restore));
     return isRestored;
@@ -164,36 +166,10 @@ export class Scrub {
     if (goesOn !== null) return goesOn;
     await index.whileUnchanged(run, async () => {
       await run.verify(run.file, async () => true);
-      await this.rewrite(placeOf(this.parts.place, name), ['new.run', run.name], run.file, await run.file.size());
+      await rewriteFile(placeOf(this.parts.place, name), run.file, { name: run.name, temporary: 'new.run' });
+      this.parts.report('store.repaired', { what: join(this.disk.directory, name, run.name) });
     });
     return true;
-  }
-
-  /** Replaces a file durably by a copy of `own`. Every open removes the temporary file. */
-  private async rewrite(
-    folder: StorePlace,
-    names: readonly [temporary: string, final: string],
-    own: OpenFile,
-    size: number,
-  ): Promise<void> {
-    const { fileSystem, directory } = folder;
-    const [temporary, path] = [join(directory, names[0]), join(directory, names[1])];
-    const what = `${path} could not be written again`;
-    try {
-      await fileSystem.makeDirectory(directory);
-      await withFile(fileSystem.open(temporary, 'create'), async (copy) => {
-        for (let at = 0; at < size; at += COPY_BYTES) {
-          await copy.write(await readRange(own, at, Math.min(COPY_BYTES, size - at)), at);
-          await copy.sync();
-        }
-      });
-      await fileSystem.rename(temporary, path);
-    } catch (cause) {
-      await fileSystem.remove(temporary).catch(nullIfMissing);
-      throw (isFailedSync(cause) ? fatalFault : storageFault)(what, cause);
-    }
-    await fileSystem.syncDirectory(directory).catch((cause) => Promise.reject(fatalFault(what, cause)));
-    this.parts.report('store.repaired', { what: path });
   }
 
   private async withName<T>(name: string, read: (file: OpenFile) => Promise<T>): Promise<T> {

@@ -6,14 +6,14 @@
 import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, UnknownControlError } from '#protocol/record';
-import { laterVersionFault } from '#storage/storage-fault';
+import { laterVersionFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import { type OpenFile, readRange, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import { isHole } from '../repair/remedy';
 import { bridgeHole, type KnownControls } from '../repair/safeguards';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from './frame';
-import { type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
+import { type ScanEnd, type ScanPlace, scanBuffer, scanFile } from './frame-scan';
 import { spacingFor } from './read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
 import { type FramesEnd, findStretches, type Stretch, seqBefore } from './stretches';
@@ -216,7 +216,9 @@ export class LogScan {
   /** Whether a torn write or unused space follows the last good frame. */
   private async isUnfinished(file: OpenFile, end: ScanEnd, size: number): Promise<boolean> {
     const { synced, commit } = this.terms;
-    const bytes = await readRange(file, end.offset, size - end.offset);
+    const bytes = await unlessDamaged(readRange(file, end.offset, size - end.offset, 'strict'));
+    // The read error that has ended the scan may last, or may have passed.
+    if (bytes === null || scanBuffer(bytes, end, () => false).stop === 'enough') return false;
     const verdict = judgeTail({ bytes, offset: end.offset, index: end.index + 1, syncedIndex: synced.index });
     if (verdict === 'damaged' || (verdict === 'torn' && end.index < commit)) return false;
     if (verdict === 'torn') this.tornBytes = bytes.length;

@@ -74,7 +74,7 @@ async function syncEnd({ fileSystem, directory, synced }: RecoveryOptions, scan:
   );
   await withFile(fileSystem.open(join(directory, last.name), 'write'), async (file) => {
     if ((await file.size()) > last.end) await file.truncate(last.end);
-    if (from < last.end) await file.write(await readRange(file, from, last.end - from), from);
+    if (from < last.end) await file.write(await readRange(file, from, last.end - from, 'strict'), from);
     await file.sync();
   });
   await fileSystem.syncDirectory(directory);

@@ -2,7 +2,7 @@
  * Appends to, reads and truncates the segment files as one log. It knows files and bytes, but no
  * promises, queues or ids.
  *
- * One writer calls `appendGroup`, `truncateAfter` and `splitToward`, never two at once. Reads may come at any
+ * One writer calls `appendGroup`, `truncateAfter` and `split`, never two at once. Reads may come at any
  * moment (segment-reader.ts, scattered-reader.ts).
  *
  * A segment is made for the first group that needs it, and only after the last group of the segment
@@ -22,7 +22,8 @@ import { Distribution, DURATIONS_S } from '#process/distribution';
 import { slicesOf } from '#protocol/log/slices';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
-import { fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
+import { fatalFault, fullFault, isOutOfRoom, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { Unreadable } from '../bad-sectors';
 import type { LogPoint } from '../base';
 import type { FileSystem, OpenDirectory, OpenFile } from '../file-system';
 import type { Gatherer } from '../gathering/gatherer';
@@ -34,9 +35,9 @@ import type { ScanPlace } from './frame-scan';
 import type { OpenSegments } from './open-segments';
 import { spacingFor } from './read-points';
 import { ScatteredReader, type Within } from './scattered-reader';
-import { encodeSegmentHeader, Segment } from './segment';
+import { Segment } from './segment';
 import { SegmentReader } from './segment-reader';
-import { splitSegment } from './split';
+import { type Piece, splitSegment } from './split';
 import type { SyncMarker } from './sync-marker';
 import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
@@ -279,17 +280,14 @@ export class SegmentedLog {
   }
 
   /**
-   * Takes one step towards a segment that begins after the durable record `index`, and copies about
-   * `bytesMax` at most. Rejects with a `StorageError`; after `full` the log is unchanged.
+   * As `splitSegment`.
    * @param onMoved called when records have changed their file, so that reads under way start again
    */
-  async splitToward(index: number, bytesMax: number, onMoved: () => void): Promise<void> {
-    const segment = this.segmentOf(index);
+  async split(piece: Piece, onMoved: () => void): Promise<void> {
+    const { segment, at } = piece;
     const isLast = segment === this.segments.at(-1);
-    if (index === segment.lastIndex) return this.rollAfter(index);
-    const point = segment.placeNearEnd(bytesMax);
-    const at = point.index > index ? point : await this.reader.placeBehind(segment, index);
-    await splitSegment(this.options, { segment, at }, async (next) => {
+    if (at.index === segment.lastIndex) return this.rollAfter(at.index);
+    await splitSegment(this.options, piece, async (next) => {
       this.segments.splice(this.segments.indexOf(segment) + 1, 0, next);
       segment.endAt(at);
       onMoved();
@@ -299,7 +297,7 @@ export class SegmentedLog {
     });
   }
 
-  /** Begins a new segment, if the last one ends with this record. Rejects like `splitToward`. */
+  /** Begins a new segment, if the last one ends with this record. Rejects like `split`. */
   async rollAfter(index: number): Promise<void> {
     if (index === this.lastIndex && this.segments.at(-1)?.isEmpty === false) await this.addSegment();
   }
@@ -319,7 +317,7 @@ export class SegmentedLog {
 
   async close(): Promise<void> {
     await this.files.close();
-    await this.cutAhead();
+    await unlessDamaged(this.cutAhead());
     await this.active?.close();
     await this.options.marker.close();
   }
@@ -383,7 +381,7 @@ export class SegmentedLog {
       await this.active?.sync();
     });
     const segment = new Segment({ firstIndex: this.lastIndex + 1, running: this.running });
-    const file = await this.createSegment(segment, encodeSegmentHeader({ storeId, ...segment }), folder);
+    const file = await this.createSegment(segment, segment.headerFor(storeId), folder);
     await this.fatalIfFails('a new segment could not be made durable', async () => {
       await file.sync();
       await folder.sync();
@@ -424,7 +422,7 @@ export class SegmentedLog {
 
   /** Takes back a write that may be partly in the file; resolves with the fault to report. */
   private async undoWrite(file: OpenFile, segment: Segment, cause: unknown): Promise<Error> {
-    if (!isOutOfRoom(cause)) return fatalFault('the log could not be written', cause);
+    if (!isOutOfRoom(cause) && !(cause instanceof Unreadable)) return fatalFault('the log could not be written', cause);
     try {
       await file.truncate(segment.end);
       await file.sync();
@@ -432,7 +430,7 @@ export class SegmentedLog {
     } catch (undoCause) {
       return fatalFault('a partial write could not be rolled back after the disk filled up', undoCause);
     }
-    return fullFault('the log was not extended', cause);
+    return cause instanceof Unreadable ? cause : fullFault('the log was not extended', cause);
   }
 
   advanceMarker(): void {

@@ -10,12 +10,16 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { fatalFault, isDamage, storageFault } from '#storage/storage-fault';
-import type { OpenFile } from '../file-system';
+import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
+import { onUnreadable } from '../bad-sectors';
+import { type OpenFile, withFile } from '../file-system';
 import type { StorePlace } from '../files';
+import { rewriteFile } from '../repair/rewrite';
+import { nextFolderName, placeOf } from '../set-aside/folder';
 import { openDirectory, readSmallFile, replaceSmallFile } from '../small-file';
 import { DamagedFrame, type ScanPlace, scanBuffer } from './frame-scan';
-import { encodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment } from './segment';
+import { SEGMENT_HEADER_BYTES, Segment } from './segment';
+import { intactParts, type Stretch } from './stretches';
 
 const NOTE = 'split.json';
 /** A segment that is being written. */
@@ -30,21 +34,30 @@ export interface Split {
   readonly next: string;
 }
 
+/** The frames of a segment behind `at`. */
+export interface Piece {
+  readonly segment: Segment;
+  readonly at: ScanPlace;
+  /** Ascending. Their bytes move as they are. */
+  readonly holes: readonly Stretch[];
+}
+
 interface SplitPlace extends StorePlace {
   readonly storeId: string;
 }
 
 /**
- * Moves the frames of `segment` behind `at` into a new segment. Nothing else may write to the log
+ * Moves the piece into a new segment. Nothing else may write to the log
  * meanwhile. Rejects with a `StorageError`; after `full` the log is unchanged.
  * @param adopt called when the new segment is durable, just before the old file loses its frames
  */
 export async function splitSegment(
   place: SplitPlace,
-  { segment, at }: { readonly segment: Segment; readonly at: ScanPlace },
+  piece: Piece,
   adopt: (next: Segment) => Promise<void>,
 ): Promise<void> {
   const { fileSystem, directory } = place;
+  const { segment, at } = piece;
   const what = `${segment.name} could not be split`;
   const next = new Segment({ firstIndex: at.index + 1, running: at.running });
   const folder = await openDirectory(fileSystem, directory, what);
@@ -54,7 +67,7 @@ export async function splitSegment(
       file = await fileSystem.open(join(directory, segment.name), 'write');
       const split: Split = { name: segment.name, size: at.offset, next: next.name };
       await replaceSmallFile(fileSystem, { directory, name: NOTE }, split);
-      await writeCopy(place, await readPiece(place, file, { segment, at, next }));
+      await writeCopy(place, await readPiece(place, file, piece, next));
     } catch (cause) {
       await removeLeftovers(place, () => folder.sync()).catch((error) => Promise.reject(fatalFault(what, error)));
       throw storageFault(what, cause);
@@ -80,7 +93,7 @@ export async function splitSegment(
 export async function readSplit({ fileSystem, directory }: StorePlace): Promise<Split | null> {
   const names = await fileSystem.list(directory);
   if (!names.includes(NOTE)) return null;
-  const split = (await readSmallFile(fileSystem, { directory, name: NOTE }).catch(nullIfDamaged)) as Split | null;
+  const split = (await unlessDamaged(readSmallFile(fileSystem, { directory, name: NOTE }))) as Split | null;
   return split !== null && names.includes(split.name) && names.includes(split.next) ? split : null;
 }
 
@@ -91,13 +104,13 @@ export async function finishSplit(place: StorePlace): Promise<void> {
   if (split !== null) {
     // After a kill the new name may not be durable yet.
     await fileSystem.syncDirectory(directory);
-    const file = await fileSystem.open(join(directory, split.name), 'write');
-    try {
-      if ((await file.size()) > split.size) await file.truncate(split.size);
+    const folder = placeOf(place, await nextFolderName(place, 'damaged', Date.now()));
+    const keepIn = (): Promise<StorePlace> => fileSystem.makeDirectory(folder.directory).then(() => folder);
+    await withFile(fileSystem.open(join(directory, split.name), 'write'), async (file) => {
+      if ((await file.size()) > split.size)
+        await file.truncate(split.size).catch(onUnreadable(() => rewriteFile(place, file, { ...split, keepIn })));
       await file.sync();
-    } finally {
-      await file.close();
-    }
+    });
   }
   const names = await fileSystem.list(directory);
   if (names.includes(NOTE) || names.includes(COPY))
@@ -108,39 +121,38 @@ export async function finishSplit(place: StorePlace): Promise<void> {
 async function readPiece(
   { directory, storeId }: SplitPlace,
   file: OpenFile,
-  { segment, at, next }: { readonly segment: Segment; readonly at: ScanPlace; readonly next: Segment },
+  { segment, at, holes }: Piece,
+  next: Segment,
 ): Promise<Buffer> {
   const content = Buffer.allocUnsafe(SEGMENT_HEADER_BYTES + segment.end - at.offset);
-  content.set(encodeSegmentHeader({ storeId, ...next }));
+  content.set(next.headerFor(storeId));
   const frames = content.subarray(SEGMENT_HEADER_BYTES);
-  const count = await file.read(frames, at.offset);
+  const count = await file.read(frames, at.offset, 'strict');
   const shift = at.offset - SEGMENT_HEADER_BYTES;
-  const end = scanBuffer(frames.subarray(0, count), at, (frame) => {
-    next.noteFrame(frame, -shift);
-    return true;
-  });
-  if (end.index !== segment.lastIndex) throw new DamagedFrame(join(directory, segment.name), end);
-  next.endAt({ ...end, offset: content.length });
+  for (const [from, to] of intactParts(at, holes, segment.endPlace)) {
+    const end = scanBuffer(
+      frames.subarray(from.offset - at.offset, Math.min(count, to.offset - at.offset)),
+      from,
+      (frame) => {
+        next.noteFrame(frame, -shift);
+        return true;
+      },
+    );
+    if (end.index !== to.index) throw new DamagedFrame(join(directory, segment.name), end);
+  }
+  next.endAt({ ...segment.endPlace, offset: content.length });
   return content;
 }
 
-async function writeCopy({ fileSystem, directory }: StorePlace, content: Buffer): Promise<void> {
-  const file = await fileSystem.open(join(directory, COPY), 'create');
-  try {
+function writeCopy({ fileSystem, directory }: StorePlace, content: Buffer): Promise<void> {
+  return withFile(fileSystem.open(join(directory, COPY), 'create'), async (file) => {
     await file.write(content, 0);
     await file.sync().catch((cause: unknown) => Promise.reject(fatalFault(`${COPY} could not be synced`, cause)));
-  } finally {
-    await file.close();
-  }
+  });
 }
 
 /** Durably, because the note must not come back when its two names mean other files. */
 async function removeLeftovers({ fileSystem, directory }: StorePlace, sync: () => Promise<void>): Promise<void> {
   for (const name of [COPY, NOTE, `${NOTE}.new`]) await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
   await sync();
-}
-
-function nullIfDamaged(error: unknown): null {
-  if (isDamage(error)) return null;
-  throw error;
 }

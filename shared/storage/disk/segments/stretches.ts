@@ -9,6 +9,7 @@ import { FRAME_HEADER_BYTES, FrameKind } from './frame';
 import type { ScanPlace } from './frame-scan';
 import { type FoundFrame, foundIn } from './frame-search';
 import { framesIn, runningAcross } from './resync';
+import type { Between } from './verifier';
 
 /** Consecutive frames that cannot be verified, between two known checksums. */
 export interface Stretch {
@@ -39,7 +40,11 @@ const TURN_BYTES = 1024 * 1024;
 
 /** Ascending. Damage that no checksum follows is left out. Rejects with the system error. */
 export async function findStretches(file: OpenFile, start: ScanPlace, end: FramesEnd): Promise<Stretch[]> {
-  const bytes = await readRange(file, start.offset, end.offset - start.offset);
+  return stretchesIn(await readRange(file, start.offset, end.offset - start.offset), start, end);
+}
+
+/** As `findStretches`, with the bytes from `start` to `end`. */
+export async function stretchesIn(bytes: Buffer, start: ScanPlace, end: FramesEnd): Promise<Stretch[]> {
   const chains = await findChains(bytes, start, end);
   const { running } = end;
   const longest = bestBefore(chains, null) as Chain;
@@ -57,6 +62,11 @@ export async function findStretches(file: OpenFile, start: ScanPlace, end: Frame
     stretches.push({ before, after: endOf(bytes.subarray(before.offset - start.offset), before, header), header });
   }
   return stretches.reverse();
+}
+
+/** What lies before, between and behind the ascending stretches; a part may be empty. */
+export function intactParts(start: ScanPlace, stretches: readonly Stretch[], end: ScanPlace): Between[] {
+  return [start, ...stretches.map(({ after }) => after)].map((from, at) => [from, stretches[at]?.before ?? end]);
 }
 
 /** Seq of the last entry before a frame. */

@@ -27,7 +27,7 @@ interface Boundary {
 }
 
 /**
- * Resolves with the lowest seq that the folder may still hold; infinite for none.
+ * Resolves with the lowest seq that the folder may still hold; infinite for none. Rejects with `Unreadable`.
  * @param mustFree zeros are not enough: the kept bytes of a file move to new parts, and the file is removed
  */
 export async function eraseUpTo(folder: StorePlace, seq: number, mustFree = false): Promise<number> {
@@ -36,7 +36,7 @@ export async function eraseUpTo(folder: StorePlace, seq: number, mustFree = fals
   for (const name of LEFTOVERS) if (names.includes(name)) await fileSystem.remove(join(directory, name));
   let firstSeq = Number.POSITIVE_INFINITY;
   for (const parted of segmentsAmong(names)) {
-    const segment = await loadSegment(folder, parted);
+    const segment = await loadSegment(folder, parted, 'strict');
     const boundary = boundaryOf(segment, seq);
     if (boundary === null) {
       for (const { name } of segment.parts) await fileSystem.remove(join(directory, name));

@@ -21,20 +21,39 @@ export type Random = () => number;
 
 type Change = { readonly at: number; readonly bytes: Buffer } | { readonly size: number };
 
+/** Reads of whole sectors fail for a while, or until they are rewritten. Their bytes stay. */
+export interface ReadError {
+  readonly start: number;
+  readonly end: number;
+  /** Left out: every read fails. */
+  readonly fails?: () => boolean;
+  /** Otherwise a write of a part of a sector fails too. */
+  readonly isWritable?: boolean;
+}
+
 class Inode {
   content: Buffer = Buffer.alloc(0);
   synced: Buffer = Buffer.alloc(0);
   unsynced: Change[] = [];
   /** Offsets of sectors. */
   unreadable: readonly number[] = [];
+  readErrors: readonly ReadError[] = [];
 
-  checkReadable(start: number, end: number): void {
+  checkWritable(edge: number): void {
+    if (edge % SECTOR_BYTES !== 0) this.checkReadable(edge, edge, true);
+  }
+
+  checkReadable(start: number, end: number, isWrite = false): void {
+    const errors = this.readErrors.filter((each) => each.start < end && start < each.end);
+    if (errors.some(({ fails, isWritable }) => (isWrite ? !isWritable : (fails?.() ?? true))))
+      throw systemError('EIO', 'read');
     if (this.unreadable.some((at) => at < end && start < at + SECTOR_BYTES)) throw systemError('EIO', 'read');
   }
 
   apply(change: Change): void {
     const [start, end] = 'size' in change ? [change.size, Infinity] : [change.at, change.at + change.bytes.length];
     this.unreadable = this.unreadable.filter((at) => at < start || at + SECTOR_BYTES > end);
+    this.readErrors = this.readErrors.filter((each) => each.start < start || each.end > end);
     this.content = applied(this.content, change);
     this.unsynced.push(change);
   }
@@ -71,12 +90,13 @@ export class CrashingFileSystem implements FileSystem {
   }
 
   /** Files with these contents, all of it synced. */
-  private holding(contents: readonly (readonly [string, Buffer])[]): CrashingFileSystem {
-    const inodes = contents.map(([path, content]): [string, Inode] => {
-      const inode = new Inode();
+  private holding(names: Names, contentOf: (inode: Inode) => Buffer): CrashingFileSystem {
+    const inodes = [...names].map(([path, former]): [string, Inode] => {
+      const [inode, content] = [new Inode(), contentOf(former)];
       inode.content = Buffer.from(content);
       inode.synced = Buffer.from(content);
-      inode.unreadable = this.names.get(path)?.unreadable ?? [];
+      inode.unreadable = former.unreadable;
+      inode.readErrors = former.readErrors;
       return [path, inode];
     });
     return new CrashingFileSystem(new Map(inodes), new Map(inodes));
@@ -185,9 +205,23 @@ export class CrashingFileSystem implements FileSystem {
       if (at < content.length) (bytes ?? Buffer.alloc(SECTOR_BYTES, '?')).copy(content, at);
   }
 
+  failReads(path: string, error: ReadError): void {
+    const inode = this.names.get(keyOf(path)) as Inode;
+    for (let { start } = error; start < error.end; start += SECTOR_BYTES)
+      inode.readErrors = [...inode.readErrors, { ...error, start, end: start + SECTOR_BYTES }];
+  }
+
+  readErrorsOf(path: string): readonly ReadError[] {
+    return this.names.get(keyOf(path))?.readErrors ?? [];
+  }
+
+  endReadErrors(): void {
+    for (const inode of [...this.names.values(), ...this.syncedNames.values()]) inode.readErrors = [];
+  }
+
   /** An independent copy in which everything is synced. */
   copy(): CrashingFileSystem {
-    return this.holding([...this.names].map(([path, inode]) => [path, inode.content]));
+    return this.holding(this.names, (inode) => inode.content);
   }
 
   /**
@@ -196,8 +230,7 @@ export class CrashingFileSystem implements FileSystem {
    */
   afterCrash(kind: CrashKind, random: Random): CrashingFileSystem {
     if (kind === 'kill') return this.afterKill(random);
-    const names = [...this.namesAfterPowerLoss(random)];
-    return this.holding(names.map(([path, inode]) => [path, this.contentAfter(inode, random)]));
+    return this.holding(this.namesAfterPowerLoss(random), (inode) => this.contentAfter(inode, random));
   }
 
   private afterKill(random: Random): CrashingFileSystem {
@@ -247,7 +280,7 @@ export class CrashingFileSystem implements FileSystem {
     return {
       write: async (bytes, at) => {
         const change = { at, bytes: Buffer.from(bytes) };
-        for (const edge of bytes.length === 0 ? [] : [at, at + bytes.length]) inode.checkReadable(edge, edge);
+        for (const edge of bytes.length === 0 ? [] : [at, at + bytes.length]) inode.checkWritable(edge);
         this.step('write', () => {
           this.torn = { inode, change };
         });
@@ -271,7 +304,7 @@ export class CrashingFileSystem implements FileSystem {
         inode.unsynced = [];
       },
       truncate: async (size) => {
-        inode.checkReadable(size, size);
+        inode.checkWritable(size);
         this.step();
         this.room += Math.max(inode.content.length - size, 0);
         inode.apply({ size });

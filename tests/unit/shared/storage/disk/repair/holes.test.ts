@@ -1,5 +1,5 @@
 /** Damaged committed records: found, read around, and patched in place. */
-import { entryRecord, type LogRecord } from '#protocol/record';
+import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
 import type { DiskLogStore } from '#storage/disk/store';
 import { NO_LIMITS } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
@@ -165,15 +165,82 @@ test('while the indexes lack a record, no lookup that it could change is answere
   ]);
 });
 
-test('a purge waits for a hole among the records that it has to move, and not for one that it drops', async () => {
-  const { fileSystem, records } = await written({ voters: VOTERS, segmentBytes: 2 ** 20, checkpointBytes: 1 });
-  for (const seq of [9, 20]) flipEntry(fileSystem, seq);
-  const store = await repaired(fileSystem);
-  await expect(store.dropUpTo(CONTROLS + 10, true)).rejects.toEqual(REPAIRING);
-  await store.patch(records.slice(CONTROLS + 19, CONTROLS + 20));
-  await store.dropUpTo(CONTROLS + 10, true);
-  expect([store.losses, (await store.read(CONTROLS + 11, NO_LIMITS)).length]).toEqual([[], 30]);
+describe('a purge', () => {
+  const ONE_SEGMENT = { voters: VOTERS, segmentBytes: 2 ** 20, checkpointBytes: 1, padding: 300 };
+
+  test('moves the holes behind it, which can be filled after a crash at any step', async () => {
+    const { fileSystem, records, storeId } = await written(ONE_SEGMENT);
+    for (const seq of [9, 11, 20, ENTRIES]) flipEntry(fileSystem, seq);
+    const purge = async (copy: CrashingFileSystem) => {
+      const store = await repaired(copy, { splitBytes: 8_000 });
+      await store.patch(records.slice(CONTROLS + 8, CONTROLS + 9));
+      await store.dropUpTo(CONTROLS + 10, true);
+      return store;
+    };
+    for await (const { left } of crashesOf(fileSystem, 'power loss', purge)) {
+      const store = await purge(left);
+      await store.verify(TURN);
+      expect([store.storeId, contentOf(left).includes(textOf(10))]).toEqual([storeId, false]);
+      expect(store.damage.holes.map(({ last }) => last - CONTROLS)).toEqual([11, 20, ENTRIES]);
+      await patchAll(store, records);
+      expect(plain(await readAll(store, CONTROLS + 11))).toEqual(plain(records.slice(CONTROLS + 10)));
+    }
+  });
+
+  test('drops an indexed hole before it', async () => {
+    const { fileSystem } = await written(ONE_SEGMENT);
+    flipEntry(fileSystem, 9);
+    const store = await scrubbed(fileSystem);
+    await store.dropUpTo(CONTROLS + 10, true);
+    expect([store.losses, (await store.read(CONTROLS + 11, NO_LIMITS)).length]).toEqual([[], 30]);
+  });
+
+  test.each([
+    ['ends inside a hole', 4_096, Buffer.alloc(4_096)],
+    ['would move unreadable bytes', 8_192, null],
+  ])('that %s is named in the losses, and a retry reads only the hole', async (_, at, bytes) => {
+    const { fileSystem, records } = await written(ONE_SEGMENT);
+    fileSystem.corrupt(segmentsOf(fileSystem)[0] ?? '', at, bytes);
+    const counts = countReads(fileSystem);
+    const store = await scrubbed(fileSystem);
+    counts.bytes = 0;
+    await expect(store.dropUpTo(CONTROLS + 10, true)).rejects.toEqual(REPAIRING);
+    expect(counts.bytes).toBeLessThan(4_096);
+    expect(store.losses).toContainEqual(expect.stringContaining('blocks a purge'));
+    await patchAll(store, records);
+    await store.dropUpTo(CONTROLS + 10, true);
+    expect(store.losses).toEqual([]);
+  });
 });
+
+test('a full disk is enough to repair a lost sector between two large entries', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS, padding: 50_000, segmentBytes: 200_000 });
+  const [intact, [path = '']] = [contentOf(fileSystem), segmentsOf(fileSystem)];
+  fileSystem.corrupt(path, 8 * 4_096, Buffer.alloc(8 * 4_096));
+  const store = await repaired(fileSystem);
+  fileSystem.room = 6_000;
+  await patchAll(store, records);
+  expect(contentOf(fileSystem).equals(intact)).toBe(true);
+});
+
+test.each(['"control":"epoch"', '"control":"format"', '"control":"trim"', '"voters"', '"removed"'])(
+  'a sole node rebuilds its damaged control record with %s',
+  async (text) => {
+    const { fileSystem, source, storeId } = await written({ segmentBytes: 2 ** 20 });
+    const list = { control: 'members', voters: [], members: [], removed: ['b'], nodes: ['a'] } as const;
+    const before = await repaired(fileSystem);
+    await before.append([source.trimRecord(2), controlRecord(source.membersRecord([]), list), source.entry()]);
+    await before.close();
+    const reopened = await repaired(fileSystem);
+    await reopened.savePromise({ ...reopened.promised, commit: source.index });
+    await reopened.close();
+    const intact = contentOf(fileSystem);
+    fileSystem.flipBit(segmentsOf(fileSystem)[0] ?? '', intact.indexOf(text), 1);
+    expect(contentOf(fileSystem).equals(intact)).toBe(false);
+    expect(await repaired(fileSystem)).toMatchObject({ storeId, losses: [] });
+    expect(contentOf(fileSystem).equals(intact)).toBe(true);
+  },
+);
 
 test('damage above the saved commit index is set aside under a new id, and an earlier hole stays', async () => {
   const { fileSystem, storeId } = await written();
@@ -224,7 +291,7 @@ describe('a sole voter that has trimmed to entry 31 without dropping it', () => 
   });
 });
 
-test('a damaged segment header costs the segment before it', async () => {
+test('a damaged segment header is rewritten without a scan of the log', async () => {
   const { fileSystem, storeId } = await written({ checkpointBytes: 1, padding: 1_000, segmentBytes: 3_000 });
   const [intact, paths] = [contentOf(fileSystem), segmentsOf(fileSystem)];
   fileSystem.flipBit(paths[5] ?? '', 30, 1);
