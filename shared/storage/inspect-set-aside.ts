@@ -1,51 +1,104 @@
 /** Reads for inspect.ts the intact entries that a scan of the log does not reach. */
 import { nullIfMissing } from '#process/system-error';
+import type { Identity } from '#protocol/identity';
+import { decodeRecord, type LogRecord } from '#protocol/record';
 import type { StorePlace } from './disk/files';
-import { formerLogIn, placeOf, readNote, type SetAsideNote, setAsideAmong } from './disk/set-aside/folder';
-import { readIntactEntries } from './disk/set-aside/frames';
+import { FrameKind } from './disk/segments/frame';
+import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/folder';
+import { framesOf } from './disk/set-aside/frames';
 import { lossOf } from './disk/set-aside/keeper';
+import { loadSegment, segmentsAmong } from './disk/set-aside/parts';
 import { type OwnLog, standingOf } from './disk/set-aside/standing';
 import type { TakeEntries } from './log-walk';
 
 const BLOCK_RECORDS = 2 ** 20;
+/** Entries that are handed over at once. */
+const LINES_MAX = 1024;
 
 export interface Unreached {
   /** What the scan has found. */
   readonly own: OwnLog;
+  /** The store's log, and the seq of its first entry that is not trimmed. */
+  readonly log: Identity | null;
+  readonly first: number;
   /** The scan has ended at damage, so the folder's own segments may have more. */
   readonly isDamaged: boolean;
   readonly takeEntries: TakeEntries | null;
 }
 
+/** A folder with segments, and the log that they are of. */
+type Source = StorePlace & { readonly log: Identity | null };
+
+type Found = Pick<LogRecord, 'index' | 'epoch' | 'seq' | 'control'> & Pick<Source, 'log'> & { readonly bytes: Buffer };
+
 /**
- * Hands over, once each, the entries behind the damage and those of set-aside folders that the log has
- * not caught up with. Resolves with the losses that these folders stand for.
+ * Hands over, once each, the retained entries behind the damage and those of set-aside folders that the log
+ * has not caught up with. Resolves with the losses that these folders stand for.
  */
-export async function inspectUnreached(
-  place: StorePlace,
-  { own, isDamaged, takeEntries }: Unreached,
-): Promise<string[]> {
+export async function inspectUnreached(place: StorePlace, unreached: Unreached): Promise<string[]> {
+  const { own, log, isDamaged, takeEntries } = unreached;
+  const sources: Source[] = isDamaged ? [{ ...place, log }] : [];
+  const losses: string[] = [];
+  for (const name of setAsideAmong(await place.fileSystem.list(place.directory))) {
+    const folder = placeOf(place, name);
+    const note = await readNote(folder);
+    // A running node may remove a folder meanwhile.
+    const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));
+    if (former === null || standingOf(former, own) !== 'missing') continue;
+    if (note !== null) losses.push(...lossOf(note, folder.directory));
+    sources.push({ ...folder, log: former.log });
+  }
+  if (takeEntries !== null) await handOver(sources, unreached, takeEntries);
+  return losses;
+}
+
+async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
+  // A trim record that was set aside still counts, for the seqs of its own branch.
+  const firsts = new Map([[unreached.log, unreached.first]]);
+  for await (const { log, control } of inLogOrder(sources))
+    if (control?.control === 'trim') firsts.set(log, Math.max(firsts.get(log) ?? 1, control.first));
   /** Indexes by epoch and block, because a set has a limited size. */
   const given = new Map<string, Set<number>>();
-  const isNew = ({ index, epoch }: { readonly index: number; readonly epoch: number }): boolean => {
+  const lines: Buffer[] = [];
+  for await (const { log, control, index, epoch, seq, bytes } of inLogOrder(sources)) {
+    if (control !== null || seq < (firsts.get(log) ?? 1)) continue;
     const key = `${epoch}.${Math.floor(index / BLOCK_RECORDS)}`;
     const indexes = given.get(key) ?? new Set();
-    if (own.outline.epochAt(index) === epoch || indexes.has(index)) return false;
+    if (unreached.own.outline.epochAt(index) === epoch || indexes.has(index)) continue;
     given.set(key, indexes.add(index));
-    return true;
+    if (lines.push(bytes) === LINES_MAX) await take(lines.splice(0));
+  }
+  if (lines.length > 0) await take(lines);
+}
+
+/** Merges the sources, because one may have what a hole in another one lacks. */
+async function* inLogOrder(sources: readonly Source[]): AsyncGenerator<Found> {
+  const heads: { readonly found: Found; readonly rest: AsyncGenerator<Found> }[] = [];
+  const advance = async (rest: AsyncGenerator<Found>): Promise<void> => {
+    const next = await rest.next();
+    if (next.done !== true) heads.push({ found: next.value, rest });
+    heads.sort(({ found: a }, { found: b }) => a.epoch - b.epoch || a.index - b.index);
   };
-  if (isDamaged && takeEntries !== null) await readIntactEntries(place, isNew, takeEntries);
-  const losses: string[] = [];
-  const inspectFolder = async (folder: StorePlace, note: SetAsideNote | null): Promise<void> => {
-    if (note === null && takeEntries === null) return;
-    if (standingOf(note ?? (await formerLogIn(folder)), own) !== 'missing') return;
-    if (note !== null) losses.push(...lossOf(note, folder.directory));
-    if (takeEntries !== null) await readIntactEntries(folder, isNew, takeEntries);
-  };
-  const folders = setAsideAmong(await place.fileSystem.list(place.directory)).map((name) => placeOf(place, name));
-  const noted = await Promise.all(folders.map(async (folder) => ({ folder, note: await readNote(folder) })));
-  // In the order of the log. A running node may remove a folder meanwhile.
-  for (const { folder, note } of noted.sort((a, b) => (a.note?.keptIndex ?? 0) - (b.note?.keptIndex ?? 0)))
-    await inspectFolder(folder, note).catch(nullIfMissing);
-  return losses;
+  for (const source of sources) await advance(intactRecordsIn(source));
+  for (let head = heads.shift(); head !== undefined; head = heads.shift()) {
+    yield head.found;
+    await advance(head.rest);
+  }
+}
+
+async function* intactRecordsIn(source: Source): AsyncGenerator<Found> {
+  const { fileSystem, directory, log } = source;
+  let running = 0;
+  for (const segment of segmentsAmong((await fileSystem.list(directory).catch(nullIfMissing)) ?? [])) {
+    const records: Found[] = [];
+    for (const [frame, isIntact] of framesOf((await loadSegment(source, segment)).bytes, running)) {
+      const { index, epoch, seq, kind, bytes } = frame;
+      running = frame.running;
+      if (!isIntact || index === 0) continue;
+      const control = kind === FrameKind.control ? decodeRecord(index, bytes).control : null;
+      records.push({ log, index, epoch, seq, control, bytes });
+    }
+    // Misplaced sectors have intact frames too.
+    yield* records.sort((a, b) => a.index - b.index);
+  }
 }

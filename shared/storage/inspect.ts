@@ -25,6 +25,7 @@ import { readMarks } from './disk/ids/damage-marks';
 import { IDS, idsUpTo, STREAMS } from './disk/ids/runs';
 import { runningHolderOf } from './disk/lock/lock-holder';
 import { readRepair } from './disk/repair/plan';
+import { readControls } from './disk/repair/safeguards';
 import { readSalvage, type Salvage } from './disk/salvage';
 import { firstIndexOf } from './disk/segments/segment';
 import { readSplit } from './disk/segments/split';
@@ -101,7 +102,7 @@ export interface Inspection {
 /**
  * Inspects the store in a folder; resolves with null when there is no store or no folder. Rejects
  * with the system error of a file that cannot be read, or with a `StorageError` `unknown-format`.
- * `takeEntries` receives each entry once, while the log is scanned.
+ * `takeEntries` receives each retained entry once, while the log is scanned.
  */
 export async function inspectStore(
   fileSystem: FileSystem,
@@ -170,7 +171,14 @@ class Inspector {
     // Read before the segments, so that the records of a running node up to the marker are there.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
     const commit = promised?.commit ?? 0;
+    const log = manifest?.log ?? salvage?.kept.log ?? null;
+    const { controls } = await readControls(this.place, manifest?.storeId ?? '');
+    const first = controls.reduce(
+      (seq, { control }) => (control.control === 'trim' ? Math.max(seq, control.first) : seq),
+      promised?.trimmed?.log === log ? promised.trimmed.first : 1,
+    );
     const walked = await walkLog(this.place, segments, {
+      first,
       commit,
       storeId: manifest?.storeId ?? null,
       synced,
@@ -179,13 +187,12 @@ class Inspector {
       takeEntries: this.takeEntries,
       damage: (found) => this.damage(found),
     });
-    const log = manifest?.log ?? salvage?.kept.log ?? null;
     this.checkWhole(walked.outline, { log, synced, commit });
     const { outline } = walked;
     const identity = isForeign(identityOfRecords(outline), log) ? log : longerOf(identityOfRecords(outline), log);
     const storeId = manifest?.storeId ?? walked.storeId;
     const baseSeq = outline.seqAt(baseIndex);
-    const reached = { own: { outline, commit }, isDamaged: this.damages.length > 0 };
+    const reached = { own: { outline, commit }, log, first, isDamaged: this.damages.length > 0 };
     if (baseIndex > 0) await this.checkIndex(IDS, baseIndex, storeId);
     if (outline.formatAt(baseIndex) === 3) await this.checkIndex(STREAMS, baseIndex, storeId);
     const found: Scan['found'] = {

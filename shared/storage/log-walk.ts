@@ -63,6 +63,8 @@ interface WalkOptions extends Pick<ScanTerms, 'storeId' | 'synced' | 'commit'> {
   readonly base: LogBase;
   /** An interrupted split: the end of its segment is also in the next one. */
   readonly split: Split | null;
+  /** No entry below this seq is handed over. */
+  readonly first: number;
   readonly takeEntries: TakeEntries | null;
   readonly damage: (found: Partial<DamageFound> & { file: string; what: string }) => void;
 }
@@ -88,7 +90,7 @@ export async function walkLog(place: StorePlace, names: readonly string[], optio
 }
 
 async function walkFiles(place: StorePlace, sizes: ScanTerms['sizes'], options: WalkOptions): Promise<Walked> {
-  const { base, takeEntries, damage } = options;
+  const { base, first, takeEntries, damage } = options;
   const outline = new LogOutline();
   outline.restore(base.outline);
   const lines: Buffer[] = [];
@@ -97,9 +99,9 @@ async function walkFiles(place: StorePlace, sizes: ScanTerms['sizes'], options: 
   let lastPart: Part | undefined;
   const { bytesTotal, tornBytes, storeIds } = await new LogScan({
     ...{ ...place, ...options, sizes, outline, base: pointOf(base) },
-    onFrame({ kind, bytes }) {
+    onFrame({ kind, seq, bytes }) {
       lastLine = bytes;
-      if (kind !== FrameKind.control && takeEntries !== null) lines.push(Buffer.from(bytes));
+      if (kind !== FrameKind.control && seq >= first && takeEntries !== null) lines.push(Buffer.from(bytes));
     },
     onFault(fault) {
       damage(fault);

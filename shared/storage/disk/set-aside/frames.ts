@@ -10,9 +10,6 @@ import { framesIn } from '../segments/resync';
 import { SEGMENT_HEADER_BYTES } from '../segments/segment';
 import { loadSegment, segmentsAmong } from './parts';
 
-/** Entries that are handed over at once. */
-const LINES_MAX = 1024;
-
 type FramePlace = Pick<Frame, 'index' | 'epoch' | 'seq'>;
 
 /** The stub for a log whose entries up to `seq` have this running CRC. */
@@ -30,26 +27,6 @@ export function framesOf(bytes: Buffer, before = 0): ReturnType<typeof framesIn>
   const from = (running: number) => framesIn(bytes.subarray(offset), { offset, running });
   const [first] = from(before);
   return from(first === undefined || first[1] ? before : bytes.readUInt32LE(RUNNING_AT));
-}
-
-/** Hands over the intact entries in the segments of a folder that `isWanted` selects. */
-export async function readIntactEntries(
-  folder: StorePlace,
-  isWanted: (place: FramePlace) => boolean,
-  take: (lines: readonly Buffer[]) => Promise<void>,
-): Promise<void> {
-  let running = 0;
-  for (const segment of segmentsAmong(await folder.fileSystem.list(folder.directory))) {
-    let lines: Buffer[] = [];
-    for (const [frame, isIntact] of framesOf((await loadSegment(folder, segment)).bytes, running)) {
-      running = frame.running;
-      if (frame.kind !== FrameKind.control && isIntact && isWanted(frame)) lines.push(frame.bytes);
-      if (lines.length < LINES_MAX) continue;
-      await take(lines);
-      lines = [];
-    }
-    if (lines.length > 0) await take(lines);
-  }
 }
 
 /** The last frame of a folder whose header is intact; null for none. */

@@ -134,8 +134,9 @@ test('a damaged record is not copied as a good one', async () => {
   const { fileSystem, store } = await written({ segmentBytes: 2 ** 20 }, 10);
   const path = fileSystem.paths().find((name) => name.endsWith('.log')) ?? '';
   fileSystem.flipBit(path, fileSystem.sizeOf(path) - 3, 1);
-  await expect(store.dropUpTo(20, true)).rejects.toMatchObject({ code: 'repairing' });
-  expect(seqsOn(fileSystem)).toEqual(seqsFrom(1));
+  await store.dropUpTo(20, true);
+  const reopened = await storeOn(fileSystem.copy());
+  await expect(reopened.readAt([store.durableIndex], 1)).rejects.toMatchObject({ code: 'repairing' });
 });
 
 test('the store finds the record that keeps a number of bytes, inside a segment too', async () => {

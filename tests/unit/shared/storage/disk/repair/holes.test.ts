@@ -5,7 +5,18 @@ import { NO_LIMITS } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import { countReads, DIRECTORY } from '../disk-harness';
-import { abandonEntry, CONTROLS, crashesOf, ENTRIES, flipEntry, repaired, textOf, written } from './damaged-store';
+import {
+  abandonEntry,
+  CONTROLS,
+  crashesOf,
+  ENTRIES,
+  flipEntry,
+  readableSeqs,
+  repaired,
+  seqsFrom,
+  textOf,
+  written,
+} from './damaged-store';
 
 const VOTERS = ['a', 'b', 'c'];
 const END = Number.MAX_SAFE_INTEGER;
@@ -223,12 +234,31 @@ test('a full disk is enough to repair a lost sector between two large entries', 
   expect(contentOf(fileSystem).equals(intact)).toBe(true);
 });
 
+test.each([0, 1, 2, 4])('the unreadable sector %i is repaired in place, on a full disk', async (sector) => {
+  const { fileSystem, records } = await written({ voters: VOTERS, padding: 300, segmentBytes: 2 ** 20 });
+  fileSystem.corrupt(segmentsOf(fileSystem)[0] ?? '', sector * 4_096, null);
+  const store = await repaired(fileSystem);
+  fileSystem.room = 10_000;
+  await patchAll(store, records);
+  expect(plain(await readAll(await repaired(fileSystem.copy())))).toEqual(plain(records));
+});
+
+test('a copy of the entry that ends in an unreadable sector is used, even if the rest of it has none', async () => {
+  const { fileSystem, records } = await written({ voters: VOTERS, padding: 300, segmentBytes: 2 ** 20 });
+  fileSystem.corrupt(segmentsOf(fileSystem)[0] ?? '', 8_192, null);
+  const store = await repaired(fileSystem);
+  expect(store.damage.holes).toMatchObject([{ next: 21, last: 21 }, { next: 22 }]);
+  await store.patch(records.slice(20, 21));
+  await store.reread();
+  expect(plain(await store.read(21, NO_LIMITS))).toEqual(plain(records.slice(20, 21)));
+});
+
 test.each(['"control":"epoch"', '"control":"format"', '"control":"trim"', '"voters"', '"removed"'])(
   'a sole node rebuilds its damaged control record with %s',
   async (text) => {
     const { fileSystem, source, storeId } = await written({ segmentBytes: 2 ** 20 });
     const list = { control: 'members', voters: [], members: [], removed: ['b'], nodes: ['a'] } as const;
-    const before = await repaired(fileSystem);
+    const before = await repaired(fileSystem, { segmentBytes: 2 ** 20 });
     await before.append([source.trimRecord(2), controlRecord(source.membersRecord([]), list), source.entry()]);
     await before.close();
     const reopened = await repaired(fileSystem);
@@ -281,6 +311,22 @@ describe('a sole voter that has trimmed to entry 31 without dropping it', () => 
     await store.dropUpTo(CONTROLS + 30, true);
     expect([store.storeId, store.opened.lastSeq, store.losses]).toEqual([storeId, ENTRIES, []]);
     expect([store.seqOfId('id-5'), store.streamAt('old', END)?.version]).toEqual([5, 5]);
+  });
+
+  test.each([
+    ['erases them', false],
+    ['cannot read their file', true],
+  ])('has no trimmed entry printed after a force whose set-aside %s', async (_, isUnreadable) => {
+    const { fileSystem } = await trimmed();
+    await abandonEntry(fileSystem, 10);
+    expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(31));
+    if (isUnreadable) fileSystem.failReads(segmentsOf(fileSystem)[0] ?? '', { start: 4_096, end: 8_192 });
+    const store = await repaired(fileSystem);
+    const { trimmed: _ended, ...promised } = store.promised;
+    await store.savePromise({ ...promised, identity: `${promised.identity}/branch` });
+    fileSystem.endReadErrors();
+    expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(31));
+    expect(fileSystem.paths().some((path) => fileSystem.contentOf(path).includes(textOf(30)))).toBe(isUnreadable);
   });
 
   test('drops the trimmed entries when its trim record is set aside', async () => {

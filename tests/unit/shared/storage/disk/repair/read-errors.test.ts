@@ -1,0 +1,103 @@
+/** Records that cannot be read for a while are neither overwritten nor cut. */
+import { UNLIMITED } from '#storage/disk/room';
+import { plain, readAll } from '#tests/contract/log-store';
+import type { CrashingFileSystem } from '../crashing-file-system';
+import {
+  CONTROLS,
+  crashesOf,
+  ENTRIES,
+  flipEntry,
+  readableSeqs,
+  repaired,
+  seqsFrom,
+  textOf,
+  written,
+} from './damaged-store';
+
+const PATH = '/log/0000000000000001.log';
+/** One segment of five sectors. */
+const SHAPE = { segmentBytes: 2 ** 20, padding: 300 };
+
+const failSectors = (fileSystem: CrashingFileSystem, first: number, last = 4) =>
+  fileSystem.failReads(PATH, { start: first * 4_096, end: (last + 1) * 4_096 });
+const foldersOf = (fileSystem: CrashingFileSystem) => fileSystem.paths().filter((path) => path.includes('damaged-'));
+
+/** As after a crash, the saved commit index lags. */
+async function committedTo(seq: number) {
+  const made = await written(SHAPE);
+  const store = await repaired(made.fileSystem);
+  await store.savePromise({ ...store.promised, commit: CONTROLS + seq });
+  await store.close();
+  return made;
+}
+
+test.each([
+  ['the first sector', 0, 0],
+  ['a middle sector', 2, 2],
+  ['all sectors from the second on', 1, 4],
+])('a reread heals %s without a peer, and without room', async (_, first, last) => {
+  const { fileSystem, records, storeId } = await written(SHAPE);
+  failSectors(fileSystem, first, last);
+  const store = await repaired(fileSystem);
+  expect(store.damage.holes).not.toEqual([]);
+  fileSystem.endReadErrors();
+  fileSystem.room = 0;
+  await store.reread();
+  expect([store.storeId, store.losses, foldersOf(fileSystem)]).toEqual([storeId, [], []]);
+  expect(plain(await readAll(store))).toEqual(plain(records));
+});
+
+test('a reread narrows a hole to the entry that is damaged for good', async () => {
+  const { fileSystem } = await written(SHAPE);
+  flipEntry(fileSystem, 20);
+  failSectors(fileSystem, 1);
+  const store = await repaired(fileSystem);
+  fileSystem.endReadErrors();
+  await store.reread();
+  expect(store.damage.holes).toMatchObject([{ next: CONTROLS + 20, last: CONTROLS + 20 }]);
+  expect([store.seqOfId('id-19'), store.seqOfId('id-21')]).toEqual([19, 21]);
+});
+
+test.each(['kill', 'power loss'] as const)('a set-aside keeps unreadable entries through a %s', async (kind) => {
+  const { fileSystem, records } = await committedTo(25);
+  failSectors(fileSystem, 1, 1);
+  failSectors(fileSystem, 3, 3);
+  for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
+    const store = await repaired(left);
+    left.endReadErrors();
+    expect(await readableSeqs(left)).toEqual(seqsFrom(1));
+    await store.reread();
+    expect(store.opened.lastSeq).toBeGreaterThan(20);
+    expect(plain(await readAll(store))).toEqual(plain(records.slice(0, store.durableIndex)));
+  }
+});
+
+test('an append into an unreadable sector keeps the original until its records are back', async () => {
+  const { fileSystem, records, source } = await written(SHAPE);
+  const room = { ...UNLIMITED, shortage: { freeBytes: 0, freeBytesMin: 1 } };
+  const [store, entry] = [await repaired(fileSystem, { ...SHAPE, room }), source.entry()];
+  failSectors(fileSystem, 4);
+  await store.append([entry]);
+  await store.savePromise({ ...store.promised, commit: entry.index });
+  await store.tendSetAside(null);
+  expect(foldersOf(fileSystem)).not.toEqual([]);
+  fileSystem.endReadErrors();
+  await store.reread();
+  await store.tendSetAside(null);
+  expect([plain(await readAll(store)), foldersOf(fileSystem)]).toEqual([plain([...records, entry]), []]);
+});
+
+test('an unreadable set-aside file blocks a purge until the store has its entries again', async () => {
+  const { fileSystem, records } = await committedTo(5);
+  failSectors(fileSystem, 1);
+  const store = await repaired(fileSystem);
+  await expect(store.dropUpTo(CONTROLS + 3, true)).rejects.toMatchObject({ code: 'repairing' });
+  expect(store.losses).toContainEqual(expect.stringMatching(/blocks a purge.*damaged-1000/));
+  await store.append(records.slice(store.durableIndex));
+  await store.savePromise({ ...store.promised, commit: CONTROLS + ENTRIES });
+  await store.dropUpTo(CONTROLS + 3, true);
+  expect([store.losses, fileSystem.paths().filter((path) => fileSystem.contentOf(path).includes(textOf(3)))]).toEqual([
+    [],
+    [],
+  ]);
+});
