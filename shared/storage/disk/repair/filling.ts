@@ -14,6 +14,7 @@ import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
 import { isPassing } from '#storage/storage-fault';
+import { hasFiller } from '../bad-sectors';
 import { type OpenFile, readRange, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import type { StoreIndexes } from '../indexes';
@@ -84,7 +85,7 @@ export class Filling {
     const copy = { ...begun, records: [...begun.records, ...wanted] };
     // A complete copy that is not written makes way for that of the next node.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
-    await this.fill(hole, copy);
+    await this.fill(hole, copy, holes.behind(hole.segment, after.index)[0]);
   }
 
   private async mendHole(hole: OpenHole): Promise<void> {
@@ -98,7 +99,11 @@ export class Filling {
       const original = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
       if (original !== null && (await this.fillFrom(hole, original))) return;
     }
-    if (!hole.isWidened) await this.narrow(hole, bytes);
+    if (hole.joined !== undefined) {
+      const [first, second] = holes.replace([hole], hole.joined) as [OpenHole, OpenHole];
+      await this.fill(first, hole.joined[0].copy);
+      await this.mendHole(second);
+    } else if (!hole.isWidened) await this.narrow(hole, bytes);
   }
 
   /** As `fill`, with the leading records of `bytes`, and then those that are in memory. */
@@ -138,7 +143,7 @@ export class Filling {
   }
 
   /** Resolves with false, and changes nothing, unless the copy reaches the checksum behind the hole. */
-  private async fill(hole: OpenHole, copy: OpenHole['copy']): Promise<boolean> {
+  private async fill(hole: OpenHole, copy: OpenHole['copy'], next?: OpenHole): Promise<boolean> {
     const { holes, indexes, patch, report } = this.parts;
     const { before, after, segment } = hole;
     const lacking = after.index - copy.index - copy.records.length;
@@ -152,6 +157,14 @@ export class Filling {
     const isWhole = copy.index === before.index;
     if (isWhole ? start.offset !== before.offset : start.offset <= before.offset)
       return this.widen(hole, copy, records);
+    // An unreadable sector is replaced in place only whole, so its next hole gets one round to find a copy.
+    if (next?.before.index === after.index && hasFiller(old)) {
+      const [both] = holes.replace([hole, next], [{ ...next, before }]) as [OpenHole];
+      both.copy = { ...copy, records };
+      both.joined = [{ ...hole, copy: both.copy }, next];
+      await this.findUnit(both);
+      return true;
+    }
     keepHeaders(group.bytes, old.subarray(start.offset - before.offset), start);
     await patch(segment, start.offset, group.bytes);
     indexes.fill(kinded);

@@ -34,6 +34,8 @@ export interface OpenHole extends Stretch {
   keptIndex?: number;
   /** It has frames that look intact, and are misplaced. */
   isWidened?: true;
+  /** The two holes of one unreadable sector that it consists of. The first one has its whole copy. */
+  joined?: readonly [OpenHole, OpenHole];
   /** What reads wait for, and its early end; absent until one has needed the hole. */
   waiting?: Promise<void>;
   wake?: () => void;
@@ -135,6 +137,7 @@ export class Holes {
   move(holes: readonly OpenHole[], bytes: number): void {
     const moved = (place: ScanPlace): ScanPlace => ({ ...place, offset: place.offset - bytes });
     for (const hole of holes) {
+      delete hole.joined;
       const segment = this.parts.log.segmentOf(hole.after.index);
       Object.assign(hole, { segment, before: moved(hole.before), after: moved(hole.after) });
       segment.addPoint(hole.after);
