@@ -13,7 +13,7 @@
  * of 64 MiB, the control records, the places that are not in a run yet, and the consumers' names.
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
-import { StorageError } from '../log-store';
+import { isDamage, unlessDamaged } from '../storage-fault';
 import type { StorePlace } from './files';
 import type { SavedIndexes } from './indexes';
 import type { CoveredLog } from './segments/covered-log';
@@ -59,14 +59,9 @@ export async function readCheckpoint(
   { fileSystem, directory }: StorePlace,
   storeId: string,
 ): Promise<Checkpoint | null> {
-  try {
-    const value = await readSmallFile(fileSystem, { directory, name: CHECKPOINT });
-    const { format, ...checkpoint } = (value ?? {}) as { readonly format?: unknown } & Checkpoint;
-    return READABLE_VERSIONS.includes(format) && checkpoint.storeId === storeId ? checkpoint : null;
-  } catch (error) {
-    if (error instanceof StorageError && error.code === 'damaged') return null;
-    throw error;
-  }
+  const value = await unlessDamaged(readSmallFile(fileSystem, { directory, name: CHECKPOINT }));
+  const { format, ...checkpoint } = (value ?? {}) as { readonly format?: unknown } & Checkpoint;
+  return READABLE_VERSIONS.includes(format) && checkpoint.storeId === storeId ? checkpoint : null;
 }
 
 /** Writes and removes the checkpoint of an open store. */
@@ -121,7 +116,7 @@ export class CheckpointKeeper {
     try {
       return await read();
     } catch (error) {
-      if (error instanceof StorageError && error.code === 'damaged') await this.forbid();
+      if (isDamage(error)) await this.forbid();
       throw error;
     }
   }

@@ -4,32 +4,23 @@
  * (segments/split.ts), and drops its first part. It also erases the entries from set-aside folders.
  */
 
-import type { LogOutline } from '#protocol/log/outline';
 import { isOutOfSpace, isRepairing, repairingFault, storageFault } from '../storage-fault';
 import { hasFiller } from './bad-sectors';
 import { baseAt, encodeBase, keepSpare, writeBase } from './base';
-import type { Checkpoint, CheckpointKeeper } from './checkpoint';
+import type { Checkpoint } from './checkpoint';
 import { keepDroppedConsumers } from './dropped-consumers';
-import { type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
-import { forgottenIndexOf, type StoreIndexes } from './indexes';
+import { TRIMMED_FORMAT } from './files';
+import { forgottenIndexOf } from './indexes';
 import type { Holes } from './repair/holes';
 import { SPACING_BYTES_MAX } from './segments/read-points';
 import { SEGMENT_HEADER_BYTES, type Segment } from './segments/segment';
-import type { SegmentedLog } from './segments/segmented-log';
 import type { Stretch } from './segments/stretches';
-import type { SetAsideKeeper } from './set-aside/keeper';
+import type { StoreParts } from './store-parts';
 
 /** Appends wait while a piece is copied, so it is no larger than a large group. */
 const PIECE_BYTES = 4 * 1024 * 1024;
 
-interface DroppingParts {
-  readonly place: StorePlace;
-  readonly files: StoreFiles;
-  readonly outline: LogOutline;
-  readonly log: SegmentedLog;
-  readonly indexes: StoreIndexes;
-  readonly checkpoints: CheckpointKeeper;
-  readonly setAside: SetAsideKeeper;
+interface DroppingParts extends StoreParts {
   readonly holes: Holes;
   /** Replaces `PIECE_BYTES`; for tests. */
   readonly splitBytes: number | undefined;

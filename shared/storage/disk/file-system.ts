@@ -9,7 +9,7 @@
  */
 
 import fs from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 import { openDirect, readDirect } from './direct-read';
@@ -240,14 +240,7 @@ export const nodeFileSystem: FileSystem = {
     }
   },
 
-  async syncDirectory(path) {
-    const directory = await nodeFileSystem.openDirectory(path);
-    try {
-      await directory.sync();
-    } finally {
-      await directory.close();
-    }
-  },
+  syncDirectory: (path) => withFile(nodeFileSystem.openDirectory(path), (directory) => directory.sync()),
 };
 
 async function retryWhileInUse<T>(operation: () => Promise<T>): Promise<T> {
@@ -284,14 +277,34 @@ export function isSameFile(a: OpenFile, b: OpenFile): boolean {
   return inodeOf(a) === inodeOf(b);
 }
 
-/** Closes the file after `use`. */
-export async function withFile<T>(opening: Promise<OpenFile>, use: (file: OpenFile) => Promise<T>): Promise<T> {
+/** Closes the file or folder after `use`. */
+export async function withFile<F extends Pick<OpenFile, 'close'>, T>(
+  opening: Promise<F>,
+  use: (file: F) => Promise<T>,
+): Promise<T> {
   const file = await opening;
   try {
     return await use(file);
   } finally {
     await file.close();
   }
+}
+
+/** Writes a file under a temporary name, and renames it durably. A failed write leaves no file. */
+export async function writeFileAs(
+  fileSystem: FileSystem,
+  { directory, temporary, name }: Readonly<Record<'directory' | 'temporary' | 'name', string>>,
+  write: (file: OpenFile) => Promise<void>,
+): Promise<void> {
+  const path = join(directory, temporary);
+  try {
+    await withFile(fileSystem.open(path, 'create'), (file) => write(file).then(() => file.sync()));
+  } catch (error) {
+    await fileSystem.remove(path).catch(nullIfMissing);
+    throw error;
+  }
+  await fileSystem.rename(path, join(directory, name));
+  await fileSystem.syncDirectory(directory);
 }
 
 /** As `FileSystem.readAll`. */

@@ -34,7 +34,7 @@ import { SegmentedLog } from './segments/segmented-log';
 import { finishSplit } from './segments/split';
 import { NOTHING_SYNCED, SyncMarker } from './segments/sync-marker';
 import { SetAsideKeeper } from './set-aside/keeper';
-import { DiskLogStore } from './store';
+import { DiskLogStore, type DiskLogStoreParts } from './store';
 import { countingSyncs, type SyncCount } from './sync-count';
 
 /** The settings of a disk store. Sizes are in bytes. */
@@ -118,17 +118,8 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
     const hasPeers = () => hasOtherNode(outline, { nodeId: options.nodeId, storeId });
     const indexes = await StoreIndexes.open({ ...options, storeId, salt, gatherer, hasPeers }, outline, base);
     try {
-      return await recoverStore(options, {
-        manifest,
-        files,
-        marker,
-        base,
-        outline,
-        indexes,
-        gatherer,
-        openSegments,
-        hasPeers,
-      });
+      const parts = { manifest, files, marker, base, outline, indexes, gatherer, openSegments, hasPeers };
+      return await recoverStore(options, parts);
     } catch (error) {
       await openSegments.close();
       await indexes.close();
@@ -142,21 +133,14 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
 
 async function recoverStore(
   options: DiskOptions & { readonly syncs: SyncCount },
-  parts: {
+  parts: Pick<DiskLogStoreParts, 'files' | 'outline' | 'indexes' | 'gatherer' | 'openSegments' | 'hasPeers'> & {
     readonly manifest: Manifest;
-    readonly files: StoreFiles;
     readonly marker: SyncMarker;
     readonly base: LogBase;
-    /** Is filled. */
-    readonly outline: LogOutline;
-    readonly indexes: StoreIndexes;
-    readonly gatherer: Gatherer;
-    readonly openSegments: OpenSegments;
-    readonly hasPeers: () => boolean;
   },
 ): Promise<OpenedDiskStore> {
   const { fileSystem, directory, logName, cacheBytes, checkpointBytes, segmentBytes, aheadBytes, room, lock } = options;
-  const { manifest, files, marker, outline, indexes, gatherer, openSegments, hasPeers } = parts;
+  const { manifest, files, marker, outline, indexes, gatherer, openSegments } = parts;
   const { storeId } = manifest;
   const opened = new LogOutline();
   const base = pointOf(parts.base);
@@ -204,20 +188,15 @@ async function recoverStore(
   const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });
   if (wholeIndex < outline.lastIndex && setAside.endsAtCut) throw new TornUnit(wholeIndex);
   const store = new DiskLogStore({
+    ...parts,
     place: { fileSystem, directory },
     syncs: options.syncs,
-    files,
-    indexes,
-    gatherer,
     checkpoints: new CheckpointKeeper(options, checkpointBytes, log.bytes - log.unreadBytes, coveredIndex),
     setAside,
     onDamage: options.onDamage ?? (() => undefined),
     report: options.onRepair ?? (() => undefined),
     found: { holes, controlCount: controls.count },
-    hasPeers,
-    openSegments,
     mayBegin: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
-    outline,
     opened,
     openedPart: part,
     log,

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { damagedFault, fatalFault, fullFault, isOutOfRoom, storageFault } from '../storage-fault';
 import { checkedLine, parseCheckedLine } from './checked-line';
-import type { FileSystem, OpenDirectory, OpenFile } from './file-system';
+import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
 
 const BESIDE = '.new';
 /** A refused write of up to one block keeps its file for the next attempt. A larger one frees the room. */
@@ -49,13 +49,10 @@ export async function removeSmallFile(
   fileSystem: FileSystem,
   { directory, name }: { readonly directory: string; readonly name: string },
 ): Promise<void> {
-  const folder = await openDirectory(fileSystem, directory, `${name} was not removed`);
-  try {
+  await withFile(openDirectory(fileSystem, directory, `${name} was not removed`), async (folder) => {
     await fileSystem.remove(join(directory, name)).catch(nullIfMissing);
     await folder.sync();
-  } finally {
-    await folder.close();
-  }
+  });
 }
 
 /**

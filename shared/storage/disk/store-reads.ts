@@ -2,23 +2,17 @@
  * Reads the records of a disk store: the newest from the cache, which has every record that is not on disk
  * yet, and the others from the files.
  */
-import type { LogOutline } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '../log-store';
 import { isRepairing } from '../storage-fault';
-import type { CheckpointKeeper } from './checkpoint';
 import { DecodedRecords, JoinedRecords, type RecordSink } from './record-sinks';
 import { type Holes, REREADS_MAX } from './repair/holes';
-import type { SegmentedLog } from './segments/segmented-log';
+import type { StoreParts } from './store-parts';
 import { joinEntries, type TailCache } from './tail-cache';
 
-interface ReadParts {
+interface ReadParts extends StoreParts {
   readonly cache: TailCache;
-  readonly log: SegmentedLog;
-  readonly checkpoints: CheckpointKeeper;
   readonly holes: Holes;
-  /** Of what was appended. */
-  readonly outline: Pick<LogOutline, 'lastIndex'>;
   /** Throws when the store is closed. */
   readonly checkOpen: () => void;
 }

@@ -71,54 +71,41 @@ import {
 } from '../storage-fault';
 import { checkExtends } from '../store-identity';
 import { onUnreadable } from './bad-sectors';
-import { type Checkpoint, type CheckpointKeeper, outlineToSave } from './checkpoint';
+import { type Checkpoint, outlineToSave } from './checkpoint';
 import { Dropping } from './dropping';
-import { STREAMS_FORMAT, type StoreFiles, type StorePlace, TRIMMED_FORMAT } from './files';
+import { STREAMS_FORMAT, type StoreFiles, TRIMMED_FORMAT } from './files';
 import type { Gatherer } from './gathering/gatherer';
 import { messageHashOf } from './ids/text-hash';
 import { IndexBacklog } from './index-backlog';
-import type { StoreIndexes } from './indexes';
 import type { StoreLock } from './lock/lock';
 import { probeDisk } from './probe';
 import { ADOPTED } from './repair/adopt-indexes';
 import { Filling } from './repair/filling';
 import { Holes } from './repair/holes';
-import { patchSegment, type RepairReport } from './repair/patch';
-import { rewriteFile } from './repair/rewrite';
+import { patchSegment } from './repair/patch';
 import { Safeguards } from './repair/safeguards';
 import { Scrub } from './repair/scrub';
 import type { Room } from './room';
 import { beginInstallation } from './salvage';
-import type { OpenSegments } from './segments/open-segments';
 import { SEGMENT_HEADER_BYTES, type Segment } from './segments/segment';
-import type { SegmentedLog } from './segments/segmented-log';
 import type { Stretch } from './segments/stretches';
-import type { SetAsideKeeper } from './set-aside/keeper';
 import { checkRoomToUnpack } from './snapshots/snapshot';
 import { Snapshots } from './snapshots/snapshots';
+import type { StoreParts } from './store-parts';
 import { StoreReads } from './store-reads';
 import type { SyncCount } from './sync-count';
 import { TailCache } from './tail-cache';
 import { type GroupTarget, GroupWriter } from './writer';
 
-interface DiskLogStoreParts {
-  readonly place: StorePlace;
+export interface DiskLogStoreParts extends StoreParts {
   readonly syncs: SyncCount;
-  readonly files: StoreFiles;
   /** The node has the permission to begin a log, and the store holds no log. */
   readonly mayBegin: boolean;
-  /** The log's outline, twice: one for the store and one for its owner. */
-  readonly outline: LogOutline;
+  /** A copy of the outline, for the store's owner. */
   readonly opened: LogOutline;
   readonly openedPart: LogRecord['part'];
-  readonly log: SegmentedLog;
-  readonly indexes: StoreIndexes;
   readonly gatherer: Gatherer;
-  readonly checkpoints: CheckpointKeeper;
-  readonly setAside: SetAsideKeeper;
-  readonly openSegments: OpenSegments;
   readonly onDamage: (error: unknown) => void;
-  readonly report: RepairReport;
   /** By the open: the holes, and the count of controls.json. */
   readonly found: { readonly holes: readonly Stretch[]; readonly controlCount: number };
   /** Whether the log has another node. */
@@ -182,10 +169,9 @@ export class DiskLogStore implements LogStore {
       ...parts,
       holes,
       cache: this.cache,
-      originalsOf: (segment) => parts.setAside.originalsOf(segment),
       recordAt: async (to) => (await this.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
       patch: this.patchSegment,
-      setAside: (lost) => this.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
+      abandon: (lost) => this.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
       rollAfter: (index) => this.inTurn(() => parts.log.rollAfter(index)),
     });
     const fail = (error: unknown): void => this.failBeside('a derived file could not be written', error);
@@ -684,16 +670,10 @@ function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutli
 }
 
 /** Repeats the writer's work on a copy of the segment whose unreadable bytes it would have destroyed. */
-function aroundUnreadable(
-  { place, files, log, setAside }: DiskLogStoreParts,
-  work: () => Promise<void>,
-): Promise<void> {
+function aroundUnreadable({ log, setAside }: StoreParts, work: () => Promise<void>): Promise<void> {
   const repeat = onUnreadable(async ({ file: name, message }) => {
     const segment = log.all.find((each) => each.name === name) as Segment;
-    const keepIn = (): Promise<StorePlace> => setAside.addFolder(name, message);
-    const rewrite = { name, size: segment.end, header: segment.headerFor(files.storeId), keepIn };
-    await log.withOwnFile(segment, (own) => rewriteFile(place, own, rewrite));
-    await log.reopen(segment);
+    await log.rewrite(segment, { keepIn: () => setAside.addFolder(name, message) });
     await work();
   });
   return work().catch(repeat);

@@ -23,7 +23,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { nullIfMissing } from '#process/system-error';
 import type { StreamRange } from '#protocol/stream-index';
 import { damagedFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
-import type { FileSystem } from '../file-system';
+import { type FileSystem, withFile } from '../file-system';
 import type { Room } from '../room';
 import { openDirectory } from '../small-file';
 import type { BlockCache, RunBlock } from './block-cache';
@@ -450,13 +450,10 @@ export class PlaceIndex {
     const { fileSystem, directory } = this.options;
     const last = this.runs.at(-1);
     if (last === undefined || runName({ from: last.from, to: last.visibleTo }) === last.name) return;
-    const folder = await openDirectory(fileSystem, directory, 'the index was not truncated');
-    try {
+    await withFile(openDirectory(fileSystem, directory, 'the index was not truncated'), async (folder) => {
       await this.renameRuns();
       await folder.sync();
-    } finally {
-      await folder.close();
-    }
+    });
   }
 
   private async renameRuns(): Promise<void> {

@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { FileSystem, OpenFile } from '../file-system';
+import { type FileSystem, type OpenFile, writeFileAs } from '../file-system';
 import { BloomFilter, filterBytesFor } from './filter';
 import { copyPlace, highAt, indexAt, lowAt, PLACE_BYTES, type Places } from './places';
 import {
@@ -41,20 +41,9 @@ const CHUNK_BLOCKS = 64;
  * Rejects with the system error of a file operation; the temporary file is removed then.
  */
 export async function writeRun(fileSystem: FileSystem, directory: string, plan: RunPlan, places: Places): Promise<Run> {
-  const temporary = join(directory, plan.level === 0 ? 'new.run' : `new-${plan.level}.run`);
-  const file = await fileSystem.open(temporary, 'create');
-  try {
-    await writeContent(file, plan, places);
-    await file.sync();
-  } catch (error) {
-    await fileSystem.remove(temporary);
-    throw error;
-  } finally {
-    await file.close();
-  }
+  const temporary = plan.level === 0 ? 'new.run' : `new-${plan.level}.run`;
   const name = runName(plan);
-  await fileSystem.rename(temporary, join(directory, name));
-  await fileSystem.syncDirectory(directory);
+  await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, places));
   const run = await Run.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
   if (run === null) throw new Error(`${name} failed verification after writing`);
   return run;

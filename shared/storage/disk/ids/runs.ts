@@ -1,7 +1,7 @@
 /** Finds the runs of a folder that can be used. */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import type { FileSystem } from '../file-system';
+import type { StorePlace } from '../files';
 import { Run, stretchOf } from './run';
 import { TEMPORARY_RUN } from './run-writer';
 
@@ -18,11 +18,6 @@ export const RUN_IDS = 16_384;
  */
 export const MERGE_RUNS = 8;
 
-interface IdsPlace {
-  readonly fileSystem: FileSystem;
-  readonly directory: string;
-}
-
 /** The runs of a folder. Those that are opened have to be closed. */
 interface FoundRuns {
   /** Ascending, from record 1 on without a gap. */
@@ -37,7 +32,7 @@ interface FoundRuns {
  * @param lazyFrom as for `Run.open`
  */
 export async function openRuns(
-  { fileSystem, directory }: IdsPlace,
+  { fileSystem, directory }: StorePlace,
   storeId: string | null,
   lazyFrom?: number,
 ): Promise<FoundRuns> {
@@ -61,7 +56,7 @@ export async function openRuns(
  * The last record up to which the folder of a store has the ids of all entries; 0 for none. Changes
  * nothing. Rejects with the system error of a file operation.
  */
-export async function idsUpTo(place: IdsPlace, storeId: string | null): Promise<number> {
+export async function idsUpTo(place: StorePlace, storeId: string | null): Promise<number> {
   const { runs } = await openRuns(place, storeId);
   for (const run of runs) await run.close();
   return runs.at(-1)?.visibleTo ?? 0;

@@ -7,7 +7,6 @@
  */
 
 import { nullIfMissing } from '#process/system-error';
-import type { OutlineView } from '#protocol/log/outline';
 import { rebuiltControls } from '#protocol/log/rebuilt-controls';
 import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
@@ -16,24 +15,16 @@ import { kindOf } from '#storage/record-kind';
 import { isPassing } from '#storage/storage-fault';
 import { hasFiller } from '../bad-sectors';
 import { type OpenFile, readRange, withFile } from '../file-system';
-import type { StorePlace } from '../files';
-import type { StoreIndexes } from '../indexes';
 import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../segments/frame';
 import { type ScanPlace, scanBuffer } from '../segments/frame-scan';
-import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
 import { intactParts, stretchesIn } from '../segments/stretches';
+import type { StoreParts } from '../store-parts';
 import type { TailCache } from '../tail-cache';
 import type { Holes, OpenHole } from './holes';
-import type { RepairReport } from './patch';
 
-interface FillingParts {
-  readonly place: StorePlace;
+interface FillingParts extends StoreParts {
   readonly holes: Holes;
-  readonly originalsOf: (segment: string) => readonly string[];
-  readonly openSegments: OpenSegments;
-  readonly outline: OutlineView;
-  readonly indexes: StoreIndexes;
   readonly cache: TailCache;
   /** Undefined when it is damaged or dropped. */
   readonly recordAt: (index: number) => Promise<LogRecord | undefined>;
@@ -42,8 +33,7 @@ interface FillingParts {
   /** Begins a new segment, if the log ends with this record. */
   readonly rollAfter: (index: number) => Promise<void>;
   /** As `LogStore.renew`; then rejects with `damaged`. */
-  readonly setAside: (abandonment: Abandonment) => Promise<void>;
-  readonly report: RepairReport;
+  readonly abandon: (abandonment: Abandonment) => Promise<void>;
 }
 
 export class Filling {
@@ -89,13 +79,13 @@ export class Filling {
   }
 
   private async mendHole(hole: OpenHole): Promise<void> {
-    const { holes, place, originalsOf } = this.parts;
+    const { holes, place, setAside } = this.parts;
     const { before, after, segment } = hole;
     if (holes.at(after.index) !== hole) return;
     const bytes = await holes.bytesOf(hole);
     if (await this.fillFrom(hole, bytes)) return;
     const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, bytes.length);
-    for (const path of originalsOf(segment.name)) {
+    for (const path of setAside.originalsOf(segment.name)) {
       const original = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
       if (original !== null && (await this.fillFrom(hole, original))) return;
     }
@@ -181,7 +171,7 @@ export class Filling {
     const { segment, before } = hole;
     const own = holes.behind(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
-    if (own.length === 1) await this.parts.setAside({ keptIndex: hole.keptIndex ?? before.index, damage });
+    if (own.length === 1) await this.parts.abandon({ keptIndex: hole.keptIndex ?? before.index, damage });
     const at = Math.min(own.indexOf(hole), own.length - 2);
     const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
     // The copy for the lower one will settle it, but none is fetched for a trimmed hole.

@@ -5,21 +5,17 @@
  * Holes are known only in memory: the next open, read or scrub finds them again.
  */
 
-import type { OutlineView } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import { errorCode, type OpenFile, readRange } from '../file-system';
-import type { StoreFiles } from '../files';
-import type { StoreIndexes } from '../indexes';
 import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
-import type { OpenSegments } from '../segments/open-segments';
 import type { Segment } from '../segments/segment';
-import type { SegmentedLog } from '../segments/segmented-log';
 import { findStretches, intactParts, type Stretch } from '../segments/stretches';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
-import { missingFault, type RepairReport } from './patch';
+import type { StoreParts } from '../store-parts';
+import { missingFault } from './patch';
 import { isHole } from './remedy';
 import { trimmedIndexOf } from './safeguards';
 
@@ -41,16 +37,10 @@ export interface OpenHole extends Stretch {
   wake?: () => void;
 }
 
-interface HoleParts {
-  readonly log: SegmentedLog;
-  readonly openSegments: OpenSegments;
-  readonly outline: OutlineView;
-  readonly files: StoreFiles;
-  readonly indexes: StoreIndexes;
+interface HoleParts extends StoreParts {
   readonly repairWaitMs: number;
   readonly invalidateReads: () => void;
   readonly onFound: () => void;
-  readonly report: RepairReport;
 }
 
 export class Holes {

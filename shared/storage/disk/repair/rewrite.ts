@@ -13,7 +13,7 @@ import type { StorePlace } from '../files';
 const COPY_BYTES = 1024 * 1024;
 const SEGMENT_COPY = /^([0-9]{16}\.log)\.new$/;
 
-interface Rewrite {
+export interface Rewrite {
   readonly name: string;
   /** Every open removes it. */
   readonly temporary?: string;

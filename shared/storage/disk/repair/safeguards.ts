@@ -8,10 +8,9 @@
 import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { isOutOfRoom, isPassing, unlessDamaged } from '#storage/storage-fault';
-import { readControlCount, type StoreFiles, type StorePlace } from '../files';
-import type { StoreIndexes } from '../indexes';
-import type { SegmentedLog } from '../segments/segmented-log';
+import { readControlCount, type StorePlace } from '../files';
 import { readSmallFile, replaceSmallFile } from '../small-file';
+import type { StoreParts } from '../store-parts';
 
 const CONTROLS = 'controls.json';
 
@@ -69,12 +68,7 @@ export function trimmedIndexOf(outline: OutlineView, { commit, trimmed }: Promis
   return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);
 }
 
-interface SafeguardParts {
-  readonly place: StorePlace;
-  readonly files: StoreFiles;
-  readonly outline: OutlineView;
-  readonly log: SegmentedLog;
-  readonly indexes: StoreIndexes;
+interface SafeguardParts extends StoreParts {
   /** The last record in a hole; 0: none. */
   readonly damagedIndex: () => number;
   readonly flushableIndex: () => number;

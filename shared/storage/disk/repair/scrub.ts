@@ -6,11 +6,10 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import type { OutlineView } from '#protocol/log/outline';
 import type { ScrubSource } from '#storage/log-store';
 import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../base';
-import { CHECKPOINT, type CheckpointKeeper } from '../checkpoint';
+import { CHECKPOINT } from '../checkpoint';
 import type { Dropping } from '../dropping';
 import {
   type FileSystem,
@@ -21,18 +20,16 @@ import {
   withFile,
   withOperations,
 } from '../file-system';
-import { BASE, MANIFEST, type StoreFiles, type StorePlace } from '../files';
+import { BASE, MANIFEST, type StorePlace } from '../files';
 import type { Run } from '../ids/run';
 import { IDS, STREAMS } from '../ids/runs';
-import type { StoreIndexes } from '../indexes';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
-import type { SegmentedLog } from '../segments/segmented-log';
 import { COPY } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
 import { placeOf } from '../set-aside/folder';
 import { readSmallFile } from '../small-file';
+import type { StoreParts } from '../store-parts';
 import type { Holes } from './holes';
-import type { RepairReport } from './patch';
 import { rewriteFile } from './rewrite';
 import type { Safeguards } from './safeguards';
 
@@ -41,13 +38,7 @@ const FS_READ_BYTES = 512;
 /** A segment that changes under so many attempts is left to the next pass. */
 const ATTEMPTS_MAX = 3;
 
-interface ScrubParts {
-  readonly place: StorePlace;
-  readonly files: StoreFiles;
-  readonly outline: OutlineView;
-  readonly log: SegmentedLog;
-  readonly indexes: StoreIndexes;
-  readonly checkpoints: CheckpointKeeper;
+interface ScrubParts extends StoreParts {
   readonly holes: Holes;
   readonly dropping: Dropping;
   readonly safeguards: Safeguards;
@@ -56,7 +47,6 @@ interface ScrubParts {
   /** Changes segments between two groups. */
   readonly inTurn: (work: () => Promise<void>) => Promise<void>;
   readonly repairHeaders: (segments: readonly Segment[]) => Promise<void>;
-  readonly report: RepairReport;
 }
 
 /** One pass. */
@@ -148,10 +138,8 @@ export class Scrub {
         .withOwnFile(segment, async (own) => isMissing || (await holes.newIn(segment, own)).length === 0)
         .catch(() => false);
       if (!isRestored) return;
-      const { name, end: size } = segment;
-      await log.withOwnFile(segment, (own) => rewriteFile(place, own, { name, size, temporary: COPY }));
-      await log.reopen(segment);
-      this.parts.report('store.repaired', { what: join(place.directory, name) });
+      await log.rewrite(segment, { temporary: COPY });
+      this.parts.report('store.repaired', { what: join(place.directory, segment.name) });
     };
     await dropping.between(() => inTurn(restore));
     return isRestored;

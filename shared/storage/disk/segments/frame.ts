@@ -204,14 +204,3 @@ function setUint48(view: DataView, at: number, value: number): void {
 function getUint48(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint16(at + 4, true) * HIGH;
 }
-
-/** Reads a little-endian u48 at `at`. */
-export function readUInt48(buffer: Buffer, at: number): number {
-  return buffer.readUInt32LE(at) + buffer.readUInt16LE(at + 4) * HIGH;
-}
-
-/** Writes a little-endian u48 at `at`. */
-export function writeUInt48(buffer: Buffer, at: number, value: number): void {
-  buffer.writeUInt32LE(value % HIGH, at);
-  buffer.writeUInt16LE(Math.floor(value / HIGH), at + 4);
-}

@@ -9,14 +9,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
-import {
-  type EncodedGroup,
-  FRAME_HEADER_BYTES,
-  type FramePoint,
-  POINT_SPACING_BYTES,
-  readUInt48,
-  writeUInt48,
-} from './frame';
+import { type EncodedGroup, FRAME_HEADER_BYTES, type FramePoint, POINT_SPACING_BYTES } from './frame';
 import type { ScanPlace } from './frame-scan';
 import { ReadPoints } from './read-points';
 
@@ -51,7 +44,7 @@ export function encodeSegmentHeader({ storeId, firstIndex, running }: SegmentSta
   const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
   header.write(MAGIC, 0, 'latin1');
   header.write(storeId, 8, 16, 'latin1');
-  writeUInt48(header, 24, firstIndex);
+  header.writeUIntLE(firstIndex, 24, 6);
   header.writeUInt32LE(running, 32);
   header.writeUInt32LE(crc32(header.subarray(0, CRC_AT)), CRC_AT);
   return header;
@@ -63,7 +56,7 @@ export function decodeSegmentHeader(header: Buffer): SegmentStart | null {
   if (crc32(header.subarray(0, CRC_AT)) !== header.readUInt32LE(CRC_AT)) return null;
   return {
     storeId: header.toString('latin1', 8, 24),
-    firstIndex: readUInt48(header, 24),
+    firstIndex: header.readUIntLE(24, 6),
     running: header.readUInt32LE(32),
   };
 }

@@ -20,14 +20,16 @@
 import { join } from 'node:path';
 import { Distribution, DURATIONS_S } from '#process/distribution';
 import { slicesOf } from '#protocol/log/slices';
+import { partitionPoint } from '#protocol/partition-point';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
 import { fatalFault, fullFault, isOutOfRoom, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { Unreadable } from '../bad-sectors';
 import type { LogPoint } from '../base';
-import type { FileSystem, OpenDirectory, OpenFile } from '../file-system';
+import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from '../file-system';
 import type { Gatherer } from '../gathering/gatherer';
 import type { RecordSink } from '../record-sinks';
+import { type Rewrite, rewriteFile } from '../repair/rewrite';
 import { openDirectory } from '../small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
 import type { EncodedGroup } from './frame';
@@ -155,14 +157,11 @@ export class SegmentedLog {
     const what = `the log could not be truncated after record ${index}`;
     const kept = this.segments.filter(({ firstIndex }) => firstIndex <= index + 1).at(-1) as Segment;
     const place = index < kept.firstIndex ? kept.placeBefore(index) : await this.reader.placeBehind(kept, index);
-    const folder = await openDirectory(this.options.fileSystem, this.options.directory, what);
-    try {
+    await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
       this.cutting = this.fatalIfFails(what, () => this.cutTo(index, { kept, place, file, folder }));
       await this.cutting;
-    } finally {
-      await folder.close();
-    }
+    });
   }
 
   private async cutTo(
@@ -267,8 +266,10 @@ export class SegmentedLog {
       : this.files.withSegment(segment, use);
   }
 
-  /** The writer has replaced the segment's file by a copy of its frames. */
-  async reopen(segment: Segment): Promise<void> {
+  /** As `rewriteFile`, from the file that this process has open. Only the writer may call it. */
+  async rewrite(segment: Segment, how: Pick<Rewrite, 'temporary' | 'keepIn'>): Promise<void> {
+    const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
+    await this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite));
     await this.files.reopen(segment);
     if (segment === this.segments.at(-1)) await this.closeActive();
   }
@@ -366,12 +367,9 @@ export class SegmentedLog {
 
   private async addSegment(): Promise<{ segment: Segment; file: OpenFile }> {
     const { fileSystem, directory } = this.options;
-    const folder = await openDirectory(fileSystem, directory, 'the log was not extended');
-    try {
-      return await this.addSegmentIn(folder);
-    } finally {
-      await folder.close();
-    }
+    return withFile(openDirectory(fileSystem, directory, 'the log was not extended'), (folder) =>
+      this.addSegmentIn(folder),
+    );
   }
 
   private async addSegmentIn(folder: OpenDirectory): Promise<{ segment: Segment; file: OpenFile }> {
@@ -467,14 +465,9 @@ export class SegmentedLog {
   /** Throws a `TrimmedError` for a record that was dropped. */
   segmentOf(index: number): Segment {
     if (index <= this.base.index) throw new TrimmedError(index, this.base.index);
-    let low = 0;
-    let high = this.segments.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.segments[middle]?.firstIndex ?? 0) <= index) low = middle + 1;
-      else high = middle;
-    }
-    const segment = this.segments[low - 1];
+    const { segments } = this;
+    const segment =
+      segments[partitionPoint(0, segments.length, (at) => (segments[at] as Segment).firstIndex <= index) - 1];
     if (segment === undefined || index > segment.lastIndex) {
       throw new Error(`record ${index} is not in the log, which ends at ${this.lastIndex}`);
     }

@@ -15,7 +15,6 @@
  */
 import { crc32 } from 'node:zlib';
 import type { FileSystem, OpenFile } from '../file-system';
-import { readUInt48, writeUInt48 } from './frame';
 
 /** A position up to which the log is synced. */
 export interface SyncedUpTo {
@@ -143,7 +142,7 @@ function newestSlot(bytes: Buffer): Slot | null {
 function encodeSlot(counter: number, { index, segment, offset, running }: SyncedUpTo): Buffer {
   const slot = Buffer.alloc(SLOT_BYTES);
   [counter, index, segment, offset].forEach((value, at) => {
-    writeUInt48(slot, at * 6, value);
+    slot.writeUIntLE(value, at * 6, 6);
   });
   slot.writeUInt32LE(running, 24);
   slot.writeUInt32LE(crc32(slot.subarray(0, CRC_AT)), CRC_AT);
@@ -152,6 +151,6 @@ function encodeSlot(counter: number, { index, segment, offset, running }: Synced
 
 function decodeSlot(slot: Buffer): Slot | null {
   if (slot.length < SLOT_BYTES || crc32(slot.subarray(0, CRC_AT)) !== slot.readUInt32LE(CRC_AT)) return null;
-  const [counter = 0, index = 0, segment = 0, offset = 0] = [0, 6, 12, 18].map((at) => readUInt48(slot, at));
+  const [counter = 0, index = 0, segment = 0, offset = 0] = [0, 6, 12, 18].map((at) => slot.readUIntLE(at, 6));
   return { counter, value: { index, segment, offset, running: slot.readUInt32LE(24) } };
 }

@@ -78,15 +78,12 @@ export function hasUnwrittenSector(bytes: Buffer, offset: number): boolean {
   let start = 0;
   while (start < bytes.length) {
     const end = Math.min(bytes.length, start + SECTOR_BYTES - ((offset + start) % SECTOR_BYTES));
-    if (isZero(bytes, start, end)) return true;
+    if (isZero(bytes.subarray(start, end))) return true;
     start = end;
   }
   return false;
 }
 
-function isZero(bytes: Buffer, start: number, end: number): boolean {
-  for (let at = start; at < end; at += 1) {
-    if (bytes[at] !== 0) return false;
-  }
-  return true;
+export function isZero(bytes: Buffer): boolean {
+  return withoutZeros(bytes).length === 0;
 }

@@ -8,9 +8,11 @@
  */
 import { join } from 'node:path';
 import { CHECKPOINT } from '../checkpoint';
+import { withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import { FRAME_HEADER_BYTES } from '../segments/frame';
 import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
+import { isZero } from '../segments/tail-verdict';
 import { framesOf, stubOf } from './frames';
 import { type LoadedSegment, loadSegment, moveTail, segmentsAmong, UNFINISHED_PART } from './parts';
 
@@ -93,8 +95,7 @@ async function overwrite(
 ): Promise<void> {
   const end = Math.min(at + bytes.length, part.offset + part.bytes.length);
   if (Math.max(at, part.offset) >= end) return;
-  const file = await fileSystem.open(join(directory, part.name), 'write');
-  try {
+  await withFile(fileSystem.open(join(directory, part.name), 'write'), async (file) => {
     for (let from = Math.max(at, part.offset); from < end; from += CHUNK_BYTES) {
       const wanted = bytes.subarray(from - at, Math.min(from + CHUNK_BYTES, end) - at);
       const position = from - part.offset;
@@ -102,11 +103,5 @@ async function overwrite(
     }
     // Also when nothing differs: a killed process may have written it without a sync.
     await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-function isZero(bytes: Buffer): boolean {
-  return bytes.equals(Buffer.alloc(bytes.length));
+  });
 }

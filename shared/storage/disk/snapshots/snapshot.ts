@@ -20,7 +20,7 @@ import { LogOutline } from '#protocol/log/outline';
 import { damagedFault } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../base';
 import { parseMetadata } from '../checked-line';
-import type { OpenFile } from '../file-system';
+import { type OpenFile, readRange, withFile } from '../file-system';
 import { isUpgraded, type StorePlace } from '../files';
 import { PLACE_BYTES, type Places } from '../ids/places';
 import { writeRun } from '../ids/run-writer';
@@ -134,22 +134,19 @@ export async function verifySnapshot(place: SnapshotPlace): Promise<LogBase> {
     await file.read(part, from + offset);
     crc = crc32(part, crc);
   }
-  const end = Buffer.alloc(CRC_BYTES);
-  await file.read(end, from + size - CRC_BYTES);
+  const end = await readRange(file, from + size - CRC_BYTES, CRC_BYTES);
   if (size < HEAD_BYTES + CRC_BYTES || end.readUInt32BE() !== crc) throw damagedFault('a snapshot is corrupt');
   return (await openSnapshot(place)).base;
 }
 
 /** Begins to read a snapshot, which was verified. */
 export async function openSnapshot({ file, from, size }: SnapshotPlace): Promise<Snapshot> {
-  const head = Buffer.alloc(HEAD_BYTES);
-  await file.read(head, from);
+  const head = await readRange(file, from, HEAD_BYTES);
   const magic = head.toString('latin1', 0, MAGIC.length);
   if (magic !== MAGIC && magic !== STREAMS_MAGIC) throw damagedFault('a snapshot has an unknown format');
   const jsonBytes = head.readUInt32BE(MAGIC.length);
   if (jsonBytes > size - HEAD_BYTES) throw damagedFault('a snapshot is shorter than its header says');
-  const json = Buffer.alloc(jsonBytes);
-  await file.read(json, from + HEAD_BYTES);
+  const json = await readRange(file, from + HEAD_BYTES, jsonBytes);
   const base = parseMetadata(json.toString());
   if (base === null) throw damagedFault('a snapshot has invalid metadata');
   const start = from + HEAD_BYTES + json.length;
@@ -200,12 +197,9 @@ export async function withSnapshot<T>(
   name: string,
   use: (snapshot: SnapshotPlace) => Promise<T>,
 ): Promise<T> {
-  const file = await fileSystem.open(join(directory, name), 'read');
-  try {
-    return await use({ file, from: 0, size: await file.size() });
-  } finally {
-    await file.close();
-  }
+  return withFile(fileSystem.open(join(directory, name), 'read'), async (file) =>
+    use({ file, from: 0, size: await file.size() }),
+  );
 }
 
 async function* placesIn(file: OpenFile, start: number, count: number): Places {

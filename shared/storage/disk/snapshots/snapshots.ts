@@ -5,13 +5,11 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
-import type { LogOutline, OutlineView } from '#protocol/log/outline';
+import type { LogOutline } from '#protocol/log/outline';
 import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
 import { baseAt, type LogBase } from '../base';
-import type { StoreFiles, StorePlace } from '../files';
-import type { StoreIndexes } from '../indexes';
 import { trimmedIndexOf } from '../repair/safeguards';
-import type { SegmentedLog } from '../segments/segmented-log';
+import type { StoreParts } from '../store-parts';
 import { OutgoingSnapshot } from './outgoing';
 import { checkSnapshot, openSnapshot, SNAPSHOT_IN, withSnapshot } from './snapshot';
 
@@ -22,12 +20,7 @@ const SENT_MAX = 4;
 /** A transfer without a piece for this long is abandoned. */
 const IDLE_MS = 60_000;
 
-interface SnapshotParts {
-  readonly place: StorePlace;
-  readonly files: StoreFiles;
-  readonly outline: OutlineView;
-  readonly log: SegmentedLog;
-  readonly indexes: StoreIndexes;
+interface SnapshotParts extends StoreParts {
   readonly pieceBytes: number | undefined;
   readonly flushableIndex: () => number;
   readonly checksumAt: (index: number) => Promise<number>;
