@@ -10,6 +10,7 @@ import { lossOf } from './disk/set-aside/keeper';
 import { loadSegment, segmentsAmong } from './disk/set-aside/parts';
 import { type OwnLog, standingOf } from './disk/set-aside/standing';
 import type { TakeEntries } from './log-walk';
+import { unlessDamaged } from './storage-fault';
 
 const BLOCK_RECORDS = 2 ** 20;
 /** Entries that are handed over at once. */
@@ -27,7 +28,7 @@ export interface Unreached {
 }
 
 /** A folder with segments, and the log that they are of. */
-type Source = StorePlace & { readonly log: Identity | null };
+type Source = StorePlace & { readonly log: Identity | null; isUnreadable?: true };
 
 type Found = Pick<LogRecord, 'index' | 'epoch' | 'seq' | 'control'> & Pick<Source, 'log'> & { readonly bytes: Buffer };
 
@@ -48,8 +49,10 @@ export async function inspectUnreached(place: StorePlace, unreached: Unreached):
     if (note !== null) losses.push(...lossOf(note, folder.directory));
     sources.push({ ...folder, log: former.log });
   }
-  if (takeEntries !== null) await handOver(sources, unreached, takeEntries);
-  return losses;
+  if (takeEntries === null) return losses;
+  await handOver(sources, unreached, takeEntries);
+  const unreadable = sources.filter(({ isUnreadable }) => isUnreadable).map(({ directory }) => directory);
+  return [...losses, ...unreadable.map((each) => `${each} has unreadable sectors, so keep it: the error may pass`)];
 }
 
 async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
@@ -91,7 +94,9 @@ async function* intactRecordsIn(source: Source): AsyncGenerator<Found> {
   let running = 0;
   for (const segment of segmentsAmong((await fileSystem.list(directory).catch(nullIfMissing)) ?? [])) {
     const records: Found[] = [];
-    for (const [frame, isIntact] of framesOf((await loadSegment(source, segment)).bytes, running)) {
+    const whole = await unlessDamaged(loadSegment(source, segment, 'strict'));
+    if (whole === null) source.isUnreadable = true;
+    for (const [frame, isIntact] of framesOf((whole ?? (await loadSegment(source, segment))).bytes, running)) {
       const { index, epoch, seq, kind, bytes } = frame;
       running = frame.running;
       if (!isIntact || index === 0) continue;

@@ -40,8 +40,8 @@ export class Dropping {
   private last: Promise<unknown> = Promise.resolve();
   /** Names are purged from memory, and not yet from the files. */
   private hasPurgedNames = false;
-  /** The last drop that damage has refused, until one gets as far. */
-  private blocked: { readonly index: number; readonly isExact: boolean; readonly why: string } | null = null;
+  /** The last drop that damage has refused, until one gets as far or nobody repeats it. */
+  blocked: { readonly index: number; readonly isExact: boolean; readonly why: string } | null = null;
 
   constructor(private readonly parts: DroppingParts) {}
 

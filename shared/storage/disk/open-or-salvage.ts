@@ -6,15 +6,7 @@
 import { join } from 'node:path';
 import { type Identity, logIdOf } from '#protocol/identity';
 import { StorageError } from '../log-store';
-import {
-  damagedFault,
-  fatalFault,
-  isFailedSync,
-  isOutOfSpace,
-  isPassing,
-  storageFault,
-  unlessDamaged,
-} from '../storage-fault';
+import { damagedFault, fatalFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
 import { toleratingBadSectors } from './bad-sectors';
 import { NO_BASE, readBase } from './base';
@@ -73,7 +65,7 @@ export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSa
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));
   const report = options.onRepair ?? (() => undefined);
   await finishRewrite(options);
-  await finishPatch(options);
+  await withBallast(options, () => finishPatch(options));
   await withBallast(options, () => finishSplit(options));
   let change = await withBallast(options, () => resume(options));
   await withBallast(options, () => finishAdoption(options, report));
@@ -119,8 +111,7 @@ async function resume(options: BelongingOptions): Promise<Change | null> {
 async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
   const index = trimmedIndexOf(store.opened, store.promised);
   if (index <= store.baseIndex || !store.hasSetAsideLoss) return;
-  await store.dropUpTo(index, true).catch(async (error: unknown) => {
-    if (isPassing(error)) return;
+  await store.tryDrop(index).catch(async (error: unknown) => {
     await store.close();
     throw error;
   });

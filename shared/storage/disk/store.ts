@@ -351,6 +351,14 @@ export class DiskLogStore implements LogStore {
     await this.parts.room.spend(drop, isExact && index > this.baseIndex);
   }
 
+  /** An exact drop that is not repeated after a fault that passes. */
+  async tryDrop(index: number): Promise<void> {
+    await this.dropUpTo(index, true).catch((error: unknown) => {
+      if (!isPassing(error)) throw error;
+      this.dropping.blocked = null;
+    });
+  }
+
   async tendSetAside(peer: PeerLog | null): Promise<void> {
     if (this.closing !== null) throw closedFault();
     this.parts.lock.check();

@@ -79,12 +79,14 @@ export class Holes {
     const [first, last] = [holes[0], holes.at(-1)?.after.index ?? 0];
     if (first === undefined) return [];
     const more = holes.length > 1 ? ` and further records up to entry ${outline.seqAt(last)}` : '';
+    const canForce = outline.findConfiguration(first.before.index).members !== null;
+    const force = canForce ? ', or give up the entries from the damage on (rlog force)' : '';
     const trim =
       last <= indexes.completeTo
-        ? `, or those up to it (rlog trim ${outline.seqAt(last) + 1})`
+        ? `, or give up the entries up to the damage (rlog trim ${outline.seqAt(last) + 1})`
         : `. A trim helps only if another node's indexes cover the damage: this node's do not`;
     return [
-      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy. If no node has one, restore a backup with its increments, or give up the entries from the damage on (rlog force)${trim}`,
+      `this node cannot read ${this.describe(first)}${more}, and waits for an intact copy. If no node has one, restore a backup with its increments${force}${trim}`,
     ];
   }
 

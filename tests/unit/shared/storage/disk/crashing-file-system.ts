@@ -285,6 +285,9 @@ export class CrashingFileSystem implements FileSystem {
           this.torn = { inode, change };
         });
         const growth = Math.max(at + bytes.length - inode.content.length, 0);
+        // The last sector of a file is allocated whole.
+        const isLastSector = at % SECTOR_BYTES === 0 && bytes.length === SECTOR_BYTES && growth < SECTOR_BYTES;
+        if (isLastSector) this.room = Math.max(this.room, growth);
         if (growth > this.room) {
           inode.apply({ at, bytes: change.bytes.subarray(0, bytes.length - growth + this.room) });
           this.room = 0;

@@ -1,5 +1,6 @@
 /** Records that cannot be read for a while are neither overwritten nor cut. */
 import { UNLIMITED } from '#storage/disk/room';
+import { inspectStore } from '#storage/inspect';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import {
@@ -70,6 +71,14 @@ test.each(['kill', 'power loss'] as const)('a set-aside keeps unreadable entries
     expect(store.opened.lastSeq).toBeGreaterThan(20);
     expect(plain(await readAll(store))).toEqual(plain(records.slice(0, store.durableIndex)));
   }
+});
+
+test('inspect names a set-aside folder whose entries it could not all read', async () => {
+  const { fileSystem } = await committedTo(5);
+  failSectors(fileSystem, 1);
+  await repaired(fileSystem);
+  const found = await inspectStore(fileSystem, '/log', async () => undefined);
+  expect(found?.losses).toContainEqual(expect.stringContaining('damaged-1000 has unreadable sectors'));
 });
 
 test('an append into an unreadable sector keeps the original until its records are back', async () => {
