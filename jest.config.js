@@ -12,7 +12,7 @@ for (const name of Object.keys(process.env))
 /** Pure tests are quick, except these: searches, scenarios, and tests that wait, run many programs or write many files. */
 const PURE_SYSTEM = [
   'contract/generated-',
-  'model/',
+  'model/(?!damage/quick)',
   'simulation/planted/',
   'simulation/(sweep|failed-seeds)',
   'unit/ops/',

@@ -1,7 +1,7 @@
 /** Compares what the stores answer, and what their disks hold, with the oracle. */
 import assert from 'node:assert/strict';
 import type { LogRecord } from '#protocol/record';
-import { isLost, isRepairing } from '#storage/storage-fault';
+import { isDamage, isLost, isRepairing } from '#storage/storage-fault';
 import { NO_LIMITS } from '#tests/contract/log-records';
 import { damagedRuns, hasStrayCopy, segmentsOf } from './oracle';
 import type { StoreNode, World } from './store-node';
@@ -11,6 +11,8 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
   return node.attempt(async ({ store }) => {
     const { name, acked, disk } = node;
     const held = log.slice(0, acked);
+    // A patch that ran out of room has left intact records in its hole, until the next repair round.
+    if (node.wasFull) await store.reread();
     assert.ok((log[store.baseIndex - 1]?.seq ?? 0) < first, `dropped: ${name} begins after ${store.baseIndex}`);
     for (const path of segmentsOf(disk))
       assert.ok(!disk.contentOf(path).includes('"message":"!'), `false copy: ${name}`);
@@ -63,6 +65,28 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
   });
 }
 
+/** A complete scrub leaves no damage for a lookup to find, and has saved the index entries of the holes. */
+export function checkScrub(node: StoreNode, { log }: World): Promise<void> {
+  return node.attempt(async ({ store }) => {
+    const { name, disk } = node;
+    if (!(await store.verify(async () => undefined))) return;
+    if (disk.isCrashed || disk.room < Infinity || store.failure !== null) return;
+    const held = log.slice(0, node.acked);
+    for (const { id } of held)
+      await orRefused(() => store.seqOfId(id ?? 'new')).catch((error: unknown) => {
+        assert.ok(!isDamage(error), `overlooked: ${name}: ${String(error)}`);
+        throw error;
+      });
+    const { holes } = store.damage;
+    if (store.losses.some((loss) => loss.includes('lost ids')) || !holes.every(({ isIndexed }) => isIndexed)) return;
+    const saved = Math.max(
+      0,
+      ...disk.paths().map((path) => Number(/^\/log\/ids\/\d+-(\d+)\.ids$/.exec(path)?.[1] ?? 0)),
+    );
+    assert.ok(saved >= (holes.at(-1)?.last ?? 0), `unsaved: ${name} has runs up to ${saved}: ${JSON.stringify(holes)}`);
+  });
+}
+
 /** Damage stays only around a record that is intact nowhere. Once all is trimmed, one intact node heals the others. */
 export function checkHealed(nodes: readonly StoreNode[], { log, first }: World): void {
   const start = first === 1 ? 1 : (log.find(({ seq }) => seq === first)?.index ?? Infinity);
@@ -85,9 +109,15 @@ export function checkHealed(nodes: readonly StoreNode[], { log, first }: World):
       assert.ok(losses.length > 0, `unreported: ${name} lacks ${run.join()}`);
     }
     if (start === Infinity && hasIntactNode)
-      for (const loss of losses)
+      for (const loss of losses.filter((each) => !awaitsOperator(each, losses)))
         assert.match(loss, /^this node lost (entries|the records)/, `not healed: ${name}: ${loss}`);
   }
+}
+
+/** An unreadable folder blocks a purge only while it may have entries that the node has lost. */
+function awaitsOperator(loss: string, losses: readonly string[]): boolean {
+  const [, folder] = /^damage blocks a purge.*: (\S+) has an unreadable file/.exec(loss) ?? [];
+  return folder !== undefined && losses.some((each) => each.includes(`The intact ones are in ${folder},`));
 }
 
 /** Until a copy settles it, the store cannot know where its holes end. */

@@ -32,6 +32,33 @@ export function damage(
   disk.corrupt(path, at, kind === 'unreadable sector' ? null : bytes);
 }
 
+/** Reads fail from this byte's sector on, for one sector or up to the end, until the fault passes. */
+export function failReads(node: StoreNode, path: string, byte: number, random: Random): string {
+  const start = byte - (byte % 4_096);
+  const end = pick(random, [start + 4_096, Math.ceil(node.disk.sizeOf(path) / 4_096) * 4_096]);
+  const ways = {
+    'reads fail': { isWritable: true },
+    'reads and partial writes fail': {},
+    'most reads fail': { isWritable: true, fails: () => random() < 0.7 },
+  };
+  const [way, error] = pick(random, Object.entries(ways));
+  node.disk.failReads(path, { start, end, ...error });
+  return `${way} on ${node.name} from ${start} to ${end} of ${path}`;
+}
+
+/** Notes what the present read errors excuse. */
+export function excuseReadErrors(node: StoreNode): void {
+  const { disk, excuses, copies } = node;
+  for (const path of segmentsOf(disk))
+    for (const { end, fails } of disk.readErrorsOf(path)) {
+      const last = copies.findLast((copy) => copy.path <= path);
+      const isInTail = Math.min(end, disk.sizeOf(path)) > (last?.path === path ? last.end : 0);
+      if (isInTail) excuses.from = Math.min(excuses.from, (last?.record.index ?? 0) + 1);
+      // Two reads of one scan can disagree.
+      if (fails !== undefined) excuses.from = Math.min(excuses.from, firstIndexOf(path));
+    }
+}
+
 export async function loseFile(node: StoreNode, path: string): Promise<void> {
   const { disk, excuses } = node;
   if (path.endsWith('.log')) excuses.lostFrom = Math.min(excuses.lostFrom, firstIndexOf(path));
@@ -41,7 +68,7 @@ export async function loseFile(node: StoreNode, path: string): Promise<void> {
 }
 
 function excuseFile({ excuses }: StoreNode, path: string): void {
-  if (/(store|promise|base|split|patch)\.json$/.test(path)) excuses.from = 1;
+  if (/(store|promise|split|patch)\.json$/.test(path)) excuses.from = 1;
   if (path.endsWith('controls.json')) excuses.explainedTo = -1;
   if (path.endsWith('synced')) excuses.isMarkerExact = false;
 }

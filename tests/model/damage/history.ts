@@ -1,18 +1,34 @@
-/** One seeded history of damage, crashes, trims and wipes on one, three or five stores. */
+/** One seeded history of damage, read errors, crashes, full disks, trims and wipes on one, three or five stores. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { controlRecord, type LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
+import { replace } from '#simulator/planting';
 import { RecordSource } from '#tests/contract/log-records';
 import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
-import { checkHealed, checkReads } from './checks';
-import { damage, KINDS, loseFile, pick } from './faults';
+import { checkHealed, checkReads, checkScrub } from './checks';
+import { damage, failReads, KINDS, loseFile, pick } from './faults';
 import { SENDER, StoreNode, type World } from './store-node';
 
-const STEPS = 30;
+const STEPS = 36;
 const TICK_MS = 500;
 
-export class History implements World {
+/** Resolves with `World.met`. Rejects with the finding, and the steps that led to it. */
+export async function runHistory(seed: number): Promise<ReadonlySet<string>> {
+  const history = new History(seed);
+  const restore = replace(Math, 'random', { value: randomOf(seed) });
+  try {
+    await history.run();
+    return history.met;
+  } catch (cause) {
+    const steps = `seed ${seed}, ${JSON.stringify(history.sizes)}\n${history.steps.join('\n')}`;
+    throw new Error(`${String(cause)}\n${steps}`, { cause });
+  } finally {
+    restore();
+  }
+}
+
+class History implements World {
   readonly log: LogRecord[] = [];
   readonly steps: string[] = [];
   readonly random;
@@ -22,8 +38,8 @@ export class History implements World {
   now = 0;
   private readonly source = new RecordSource();
   private readonly messages: { from: string; to: string; message: WireMessage }[] = [];
-  /** Messages are lost, repeated, delayed and falsified. */
-  private isHostile = true;
+  readonly met = new Set<string>();
+  isHostile = true;
 
   constructor(seed: number) {
     this.random = randomOf(seed);
@@ -50,6 +66,11 @@ export class History implements World {
     this.log.push(controlRecord(source.membersRecord([]), { control: 'members', voters, members: names.slice(1) }));
     for (const node of nodes) await node.start();
     await this.append(12);
+    if (this.random() < 0.5) {
+      this.trim(2 + this.below(source.seq / 2));
+      for (const node of nodes) await this.drop(node);
+      await this.pass(1);
+    }
     for (let step = 0; step < STEPS; step += 1) await this.step(this.pick(nodes));
     this.isHostile = false;
     await this.settle();
@@ -64,6 +85,10 @@ export class History implements World {
       append: [4, () => this.append(3)],
       'damage a record': [7, () => this.damageRecord(nodes.filter((each) => each === node || random() < 0.35))],
       'damage a file': [3, () => this.damageFile(node)],
+      'fail reads': [2, () => this.failReads(node)],
+      'end read errors': [2, () => this.endReadErrors(node)],
+      'fill the disk': [1, () => node.fillDisk(this.pick([0, 7_000, 20_000]))],
+      'free the disk': [2, () => Object.assign(node.disk, { room: Infinity })],
       trim: [1, () => this.trim(this.first + this.below((this.source.seq - this.first) / 2))],
       drop: [2, () => this.drop(node)],
       stop: [1, () => node.stop()],
@@ -72,13 +97,17 @@ export class History implements World {
       start: [5, () => this.startAll()],
       wipe: [1, () => random() < 0.4 && nodes.splice(nodes.indexOf(node), 1, new StoreNode(node.name, this))],
       abandon: [1, () => this.abandon(node)],
-      scrub: [3, () => this.scrub(node)],
+      scrub: [3, () => checkScrub(node, this)],
       read: [3, () => checkReads(node, this)],
     };
     const name = this.pick(Object.entries(actions).flatMap(([each, [weight]]) => Array<string>(weight).fill(each)));
     this.steps.push(`${name} ${node.name}`);
     await actions[name]?.[1]();
     await this.pass(this.below(4));
+    for (const each of nodes.filter(({ process }) => process !== null)) {
+      each.checkSurvivors();
+      each.countSurvivors();
+    }
   }
 
   private async append(units: number): Promise<void> {
@@ -107,7 +136,7 @@ export class History implements World {
     await node.catchUp(true);
     const index = (this.log.find(({ seq }) => seq === this.first) as LogRecord).index - 1;
     if (node.process !== null && this.first > 1 && index <= node.commit)
-      node.process.drop ??= { index, isExact: this.random() < 0.7 };
+      node.process.drops.push({ index, isExact: this.random() < 0.7 });
   }
 
   /** Often the first retained record, or the last one. */
@@ -128,12 +157,26 @@ export class History implements World {
     this.steps.push(`  lose ${path}`);
     await node.stop();
     if (node.disk.paths().includes(path)) await loseFile(node, path);
+    node.countSurvivors();
+  }
+
+  private failReads(node: StoreNode): void {
+    const copy = this.pick(node.copies.filter(({ hasFrame }) => hasFrame));
+    if (copy !== undefined) this.steps.push(`  ${failReads(node, copy.path, copy.end - 1, this.random)}`);
+  }
+
+  private endReadErrors(node: StoreNode): Promise<void> {
+    node.disk.endReadErrors();
+    return node.attempt(({ store }) => store.reread());
   }
 
   private damage(node: StoreNode, path: string, byte: number): void {
     const kind = this.pick(KINDS);
     this.steps.push(`  ${kind} on ${node.name} at ${byte} of ${path}`);
-    if (byte < node.disk.sizeOf(path)) damage(node, kind, path, byte, this.random);
+    if (byte >= node.disk.sizeOf(path)) return;
+    damage(node, kind, path, byte, this.random);
+    node.countSurvivors();
+    this.met.add(path.replace('/log/', '').replace(/[\d-]+/, '*'));
   }
 
   private async abandon(node: StoreNode): Promise<void> {
@@ -147,25 +190,24 @@ export class History implements World {
     for (const node of this.nodes) if (node.process === null) await node.start();
   }
 
-  private scrub(node: StoreNode): Promise<void> {
-    return node.attempt(({ store }) => store.verify(async () => undefined));
-  }
-
   /** Without further faults, until no store reopens any more. */
   private async settle(): Promise<void> {
     const { nodes } = this;
     this.steps.push('settle');
     await this.pass(1);
-    for (const node of nodes) node.disk.crashAt = 0;
+    for (const node of nodes) Object.assign(node.disk, { crashAt: 0, room: Infinity });
+    for (const node of nodes) await this.endReadErrors(node);
     for (let round = 0, before: unknown[] = []; nodes.some(({ process }, at) => process !== before[at]); round += 1) {
       assert.ok(round < 12, 'a store reopens again and again');
       await this.startAll();
       before = nodes.map(({ process }) => process);
-      for (const node of nodes) await node.catchUp(true).then(() => this.scrub(node));
-      const isDamaged = ({ process }: StoreNode) => process?.store.damage.lacksIndex || process?.store.damage.holes[0];
+      for (const node of nodes) await node.catchUp(true).then(() => checkScrub(node, this));
+      const isDamaged = ({ process }: StoreNode) =>
+        process?.drops[0] || process?.store.damage.lacksIndex || process?.store.damage.holes[0];
       for (let ticks = 0; ticks < 200 && nodes.some(isDamaged); ticks += 1) await this.pass(1);
     }
     for (const node of nodes) await checkReads(node, this);
+    for (const node of nodes) node.checkSurvivors();
     checkHealed(nodes, this);
   }
 

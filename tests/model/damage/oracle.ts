@@ -27,9 +27,10 @@ export const firstIndexOf = (path: string) => Number(/\d+/.exec(path)?.[0]);
 export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], lastIndex: number): Copy[] {
   const paths = segmentsOf(disk);
   return paths.flatMap((path, at) => {
-    const [bytes, first, next] = [disk.contentOf(path), firstIndexOf(path), paths[at + 1]];
+    const [bytes, first, next] = [readableOf(disk, path), firstIndexOf(path), paths[at + 1]];
     const last = Math.min(lastIndex, next === undefined ? Infinity : firstIndexOf(next) - 1);
-    const ofNext = next === undefined ? 'absent' : isHeader(disk.contentOf(next), 24, last + 1) ? 'intact' : 'damaged';
+    const ofNext =
+      next === undefined ? 'absent' : isHeader(readableOf(disk, next), 24, last + 1) ? 'intact' : 'damaged';
     let [end, hasHeader] = [HEADER, isHeader(bytes, 24, first)];
     return log.slice(first - 1, last).map((record) => {
       const [frame, hasChecksum] = [bytes.subarray(end, end + HEADER + record.bytes.length), hasHeader];
@@ -49,9 +50,46 @@ export function copiesOn(disk: CrashingFileSystem, log: readonly LogRecord[], la
   });
 }
 
-function isHeader(bytes: Buffer, indexAt: number, index: number): boolean {
+function readableOf(disk: CrashingFileSystem, path: string): Buffer {
+  const bytes = disk.contentOf(path);
+  for (const { start, end } of disk.readErrorsOf(path)) bytes.subarray(start, end).fill('?');
+  return bytes;
+}
+
+/** Those of the records whose bytes are in a segment or a set-aside folder, readable or not. */
+export function survivorsOn(disk: CrashingFileSystem, records: readonly LogRecord[]): LogRecord[] {
+  const parts = disk.paths().flatMap((path) => {
+    const [, segment, offset = 0] = /^(.*\.log)(?:\.(\d+))?$/.exec(path) ?? [];
+    return segment === undefined ? [] : { segment, offset: Number(offset), bytes: disk.contentOf(path) };
+  });
+  const joined = new Map<string, Buffer>();
+  // A stub has the size of a header.
+  for (const { segment, offset, bytes } of parts.toSorted((a, b) => a.bytes.length - b.bytes.length)) {
+    const before = joined.get(segment) ?? Buffer.alloc(0);
+    const whole = Buffer.concat([before], Math.max(before.length, offset + bytes.length));
+    whole.set(bytes, offset);
+    joined.set(segment, whole);
+  }
+  const all = Buffer.concat([...joined.values()]);
+  return records.filter(({ bytes }) => all.includes(bytes));
+}
+
+export function isHeader(bytes: Buffer, indexAt: number, index: number): boolean {
   if (bytes.length < HEADER) return false;
   return crc32(bytes.subarray(0, 36)) === bytes.readUInt32LE(36) && bytes.readUIntLE(indexAt, 6) === index;
+}
+
+/** Whether both copies of the base are damaged, or the intact one is of no segment. */
+export function isBaseLost(disk: CrashingFileSystem): boolean {
+  const starts = segmentsOf(disk).map(firstIndexOf);
+  const [base, spare] = ['/log/base.json', '/log/base.spare.json'].map((path) => {
+    const content = readableOf(disk, path).toString();
+    const [line = ''] = content.split('\n');
+    const isIntact = content === `${line}\n${crc32(line).toString(16).padStart(8, '0')}\n`;
+    return isIntact ? (JSON.parse(line).outline.lastIndex as number) : null;
+  });
+  if (base !== null || (starts[0] === 1 && !disk.paths().includes('/log/base.json'))) return false;
+  return !starts.includes((spare ?? Number.NaN) + 1);
 }
 
 /** What a history has done to a disk beside its records. */

@@ -8,11 +8,22 @@ import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
-import { isDamage, isPassing } from '#storage/storage-fault';
+import { isDamage, isOutOfRoom, isPassing } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
-import { copiesOn, type Excuses, firstExcused, hasStrayCopy } from './oracle';
+import { excuseReadErrors } from './faults';
+import {
+  type Copy,
+  copiesOn,
+  type Excuses,
+  firstExcused,
+  hasStrayCopy,
+  isBaseLost,
+  segmentsOf,
+  survivorsOn,
+} from './oracle';
+import { situationsOf } from './situations';
 
 export const SENDER = { epoch: 1, reign: LOG, log: LOG };
 const logger = pino({ enabled: false });
@@ -24,6 +35,11 @@ export interface World {
   readonly now: number;
   readonly random: Random;
   readonly sizes: SmallSizes;
+  readonly nodes: readonly StoreNode[];
+  /** The situations so far, and the kinds of file that were damaged. */
+  readonly met: Set<string>;
+  /** Opens crash, and messages are lost, repeated, delayed and falsified. */
+  readonly isHostile: boolean;
   send(from: string, to: string, message: WireMessage): void;
 }
 
@@ -32,8 +48,8 @@ interface Process {
   readonly repairer: Repairer;
   readonly snapshots: SnapshotExchange;
   readonly faults: unknown[];
-  /** As a node's driver, it repeats a drop until that succeeds. */
-  drop: { readonly index: number; readonly isExact?: boolean } | null;
+  /** As a node's driver, it repeats each drop until that succeeds. */
+  readonly drops: { readonly index: number; readonly isExact?: boolean }[];
   mustReopen: boolean;
 }
 
@@ -43,7 +59,10 @@ export class StoreNode {
   /** What the store has reported as durable. */
   acked = 0;
   commit = 0;
+  wasFull = false;
   excuses: Excuses = { from: Infinity, lostFrom: Infinity, explainedTo: 0, isMarkerExact: true };
+  /** Entries that only a fault or a trim may take from the disk. */
+  private survivors: readonly LogRecord[] = [];
   private storeId: string | null = null;
 
   constructor(
@@ -55,18 +74,55 @@ export class StoreNode {
     return copiesOn(this.disk, this.world.log, this.acked);
   }
 
+  /** Accepts what a fault has destroyed, and adds what the store has written. */
+  countSurvivors(): void {
+    const disk = this.disk.copy();
+    disk.endReadErrors();
+    const intact = copiesOn(disk, this.world.log, this.acked).filter(({ isIntact }) => isIntact);
+    this.survivors = intact.map(({ record }) => record).filter(({ control }) => control === null);
+  }
+
+  /** No retained entry was overwritten or cut, even while it could not be read. */
+  checkSurvivors(): void {
+    const retained = this.survivors.filter(({ seq }) => seq >= this.world.first);
+    const found = new Set(survivorsOn(this.disk, retained));
+    const seqs = retained.filter((record) => !found.has(record)).map(({ seq }) => seq);
+    assert.ok(seqs.length === 0, `destroyed: ${this.name} has no bytes of the entries ${seqs.join()}`);
+  }
+
+  /** Repeats an open that has crashed, that has found no room, or whose reads have kept disagreeing. */
+  private async open(copies: readonly Copy[]) {
+    const { world, name: nodeId, excuses } = this;
+    excuseReadErrors(this);
+    if (copies.length + this.commit > 0 && isBaseLost(this.disk)) excuses.from = 1;
+    for (let excused = Infinity; ; ) {
+      const { disk } = this;
+      excused = Math.min(excused, firstExcused(copies, this.commit, excuses));
+      for (const situation of situationsOf(this, world)) world.met.add(situation);
+      const faults: unknown[] = [];
+      const onDamage = (error: unknown) => faults.push(error);
+      const { crashAt } = disk;
+      if (world.isHostile && world.random() < 0.3) disk.crashAt = disk.operations + Math.ceil(60 * world.random());
+      try {
+        const found = await openOrSalvage({ ...belongingOptions(disk), ...world.sizes, nodeId, onDamage });
+        disk.crashAt = crashAt;
+        if (!disk.isCrashed) return { ...found, excused, faults };
+      } catch (error) {
+        const isErratic = segmentsOf(disk).some((path) => disk.readErrorsOf(path).some(({ fails }) => fails));
+        if (disk.room < Infinity && (isPassing(error) || isOutOfRoom(error))) disk.room = Infinity;
+        else if (isErratic && isDamage(error)) disk.endReadErrors();
+        else if (!disk.isCrashed) throw error;
+      }
+      if (disk.isCrashed) this.crash(world.random() < 0.5 ? 'kill' : 'power loss');
+    }
+  }
+
   /** Opens the store, and checks that it has kept all that it has to. */
   async start(): Promise<void> {
-    const { world, name, copies } = this;
-    const excused = firstExcused(copies, this.commit, this.excuses);
-    const faults: unknown[] = [];
-    const onDamage = (error: unknown) => faults.push(error);
-    const open = () => openOrSalvage({ ...belongingOptions(this.disk), ...world.sizes, nodeId: name, onDamage });
-    const { opened, replaced } = await open().catch((error: unknown) => {
-      if (!this.disk.isCrashed) throw error;
-      this.crash('kill');
-      return open();
-    });
+    const { world, name, copies, disk } = this;
+    const last = copies.at(-1);
+    const isZeroed = last !== undefined && disk.contentOf(last.path).subarray(0, last.end).includes(Buffer.alloc(64));
+    const { opened, replaced, excused, faults } = await this.open(copies);
     const { store } = opened;
     const kept = `${name} keeps ${store.durableIndex} of ${this.acked} records (${replaced?.what})`;
     assert.ok(store.durableIndex >= Math.min(this.acked, excused - 1), `lost: ${kept}`);
@@ -74,6 +130,7 @@ export class StoreNode {
     // Without the synced marker, zeros in the last uncommitted group look like a torn write (tail-verdict.ts).
     const looksTorn =
       !this.excuses.isMarkerExact && store.durableIndex >= this.commit && store.storeId === this.storeId;
+    if (looksTorn && isZeroed) this.survivors = this.survivors.filter(({ index }) => index <= store.durableIndex);
     if (store.durableIndex < this.acked && !looksTorn) {
       assert.notEqual(store.storeId, this.storeId, `kept its id: ${kept}`);
       const [number, count] = store.openedPart ?? [];
@@ -85,6 +142,11 @@ export class StoreNode {
       for (const { record, isIntact } of copies)
         if (isIntact && record.control === null && record.seq >= world.first)
           assert.ok(printed.has(record.seq), `deleted entry ${record.seq}: ${kept}`);
+      const trim = world.log
+        .slice(0, Math.max(0, this.excuses.explainedTo))
+        .findLast(({ control }) => control?.control === 'trim');
+      if (trim?.control?.control === 'trim' && this.excuses.from > 1)
+        assert.ok(Math.min(...printed) >= trim.control.first, `revived entry ${Math.min(...printed)}: ${kept}`);
     }
     [this.storeId, this.acked, this.commit] = [store.storeId, store.durableIndex, store.promised.commit];
     this.excuses = {
@@ -97,6 +159,11 @@ export class StoreNode {
     this.process = this.processOf(store, faults);
   }
 
+  fillDisk(room: number): void {
+    this.disk.room = room;
+    this.wasFull = true;
+  }
+
   async stop(): Promise<void> {
     const { process } = this;
     this.process = null;
@@ -107,7 +174,7 @@ export class StoreNode {
   crash(kind: CrashKind): void {
     this.excuses.isMarkerExact &&= kind === 'kill' && !this.disk.isCrashed;
     this.disk.isCrashed = true;
-    this.disk = this.disk.afterCrash(kind, this.world.random);
+    this.disk = Object.assign(this.disk.afterCrash(kind, this.world.random), { room: this.disk.room });
     this.process = null;
   }
 
@@ -141,7 +208,7 @@ export class StoreNode {
         this.acked += records.length;
       }
       if (!savesCommit) return;
-      const isExplained = this.excuses.explainedTo >= 0;
+      const isExplained = this.excuses.explainedTo >= 0 && this.disk.room === Infinity;
       await store.savePromise({ ...NO_PROMISE, ...SENDER, identity: LOG, commit: log.length });
       this.commit = log.length;
       await store.mended();
@@ -154,8 +221,12 @@ export class StoreNode {
       const { store, snapshots, repairer } = process;
       snapshots.tick(this.world.now);
       repairer.tick();
-      if (process.drop !== null) await store.dropUpTo(process.drop.index, process.drop.isExact);
-      process.drop = null;
+      await store.tendSetAside(null);
+      for (const drop of process.drops.splice(0))
+        await store.dropUpTo(drop.index, drop.isExact).catch((error: unknown) => {
+          process.drops.push(drop);
+          process.faults.push(error);
+        });
     });
   }
 
@@ -179,11 +250,11 @@ export class StoreNode {
       ...{ store, logger, send, snapshots },
       role: { facts: () => ({ node, outline, sender: SENDER, first: first(), isSuspect: false }), ask: send },
       now: () => world.now,
-      drop: async (drop) => void Object.assign(process, { drop }),
+      drop: async (drop) => void process.drops.push(drop),
       run: (work) => void work.catch((error: unknown) => faults.push(error)),
       restart: () => Object.assign(process, { mustReopen: true }),
     });
-    const process = { store, repairer, snapshots, faults, drop: null, mustReopen: false };
+    const process: Process = { store, repairer, snapshots, faults, drops: [], mustReopen: false };
     return process;
   }
 }
