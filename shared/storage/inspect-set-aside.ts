@@ -1,9 +1,10 @@
 /** Reads for inspect.ts the intact entries that a scan of the log does not reach. */
+import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
 import type { Identity } from '#protocol/identity';
-import { decodeRecord, type LogRecord } from '#protocol/record';
+import { decodeRecord } from '#protocol/record';
 import type { StorePlace } from './disk/files';
-import { FrameKind } from './disk/segments/frame';
+import { type Frame, FrameKind } from './disk/segments/frame';
 import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/folder';
 import { framesOf } from './disk/set-aside/frames';
 import { lossOf } from './disk/set-aside/keeper';
@@ -30,7 +31,10 @@ export interface Unreached {
 /** A folder with segments, and the log that they are of. */
 type Source = StorePlace & { readonly log: Identity | null; isUnreadable?: true };
 
-type Found = Pick<LogRecord, 'index' | 'epoch' | 'seq' | 'control'> & Pick<Source, 'log'> & { readonly bytes: Buffer };
+/** A frame with an intact header. */
+interface Found extends Pick<Frame, 'index' | 'epoch' | 'seq' | 'kind' | 'running' | 'bytes' | 'isIntact'> {
+  readonly log: Identity | null;
+}
 
 /**
  * Hands over, once each, the retained entries behind the damage and those of set-aside folders that the log
@@ -58,13 +62,15 @@ export async function inspectUnreached(place: StorePlace, unreached: Unreached):
 async function handOver(sources: readonly Source[], unreached: Unreached, take: TakeEntries): Promise<void> {
   // A trim record that was set aside still counts, for the seqs of its own branch.
   const firsts = new Map([[unreached.log, unreached.first]]);
-  for await (const { log, control } of inLogOrder(sources))
+  for await (const { log, kind, index, bytes } of inLogOrder(sources)) {
+    const control = kind === FrameKind.control ? decodeRecord(index, bytes).control : null;
     if (control?.control === 'trim') firsts.set(log, Math.max(firsts.get(log) ?? 1, control.first));
+  }
   /** Indexes by epoch and block, because a set has a limited size. */
   const given = new Map<string, Set<number>>();
   const lines: Buffer[] = [];
-  for await (const { log, control, index, epoch, seq, bytes } of inLogOrder(sources)) {
-    if (control !== null || seq < (firsts.get(log) ?? 1)) continue;
+  for await (const { log, kind, index, epoch, seq, bytes } of inLogOrder(sources)) {
+    if (kind === FrameKind.control || seq < (firsts.get(log) ?? 1)) continue;
     const key = `${epoch}.${Math.floor(index / BLOCK_RECORDS)}`;
     const indexes = given.get(key) ?? new Set();
     if (unreached.own.outline.epochAt(index) === epoch || indexes.has(index)) continue;
@@ -74,7 +80,7 @@ async function handOver(sources: readonly Source[], unreached: Unreached, take: 
   if (lines.length > 0) await take(lines);
 }
 
-/** Merges the sources, because one may have what a hole in another one lacks. */
+/** Merges the intact records of the sources. One may have a record or a checksum that another one lacks. */
 async function* inLogOrder(sources: readonly Source[]): AsyncGenerator<Found> {
   const heads: { readonly found: Found; readonly rest: AsyncGenerator<Found> }[] = [];
   const advance = async (rest: AsyncGenerator<Found>): Promise<void> => {
@@ -82,14 +88,17 @@ async function* inLogOrder(sources: readonly Source[]): AsyncGenerator<Found> {
     if (next.done !== true) heads.push({ found: next.value, rest });
     heads.sort(({ found: a }, { found: b }) => a.epoch - b.epoch || a.index - b.index);
   };
-  for (const source of sources) await advance(intactRecordsIn(source));
+  for (const source of sources) await advance(framesAt(source));
+  let running = 0;
   for (let head = heads.shift(); head !== undefined; head = heads.shift()) {
-    yield head.found;
+    const { found } = head;
+    if (found.isIntact || crc32(found.bytes, running) === found.running) yield found;
+    running = found.running;
     await advance(head.rest);
   }
 }
 
-async function* intactRecordsIn(source: Source): AsyncGenerator<Found> {
+async function* framesAt(source: Source): AsyncGenerator<Found> {
   const { fileSystem, directory, log } = source;
   let running = 0;
   for (const segment of segmentsAmong((await fileSystem.list(directory).catch(nullIfMissing)) ?? [])) {
@@ -99,9 +108,7 @@ async function* intactRecordsIn(source: Source): AsyncGenerator<Found> {
     for (const [frame, isIntact] of framesOf((whole ?? (await loadSegment(source, segment))).bytes, running)) {
       const { index, epoch, seq, kind, bytes } = frame;
       running = frame.running;
-      if (!isIntact || index === 0) continue;
-      const control = kind === FrameKind.control ? decodeRecord(index, bytes).control : null;
-      records.push({ log, index, epoch, seq, control, bytes });
+      if (index > 0) records.push({ log, index, epoch, seq, kind, running, bytes, isIntact });
     }
     // Misplaced sectors have intact frames too.
     yield* records.sort((a, b) => a.index - b.index);

@@ -91,12 +91,15 @@ export class Dropping {
       this.hasPurgedNames = false;
     }
     await this.dropSegments(index);
-    const unreadable = await setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
+    const purgeSetAside = () => setAside.purge(outline.seqAt(index), this.parts.holes.areIn);
+    let unreadable = await purgeSetAside();
     if (log.base.index < index) {
       await this.split(index);
       await this.dropSegments(index);
       // The old one describes other files, and one of version 2 has ids in clear text.
       await this.replaceCheckpoint();
+      // The split may have ended a hole, or kept an original.
+      unreadable = await purgeSetAside();
     }
     if (unreadable !== undefined) throw repairingFault(`${unreadable} has an unreadable file`);
   }

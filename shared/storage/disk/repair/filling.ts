@@ -61,7 +61,7 @@ export class Filling {
 
   /** As `LogStore.patch`. */
   async take(arrived: readonly LogRecord[], prevChecksum?: number): Promise<void> {
-    const { holes, outline } = this.parts;
+    const { holes } = this.parts;
     const index = (arrived[0]?.index ?? 0) - 1;
     const hole = holes.at(index + 1);
     if (hole === undefined) return;
@@ -69,9 +69,7 @@ export class Filling {
     const isInside = prevChecksum !== undefined && index > before.index;
     const begun = isInside ? { index, running: prevChecksum, records: [] } : hole.copy;
     const wanted = arrived.filter((record) => record.index <= after.index);
-    const fits = (record: LogRecord): boolean =>
-      record.epoch === outline.epochAt(record.index) && record.seq === outline.seqAt(record.index);
-    if (begun.index + begun.records.length !== index || !wanted.every(fits)) return;
+    if (begun.index + begun.records.length !== index || !wanted.every(this.fits)) return;
     const copy = { ...begun, records: [...begun.records, ...wanted] };
     // A complete copy that is not written makes way for that of the next node.
     hole.copy = index + wanted.length === after.index ? { ...before, records: [] } : copy;
@@ -82,18 +80,17 @@ export class Filling {
     const { holes, place, setAside } = this.parts;
     const { before, after, segment } = hole;
     if (holes.at(after.index) !== hole) return;
-    const bytes = await holes.bytesOf(hole);
-    if (await this.fillFrom(hole, bytes)) return;
-    const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, bytes.length);
+    const own = await holes.bytesOf(hole);
+    if ((await this.fillFrom(hole, own)) || (await this.narrow(hole, own))) return;
+    const read = (file: OpenFile): Promise<Buffer> => readRange(file, before.offset, own.length);
     for (const path of setAside.originalsOf(segment.name)) {
-      const original = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
-      if (original !== null && (await this.fillFrom(hole, original))) return;
+      const bytes = await withFile(place.fileSystem.open(path, 'read'), read).catch(nullIfMissing);
+      if (bytes !== null && ((await this.fillFrom(hole, bytes)) || (await this.narrow(hole, bytes, true)))) return;
     }
-    if (hole.joined !== undefined) {
-      const [first, second] = holes.replace([hole], hole.joined) as [OpenHole, OpenHole];
-      await this.fill(first, hole.joined[0].copy);
-      await this.mendHole(second);
-    } else if (!hole.isWidened) await this.narrow(hole, bytes);
+    if (hole.joined === undefined) return;
+    const [first, second] = holes.replace([hole], hole.joined) as [OpenHole, OpenHole];
+    await this.fill(first, hole.joined[0].copy);
+    await this.mendHole(second);
   }
 
   /** As `fill`, with the leading records of `bytes`, and then those that are in memory. */
@@ -113,20 +110,25 @@ export class Filling {
     return false;
   }
 
-  /** Takes the records out of a hole that can be read again. */
-  private async narrow(hole: OpenHole, bytes: Buffer): Promise<void> {
-    const { holes, indexes } = this.parts;
-    const { before, after } = hole;
+  /** Takes the records that are intact in `bytes` out of the hole. Resolves with false if there are none. */
+  private async narrow(hole: OpenHole, bytes: Buffer, isOriginal = false): Promise<boolean> {
+    const { holes, indexes, patch } = this.parts;
+    const { before, after, segment } = hole;
     const rest = await stretchesIn(bytes, before, after);
-    const parts = intactParts(before, rest, after).filter(([from, to]) => to.index > from.index);
-    const found = parts.map(([from, to]) =>
-      recordsIn(bytes.subarray(from.offset - before.offset, to.offset - before.offset), from),
-    );
-    if (rest.length === 0 || parts.length === 0 || parts.some(([, to], at) => found[at]?.at(-1)?.index !== to.index))
-      return;
-    for (const records of found) indexes.fill(this.kinded(records));
+    const parts = intactParts(before, rest, after).flatMap(([from, to]) => {
+      const frames = bytes.subarray(from.offset - before.offset, to.offset - before.offset);
+      return to.index > from.index ? { from, to, frames, records: recordsIn(frames, from) } : [];
+    });
+    const areIntact = parts.every(({ to, records }) => records.at(-1)?.index === to.index && records.every(this.fits));
+    if (hole.isWidened || rest.length === 0 || parts.length === 0 || !areIntact) return false;
+    if (isOriginal) for (const { from, frames } of parts) await patch(segment, from.offset, frames);
+    for (const { records } of parts) indexes.fill(this.kinded(records));
     for (const each of holes.replace([hole], rest)) await this.mendHole(each);
+    return true;
   }
+
+  private readonly fits = ({ index, epoch, seq }: LogRecord): boolean =>
+    epoch === this.parts.outline.epochAt(index) && seq === this.parts.outline.seqAt(index);
 
   private kinded(records: readonly LogRecord[]): KindedRecords {
     return { records, kinds: records.map((record) => kindOf(record, this.parts.outline.reignAt(record.index))) };

@@ -111,6 +111,7 @@ export class Holes {
   /** Whether a segment with one of these names has a hole. Reads them, unless one is known. */
   readonly areIn = async (names: readonly string[]): Promise<boolean> => {
     for (const segment of this.parts.log.all.filter(({ name }) => names.includes(name))) {
+      if (await this.parts.log.isGone(segment)) continue;
       if (this.behind(segment).length === 0) await this.verify(segment, 0, async () => true);
       if (this.behind(segment).length > 0) return true;
     }

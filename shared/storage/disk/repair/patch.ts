@@ -106,9 +106,10 @@ export async function finishPatch(place: StorePlace): Promise<void> {
       const size = await file.size();
       const end = Math.max(journal.size, journal.offset + sectors.length);
       // An unreadable last sector is replaced whole, which extends the file for a moment.
-      const isExtended = size > end && size === Math.ceil(end / SECTOR_BYTES) * SECTOR_BYTES;
+      const isExtended =
+        size > end && size === journal.offset + Math.ceil(sectors.length / SECTOR_BYTES) * SECTOR_BYTES;
       if (size < journal.size || (size > end && !isExtended)) return;
-      await file.write(sectors, journal.offset);
+      await file.write(isExtended ? Buffer.concat([sectors], size - journal.offset) : sectors, journal.offset);
       if (isExtended) await file.truncate(end);
       await file.sync();
     }).catch(nullIfMissing);

@@ -74,7 +74,7 @@ export class SegmentedLog {
   private readonly files: OpenSegments;
   private readonly reader: SegmentReader;
   private readonly scattered: ScatteredReader;
-  /** The truncation under way, or the last one. */
+  /** The truncation or rewrite under way, or the last one. */
   private cutting: Promise<void> = Promise.resolve();
   private readonly verified: Omit<VerifiedLog, 'withSegment'>;
   /** Where the log begins: every segment is after it. */
@@ -248,7 +248,7 @@ export class SegmentedLog {
     return before === undefined ? this.base : { index: before.lastIndex, running: before.running };
   }
 
-  /** Whether the segment was dropped or truncated away, once no truncation is under way. */
+  /** Whether the segment was dropped or truncated away, once no truncation or rewrite is under way. */
   async isGone(segment: Segment): Promise<boolean> {
     await this.verified.cutEnds();
     return !this.segments.includes(segment);
@@ -269,8 +269,12 @@ export class SegmentedLog {
   /** As `rewriteFile`, from the file that this process has open. Only the writer may call it. */
   async rewrite(segment: Segment, how: Pick<Rewrite, 'temporary' | 'keepIn'>): Promise<void> {
     const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
-    await this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite));
-    await this.files.reopen(segment);
+    // Reads share this descriptor while the name is missing.
+    const lease = this.files.lease(segment);
+    this.cutting = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
+      .then(() => this.files.reopen(segment))
+      .finally(() => this.files.release(lease));
+    await this.cutting;
     if (segment === this.segments.at(-1)) await this.closeActive();
   }
 

@@ -1,5 +1,8 @@
 /** Records that cannot be read for a while are neither overwritten nor cut. */
+
+import { basename } from 'node:path';
 import { UNLIMITED } from '#storage/disk/room';
+import { replaceSmallFile } from '#storage/disk/small-file';
 import { inspectStore } from '#storage/inspect';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
@@ -109,4 +112,70 @@ test('an unreadable set-aside file blocks a purge until the store has its entrie
     [],
     [],
   ]);
+});
+
+describe('after an append into unreadable sectors', () => {
+  async function appended(prepare: (fileSystem: CrashingFileSystem) => void = () => undefined) {
+    const made = await written(SHAPE);
+    const { fileSystem, source } = made;
+    const store = await repaired(fileSystem, SHAPE);
+    prepare(fileSystem);
+    failSectors(fileSystem, 1);
+    await store.append([source.entry(), source.entry()]);
+    const commit = () => store.savePromise({ ...store.promised, commit: source.index });
+    return { ...made, store, commit };
+  }
+
+  test('a purge leaves the original alone until it has filled the hole', async () => {
+    const { fileSystem, store, commit } = await appended();
+    await commit();
+    const purge = () => store.dropUpTo(CONTROLS + 12, true);
+    await expect(purge()).rejects.toMatchObject({ code: 'repairing' });
+    await store.mended();
+    fileSystem.endReadErrors();
+    await expect(purge()).rejects.toMatchObject({ code: 'repairing' });
+    await store.reread();
+    await purge();
+    expect([store.losses, (await readAll(store, CONTROLS + 13)).length]).toEqual([[], 30]);
+  });
+
+  test('the original gives back all but its damaged entry', async () => {
+    const { fileSystem, store, commit } = await appended((each) => flipEntry(each, 20));
+    await commit();
+    await store.verify(async () => undefined);
+    fileSystem.endReadErrors();
+    await store.reread();
+    expect(store.damage.holes).toMatchObject([{ next: CONTROLS + 20, last: CONTROLS + 20 }]);
+  });
+
+  test('inspect verifies the first new entry with the checksum in the original', async () => {
+    const left = (await appended()).fileSystem.copy();
+    await repaired(left);
+    left.endReadErrors();
+    expect(await readableSeqs(left)).toEqual([...seqsFrom(1), ENTRIES + 1, ENTRIES + 2]);
+  });
+});
+
+test('a read succeeds while the original has left its name, and the copy has not taken it', async () => {
+  const { fileSystem, source } = await written(SHAPE);
+  const [store, rename] = [await repaired(fileSystem, SHAPE), fileSystem.rename.bind(fileSystem)];
+  const read = [];
+  fileSystem.rename = async (from, to) => {
+    if (from.endsWith('.log.new')) read.push(...(await store.readAt([CONTROLS + 1], 1)));
+    await rename(from, to);
+  };
+  failSectors(fileSystem, 4);
+  await store.append([source.entry()]);
+  expect(read).toMatchObject([{ seq: 1 }]);
+});
+
+test('a patch is resumed after a power loss that has extended its unreadable last sector', async () => {
+  const { fileSystem, records } = await written(SHAPE);
+  const size = fileSystem.sizeOf(PATH);
+  const journal = { name: basename(PATH), offset: 16_384, size, lastIndex: records.length };
+  const sectors = fileSystem.contentOf(PATH).toString('base64', journal.offset);
+  await replaceSmallFile(fileSystem, { directory: '/log', name: 'patch.json' }, { ...journal, sectors });
+  await (await fileSystem.open(PATH, 'write')).truncate(journal.offset + 4_096);
+  fileSystem.corrupt(PATH, journal.offset, null);
+  expect(plain(await readAll(await repaired(fileSystem)))).toEqual(plain(records));
 });

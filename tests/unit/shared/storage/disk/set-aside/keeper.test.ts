@@ -43,7 +43,7 @@ async function catchUp(store: DiskLogStore, records: readonly LogRecord[]): Prom
 
 async function purge(fileSystem: CrashingFileSystem, seq: number): Promise<void> {
   const own = () => ({ outline: new LogOutline(), commit: 0 });
-  await (await SetAsideKeeper.open({ fileSystem, directory: DIRECTORY }, own)).purge(seq);
+  await (await SetAsideKeeper.open({ fileSystem, directory: DIRECTORY }, own)).purge(seq, async () => false);
 }
 
 describe('a purge', () => {
