@@ -153,13 +153,18 @@ export class Nodes {
     call.watch(interrupt);
     options.iteration?.watch(interrupt);
     try {
-      for (; ; ask = nextAsk()) {
+      for (let isRetry = false; ; ask = nextAsk(), isRetry = true) {
         let isSent = false;
         let tailingSince: number | null = null;
         try {
           throwIfInterrupted();
           // It can be sent only once, so not to a node that hangs.
-          if (effect === 'once') await (await this.exchange({ path: '/livez', isForMaster: true }, hangUp)).discard();
+          if (effect === 'once') {
+            const probed = await this.exchange({ path: '/livez', isForMaster: true }, hangUp);
+            await probed.discard();
+            // The probe passes over a master without a quorum, which may be the only node left.
+            if (isRetry) ask = { ...ask, base: probed.base };
+          }
           call.sent();
           isSent = true;
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
