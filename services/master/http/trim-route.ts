@@ -48,7 +48,7 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
   if (trim.outcome === 'refused') return refusedProblem(trim);
   if (trim.outcome === 'not-purged') {
     const { first, nodes } = trim;
-    const detail = `the log begins with entry ${first}, but the purge is not confirmed by ${nodes.join(', ')}. A node purges when it is back and has caught up`;
+    const detail = `the log begins with entry ${first}, but the purge is not confirmed by ${nodes.join(', ')}. A node purges when it is back and has caught up, unless its /health names damage that blocks it`;
     return { kind: PROBLEM_KINDS.notPurged, detail, members: { first, nodes } };
   }
   if (trim.outcome === 'not-committed') {

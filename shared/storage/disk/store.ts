@@ -70,7 +70,7 @@ import {
   storageFault,
 } from '../storage-fault';
 import { checkExtends } from '../store-identity';
-import { onUnreadable } from './bad-sectors';
+import { onUnreadable, Unreadable } from './bad-sectors';
 import { type Checkpoint, outlineToSave } from './checkpoint';
 import { Dropping } from './dropping';
 import { STREAMS_FORMAT, type StoreFiles, TRIMMED_FORMAT } from './files';
@@ -576,7 +576,7 @@ export class DiskLogStore implements LogStore {
 
   /** Does nothing to a segment that a drop or a truncation has removed. */
   private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
-    const { place, log, room } = this.parts;
+    const { place, log, room, setAside } = this.parts;
     // An unreadable header is not worth a copy of the segment: it is written with the first records.
     if (offset === SEGMENT_HEADER_BYTES)
       return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.storeId), bytes]));
@@ -585,7 +585,10 @@ export class DiskLogStore implements LogStore {
     await this.inTurn(async () => {
       if (await log.isGone(segment)) return;
       const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
-      await room.spend(() => patchSegment(place, patch)).catch(postpone);
+      if (await room.spend(() => patchSegment(place, patch)).catch(postpone)) return;
+      // A copy lies on other sectors. One attempt is enough, because each takes the room of a segment.
+      if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
+      throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
     });
   };
 

@@ -64,7 +64,7 @@ it('a retry over AMQP gets the same answer', async () => {
     const { queue: replyTo } = await channel.assertQueue('', { exclusive: true });
     const headers = { 'rlog-stream': 'user', 'rlog-type': 'set' };
     channel.sendToQueue(cluster.topology.appendsQueue, Buffer.from(SECRET), { messageId: 'leak', headers, replyTo });
-    return new Promise((resolve) => channel.consume(replyTo, (message) => resolve(message?.content)));
+    return new Promise((resolve) => void channel.consume(replyTo, (message) => resolve(message?.content)));
   });
   expect(JSON.parse(String(reply))).toMatchObject({ status: 409, erased: true, seq: 1 });
 });

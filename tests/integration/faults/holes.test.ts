@@ -1,6 +1,6 @@
 /** The procedures of docs/operations/recovery.md for an entry with few intact copies or none, on real nodes. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
@@ -163,9 +163,15 @@ needing('POSIX signals')(
     for (const id of cluster.secondaryIds) flipEntry(cluster.dataDirOf(id), 310);
     const nodes = await Promise.all(NODES.map((id) => start(cluster, id)));
     expect(await rlog(nodes, 'force', cluster.log, '--yes')).toMatchObject({ code: 0 });
-    const input = (await Promise.all(NODES.map((id) => inspected(cluster, id)))).join('');
-    const file = `${cluster.dataDirOf('master')}.ndjson`;
-    writeFileSync(file, execFileSync('sort', ['-u', '-t:', '-k3,3n', '-k2,2n'], { input }));
+    const cwd = `${cluster.dataDirOf('master')}.saved`;
+    mkdirSync(cwd);
+    for (const id of NODES) writeFileSync(join(cwd, `${id}.entries`), await inspected(cluster, id));
+    const manual = readFileSync(join(__dirname, '../../../docs/operations/recovery.md'), 'utf8');
+    const [merge = ''] = /sort -u .* > saved.ndjson/.exec(manual) ?? [];
+    const file = join(cwd, 'saved.ndjson');
+    execFileSync('sh', ['-c', merge.replace('first=1', 'first=305')], { cwd });
+    expect(seqsIn(readFileSync(file, 'utf8'))).toEqual(allBut(310).slice(304));
+    execFileSync('sh', ['-c', merge], { cwd });
     const imported = await rlog(nodes, 'import', file, '--allow-partial', '--renumber', '--drop-positions');
     expect(imported).toMatchObject({ code: 0 });
     expect((await cluster.agreed(399)).map(({ id }) => id)).toEqual(allBut(310).map((seq) => `id-${seq}`));
@@ -232,6 +238,7 @@ it(
     await fill(cluster, ['master', 's4'], [1, 200]);
     await cluster.node('s4').stop();
     await fill(cluster, ['master'], [201, 400]);
+    const dead = cluster.node('s1');
     for (const id of ['master', 's1', 's2', 's3']) await cluster.node(id).kill();
     flipEntry(cluster.dataDirOf('master'), 100);
     const [master] = await Promise.all([cluster.startMaster(), cluster.startSecondary('s4')]);
@@ -239,7 +246,7 @@ it(
     expect([code, out]).toEqual([0, expect.stringContaining('1 to 400')]);
     const commands = [...out.matchAll(/"rlog (.*?)"/g)].map(([, command = '']) => command.split(' '));
     expect(commands.map((command) => command.at(-1))).toEqual(['s1', 's2', 's3']);
-    for (const command of commands) expect(await rlog([master], ...command, '--yes')).toMatchObject({ code: 0 });
+    for (const command of commands) expect(await rlog([master, dead], ...command, '--yes')).toMatchObject({ code: 0 });
     expect((await master.post({ message: 'after', id: 'after', w: 'all' })).json()).toMatchObject({ seq: 401 });
   }),
 );

@@ -37,8 +37,9 @@ interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
 /**
  * Nothing else may write to the log meanwhile. Rejects with a `StorageError`, and can be repeated after `full`.
  * Rejects with `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
+ * Resolves with false if the disk does not return what was written.
  */
-export async function patchSegment(place: StorePlace, patch: Patch): Promise<void> {
+export async function patchSegment(place: StorePlace, patch: Patch): Promise<boolean> {
   const { fileSystem, directory } = place;
   const { name, offset, lastIndex } = patch;
   const what = `${name} could not be repaired`;
@@ -48,10 +49,11 @@ export async function patchSegment(place: StorePlace, patch: Patch): Promise<voi
       throw errorCode(cause) === 'ENOENT' ? missingFault(name) : storageFault(what, cause);
     });
   const start = offset - (offset % SECTOR_BYTES);
-  await withFile(open('write'), async (file) => {
+  return withFile(open('write'), async (file) => {
     const sectors = await patchedSectors(file, start, patch);
-    const [first, last] = await withFile(open('direct'), (disk) => changedSectors(disk, start, sectors));
-    if (first === undefined || last === undefined) return;
+    const compare = () => withFile(open('direct'), (disk) => changedSectors(disk, start, sectors));
+    const [first, last] = await compare();
+    if (first === undefined || last === undefined) return true;
     const write = async (from: number, to: number): Promise<void> => {
       await file.write(sectors.subarray(from, to), start + from).catch(fail);
       await file.sync().catch(fail);
@@ -64,6 +66,7 @@ export async function patchSegment(place: StorePlace, patch: Patch): Promise<voi
       await write(at, at + SECTOR_BYTES);
       await removeSmallFile(fileSystem, { directory, name: JOURNAL }).catch(fail);
     }
+    return (await compare())[0] === undefined;
   });
 }
 

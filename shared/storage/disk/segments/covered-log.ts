@@ -47,7 +47,7 @@ export async function confirmedSegments(
     const segment = new Segment({ firstIndex, running: before.running });
     const isLast = at === kept.length - 1;
     const expected = { ...before, storeId: place.storeId, end, readFrom: isLast ? readFrom : null };
-    if (names[at] !== segment.name) return null;
+    if (names[at] !== segment.name || firstIndex !== before.lastIndex + 1) return null;
     const opening = place.fileSystem.open(join(place.directory, segment.name), 'read');
     if (!(await withFile(opening, (file) => holds(file, segment, expected)))) return null;
     segment.endAt(end);

@@ -30,7 +30,8 @@ export function* framesIn(bytes: Buffer, start: Start): Generator<readonly [fram
     frame.runningBefore = damaged.get(at) ?? (gap && runningAcross(gap, previous.running, frame)) ?? previous.running;
     const isIntact = isComplete && frame.isIntact;
     previous = { offset: frame.offset + frame.size, running: frame.running };
-    if (!isIntact) damaged.set(at + frame.size, frame.running);
+    if (isIntact) damaged.delete(at + frame.size);
+    else damaged.set(at + frame.size, frame.running);
     // The length in a misplaced header may reach over intact frames.
     at += isIntact ? frame.size : 1;
     yield [frame, isIntact];

@@ -548,3 +548,10 @@ test('the end of a segment that is cut under a running store stays a hole after 
   await patchAll(store, records);
   expect([store.storeId, (await readAll(store)).length]).toEqual([storeId, records.length + 1]);
 });
+
+test('a checkpoint does not hide a lost base behind a damaged segment header', async () => {
+  const { fileSystem, storeId } = await written({ trimmed: 10, checkpointBytes: 1 });
+  await fileSystem.remove(`${DIRECTORY}/base.json`);
+  fileSystem.flipBit(segmentsOf(fileSystem)[0] ?? '', 9, 1);
+  expect(await repaired(fileSystem)).toMatchObject({ storeId, baseIndex: CONTROLS + 10 });
+});

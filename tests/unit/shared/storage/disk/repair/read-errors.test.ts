@@ -179,3 +179,27 @@ test('a patch is resumed after a power loss that has extended its unreadable las
   fileSystem.corrupt(PATH, journal.offset, null);
   expect(plain(await readAll(await repaired(fileSystem)))).toEqual(plain(records));
 });
+
+test.each([
+  ['in the original file is left behind', true],
+  ['in every copy stays a hole, beside one original', false],
+])('a sector that no write cures %s', async (_, isCopyHealthy) => {
+  const { fileSystem, records } = await written(SHAPE);
+  const open = fileSystem.open.bind(fileSystem);
+  const originals = () => foldersOf(fileSystem).filter((path) => path.endsWith('.log'));
+  fileSystem.open = (path, mode) => {
+    if (path === PATH && !(isCopyHealthy && originals().length > 0)) failSectors(fileSystem, 0, 0);
+    return open(path, mode);
+  };
+  const store = await repaired(fileSystem);
+  for (const _round of [1, 2, 3])
+    await store.patch(records).catch((error) => expect(error).toMatchObject({ code: 'repairing' }));
+  expect([store.damage.holes.length, originals().length, store.failure]).toEqual([Number(!isCopyHealthy), 1, null]);
+});
+
+test('an unreadable tail behind the last entry is not reported as a lost entry', async () => {
+  const { fileSystem } = await written(SHAPE);
+  await (await fileSystem.open(PATH, 'write')).truncate(6 * 4_096);
+  failSectors(fileSystem, 5, 5);
+  expect((await repaired(fileSystem)).losses).toEqual([expect.stringContaining(`the records after entry ${ENTRIES}`)]);
+});
