@@ -9,6 +9,7 @@ import { nullIfMissing } from '#process/system-error';
 import { fatalFault, isFailedSync, storageFault } from '#storage/storage-fault';
 import { type OpenFile, readRange, withFile } from '../file-system';
 import type { StorePlace } from '../files';
+import { setAsideAmong } from '../set-aside/folder';
 
 const COPY_BYTES = 1024 * 1024;
 const SEGMENT_COPY = /^([0-9]{16}\.log)\.new$/;
@@ -66,6 +67,8 @@ export async function finishRewrite({ fileSystem, directory }: StorePlace): Prom
   const names = await fileSystem.list(directory);
   for (const [copy, name] of names.map((each) => SEGMENT_COPY.exec(each) ?? [])) {
     if (copy === undefined || name === undefined) continue;
+    // After a kill the original's new name may not be durable yet.
+    for (const folder of setAsideAmong(names)) await fileSystem.syncDirectory(join(directory, folder));
     if (names.includes(name)) await fileSystem.remove(join(directory, copy));
     else await fileSystem.rename(join(directory, copy), join(directory, name));
     await fileSystem.syncDirectory(directory);
