@@ -30,6 +30,7 @@ import type { Room } from './room';
 import type { ScanProgress } from './segments/log-scan';
 import { OpenSegments } from './segments/open-segments';
 import { recoverLog } from './segments/recovery';
+import type { Segment } from './segments/segment';
 import { SegmentedLog } from './segments/segmented-log';
 import { finishSplit } from './segments/split';
 import { NOTHING_SYNCED, SyncMarker } from './segments/sync-marker';
@@ -258,11 +259,7 @@ function hasOtherNode(
  * Writes the marker after recovery, when the whole log is synced; also when the marker had been
  * lost.
  */
-async function markEnd(
-  marker: SyncMarker,
-  last: { firstIndex: number; lastIndex: number; end: number; running: number } | undefined,
-  base: LogPoint,
-): Promise<void> {
+async function markEnd(marker: SyncMarker, last: Segment | undefined, base: LogPoint): Promise<void> {
   await marker.lower({
     index: last?.lastIndex ?? base.index,
     segment: last?.firstIndex ?? 0,

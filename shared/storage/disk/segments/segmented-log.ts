@@ -406,7 +406,7 @@ export class SegmentedLog {
     const { fileSystem, directory } = this.options;
     let file: OpenFile | null = null;
     try {
-      file = await this.open(segment, 'create');
+      file = await fileSystem.open(this.files.pathOf(segment), 'create');
       await file.write(header, 0);
       return file;
     } catch (cause) {
@@ -478,14 +478,10 @@ export class SegmentedLog {
     return segment;
   }
 
-  private open(segment: Segment, mode: 'create' | 'read' | 'write'): Promise<OpenFile> {
-    return this.options.fileSystem.open(this.files.pathOf(segment), mode);
-  }
-
   /** For writing. Rejects with a `StorageError`, `full` when no descriptor is free. */
   private async openOrFault(segment: Segment, what: string): Promise<OpenFile> {
     try {
-      return await this.open(segment, 'write');
+      return await this.options.fileSystem.open(this.files.pathOf(segment), 'write');
     } catch (cause) {
       throw storageFault(what, cause);
     }
