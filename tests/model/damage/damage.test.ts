@@ -1,4 +1,5 @@
 /** Damage costs only what is damaged. `RLOG_TEST_DAMAGE_SEEDS=FIRST-LAST` replays or widens the search. */
+import { Filling } from '#storage/disk/repair/filling';
 import { runHistory } from './history';
 import { PLANTED } from './planted';
 
@@ -29,16 +30,26 @@ test('the default seeds damage each kind of file', async () => {
 test.each([
   ['a misplaced sector begins the segment after a hole', [51, 196]],
   ['a misplaced frame reaches past the end of the file', [11, 49]],
-  ['misplaced frames end exactly with the file', [246, 258]],
+  ['misplaced frames end exactly with the file', [258, 101_178]],
   ['misplaced frames follow a trimmed hole', [198, 257, 323, 473]],
-  ["a trimmed hole lies behind the other nodes' base", [18, 29]],
+  ["a trimmed hole lies behind the other nodes' base", [29, 100_003]],
   ['a crash interrupts the rewriting of an unreadable header', [307, 421]],
   ['a crash interrupts a set-aside', [23]],
-  ['a crash follows the renaming of an unreadable segment', [493, 544]],
+  ['a crash follows the renaming of an unreadable segment', [493, 104_448]],
   ['a damaged store is opened on a full disk', [5]],
   ['a store is opened while reads fail', [2]],
 ])('a store keeps its records and heals when %s', async (situation, seeds) => {
   for (const seed of seeds) expect([`seed ${seed}`, ...(await runHistory(seed))]).toContain(situation);
+});
+
+test.each([
+  ['misplaced frames', 100_118],
+  ['a lost segment', 104_478],
+])('a store keeps its records when a copy does not fit its hole, because of %s', async (_, seed) => {
+  const widen = jest.spyOn(Filling.prototype, 'widen');
+  await runHistory(seed);
+  expect(widen).toHaveBeenCalled();
+  widen.mockRestore();
 });
 
 test.each(PLANTED)('the planted bug is detected: %s', async (_, finding, plant) => {

@@ -173,7 +173,8 @@ export class Filling {
     const { segment, before } = hole;
     const own = holes.behind(segment);
     const damage = `${segment.name} has no room for ${holes.describe(hole)}: its end or the next segment is lost`;
-    if (own.length === 1) await this.parts.abandon({ keptIndex: hole.keptIndex ?? before.index, damage });
+    // The survey finds how much of the hole can stay.
+    if (own.length === 1) await this.parts.abandon({ keptIndex: hole.after.index - 1, damage });
     const at = Math.min(own.indexOf(hole), own.length - 2);
     const [lower, upper] = [own[at], own[at + 1]] as [OpenHole, OpenHole];
     // The copy for the lower one will settle it, but none is fetched for a trimmed hole.
