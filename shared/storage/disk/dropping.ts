@@ -162,8 +162,8 @@ export class Dropping {
   }
 
   /**
-   * The first hole of those that leave the end of this record in doubt. Between two holes whose size no header
-   * confirms, the frames may be misplaced.
+   * The first hole of those that leave the end of this record in doubt. Between two holes whose size
+   * no header confirms, the frames may be misplaced.
    */
   private holeAround(segment: Segment, index: number): Stretch | undefined {
     const unsized = this.parts.holes.behind(segment).filter(({ before, header }) => header?.index !== before.index + 1);

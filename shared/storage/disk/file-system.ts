@@ -22,7 +22,7 @@ export interface OpenFile {
   /** The system's descriptor, which another thread can read; absent in a test double. */
   readonly descriptor?: number | undefined;
   write(bytes: Uint8Array, position: number): Promise<void>;
-  /** Fills `into` as far as the file goes; resolves with the number of bytes read. `strict`: see bad-sectors.ts. */
+  /** Fills `into` as far as the file goes; resolves with the number of bytes read. `strict`: bad-sectors.ts. */
   read(into: Uint8Array, position: number, mode?: 'strict'): Promise<number>;
   /** Like `read`, for a look-up that has to answer synchronously. */
   readSync(into: Uint8Array, position: number): number;

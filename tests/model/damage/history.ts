@@ -1,4 +1,4 @@
-/** One seeded history of damage, read errors, crashes, full disks, trims and wipes on one, three or five stores. */
+/** One seeded history of damage, read errors, crashes, full disks, trims and wipes on up to five stores. */
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { controlRecord, type LogRecord } from '#protocol/record';

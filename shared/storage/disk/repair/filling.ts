@@ -1,7 +1,8 @@
 /**
  * Fills holes. A copy replaces the damaged bytes once it fits the outline, and leads from the checksum before
  * the hole to the one behind it. It comes from another node (`#protocol/log/repair`) or from this one: a read
- * error may have passed, a cache or the outline may have the records, and a damaged header leaves its record intact.
+ * error may have passed, a cache or the outline may have the records, and a damaged header leaves its
+ * record intact.
  *
  * No drop, split or other filling may be under way.
  */

@@ -35,7 +35,7 @@ interface Journal extends Omit<Patch, 'bytes' | 'framesEnd'> {
 }
 
 /**
- * Nothing else may write to the log meanwhile. Rejects with a `StorageError`, and can be repeated after `full`.
+ * Nothing else may write to the log meanwhile. Rejects with a `StorageError`; after `full`, repeat it.
  * Rejects with `Unreadable`, and changes nothing, if the patch shares a sector with unreadable records.
  * Resolves with false if the disk does not return what was written.
  */

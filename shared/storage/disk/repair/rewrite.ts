@@ -62,7 +62,7 @@ export async function rewriteFile(place: StorePlace, source: OpenFile, rewrite: 
   }
 }
 
-/** Completes or discards the rewrite of a segment that a crash has interrupted. Rejects with the system error. */
+/** Completes or discards the interrupted rewrite of a segment. Rejects with the system error. */
 export async function finishRewrite({ fileSystem, directory }: StorePlace): Promise<void> {
   const names = await fileSystem.list(directory);
   for (const [copy, name] of names.map((each) => SEGMENT_COPY.exec(each) ?? [])) {
