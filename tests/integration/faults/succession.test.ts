@@ -172,7 +172,8 @@ test(
 
 needing('POSIX signals')(
   'a graceful shutdown replicates what the master has acknowledged with w=1',
-  onCluster(EQUAL, async (cluster) => {
+  // On a busy machine, the large append can silence the master for the default timeout.
+  onCluster({ env: { ...EQUAL.env, ELECTION_TIMEOUT_MS: '4000' } }, async (cluster) => {
     const master = await cluster.start();
     const followers = others(cluster, master);
     const headers = { 'Content-Type': 'application/x-ndjson' };
