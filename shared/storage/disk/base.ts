@@ -132,7 +132,8 @@ export async function recoverBase(place: StorePlace): Promise<LogBase | null> {
   if (base !== null && segments.includes(segmentName(1))) return base;
   const spare = await readSpare(place);
   if (spare === null || !segments.includes(segmentName(spare.outline.lastIndex + 1))) return null;
-  await writeBase(place, spare);
+  // Not `writeBase`, which deletes the spare on a full disk.
+  await replaceSmallFile(place.fileSystem, { directory: place.directory, name: BASE }, spare);
   return spare;
 }
 

@@ -137,3 +137,13 @@ test('a snapshot is unpacked into the room of the log that it replaces', async (
   fileSystem.room = 500;
   expect(await repaired(fileSystem)).toMatchObject({ storeId: store.storeId, baseIndex: master.baseIndex });
 });
+
+test('a full disk does not cost the spare of a damaged base', async () => {
+  const { fileSystem, storeId } = await written({ trimmed: 10 });
+  await (await fileSystem.open(`${DIRECTORY}/base.json`, 'write')).truncate(5);
+  fileSystem.room = 0;
+  await expect(repaired(fileSystem)).rejects.toMatchObject({ code: 'full' });
+  expect(fileSystem.paths()).toContain(`${DIRECTORY}/base.spare.json`);
+  fileSystem.room = Number.POSITIVE_INFINITY;
+  expect(await repaired(fileSystem)).toMatchObject({ storeId, baseIndex: CONTROLS + 10 });
+});
