@@ -18,6 +18,8 @@ const LOOK_MS = 20;
 
 export interface ClusterOptions {
   readonly amqpUrl: string;
+  /** Replaces `amqpUrl` for each node, the master first. */
+  readonly amqpUrls?: readonly string[];
   /** Where the compiled product is. */
   readonly dist: string;
   /** The Node executable; default: this process's. */
@@ -42,6 +44,8 @@ interface Health {
 
 class BenchNode {
   url = '';
+  /** Won by any of its processes. */
+  elections = 0;
   private child: ChildProcess | null = null;
   private lastLines: string[] = [];
 
@@ -153,6 +157,7 @@ class BenchNode {
       if (child.stdout === null) return;
       createInterface({ input: child.stdout }).on('line', (line) => {
         this.note(line);
+        if (line.includes('"event":"leader.elected"')) this.elections += 1;
         const url = /"url":"([^"]+)","msg":"listening"/.exec(line)?.[1];
         if (url !== undefined) resolve(url);
       });
@@ -169,9 +174,19 @@ export class BenchCluster {
   readonly secondaries: readonly BenchNode[];
 
   constructor(private readonly options: ClusterOptions) {
-    this.master = new BenchNode('master', 'master', options);
+    const optionsOf = (at: number) => ({ ...options, amqpUrl: options.amqpUrls?.[at] ?? options.amqpUrl });
+    this.master = new BenchNode('master', 'master', optionsOf(0));
     const numbers = Array.from({ length: options.secondaries }, (_, at) => at + 1);
-    this.secondaries = numbers.map((number) => new BenchNode(`secondary-${number}`, 'secondary', options));
+    this.secondaries = numbers.map((number) => new BenchNode(`secondary-${number}`, 'secondary', optionsOf(number)));
+  }
+
+  get dist(): string {
+    return this.options.dist;
+  }
+
+  /** Since its start. A master that is elected again counts too. */
+  get elections(): number {
+    return this.nodes.reduce((sum, { elections }) => sum + elections, 0);
   }
 
   get nodes(): readonly BenchNode[] {

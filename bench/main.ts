@@ -51,7 +51,7 @@ async function measureOutages(options: Options): Promise<number> {
   if (options.docs) writeHostsDocs(run, ROOT);
   process.stdout.write(`\n${hostsTable(run.rows, { withTargets: true })}\n`);
   if (options.from === null) say(`written to ${path}`);
-  return run.rows.some(({ failures }) => failures.length > 0) ? 1 : 0;
+  return run.rows.some(({ failures, other }) => failures.length + (other?.failures.length ?? 0) > 0) ? 1 : 0;
 }
 
 /** @returns the exit code: 1 when a system failed; one that is not installed is no failure */

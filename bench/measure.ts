@@ -25,6 +25,8 @@ import { budget } from './rows/budget';
 import { consolePage } from './rows/console';
 import { consoleMessages } from './rows/console-messages';
 import { failover } from './rows/failover';
+import { failoverBreak } from './rows/failover-break';
+import { failoverPause } from './rows/failover-pause';
 import { filter } from './rows/filter';
 import { importCpu } from './rows/import';
 import { longLog, start } from './rows/length';
@@ -36,7 +38,7 @@ import { relay } from './rows/relay';
 import { retention } from './rows/retention';
 import { scale } from './rows/scale';
 import { sizing } from './rows/sizing';
-import { slowFailover } from './rows/slow-failover';
+import { slowElections, slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
 import { conditionalAppends, manyStreams } from './rows/streams';
 import { longestTurn } from './rows/turns';
@@ -59,6 +61,9 @@ const ROWS: readonly Row[] = [
 /** Rows for investigating one subject, which run only when they are named. */
 const NAMED_ROWS: readonly Row[] = [
   slowFailover,
+  failoverPause,
+  slowElections,
+  failoverBreak,
   badNode,
   budget,
   curves,

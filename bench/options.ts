@@ -56,7 +56,7 @@ export const PROGRAM = defineProgram({
   synopsis: ['npm run bench -- [options]'],
   options: {
     '--quick': flag('fewer rounds and short logs'),
-    '--rows': option('a,b', 'only these rows', textField('')),
+    '--rows': option('a,b', 'only these rows; with --hosts, the beginnings of their titles', textField('')),
     '--minutes': option(
       'M',
       'of the rows soak and retention, which only run when they are named (60)',
@@ -83,7 +83,7 @@ export const PROGRAM = defineProgram({
     '--dist': option('DIR', 'the compiled product to measure (dist)', textField(null)),
     '--other-dist': option(
       'DIR',
-      'add the row other-dist, against this compiled product; with --peers, every row',
+      'compare with this compiled product in the rows other-dist and failover-*, --peers and --hosts',
       textField(null),
     ),
     '--other-node': option('FILE', 'add the row other-node, with the nodes on this Node executable', textField(null)),

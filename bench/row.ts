@@ -54,6 +54,8 @@ export interface BenchContext {
   readonly amqpUrl: string;
   /** Where the compiled product is. */
   readonly dist: string;
+  /** Another compiled product to compare with; null: none. */
+  readonly otherDist: string | null;
   /** Of one measurement. */
   readonly seconds: number;
   /** Of the row that takes long. */
@@ -69,8 +71,8 @@ export interface BenchContext {
   rawStream(): Promise<LimitMeasured>;
 }
 
-/** Another build or Node executable than that of the run; `isCold` skips the warm-up. */
-export type Variant = Partial<Pick<ClusterOptions, 'dist' | 'node'>> & { readonly isCold?: boolean };
+/** Another build, Node executable or broker address than that of the run; `isCold` skips the warm-up. */
+export type Variant = Partial<Pick<ClusterOptions, 'dist' | 'node' | 'amqpUrls'>> & { readonly isCold?: boolean };
 
 export interface LimitMeasured {
   readonly value: number;

@@ -2,6 +2,7 @@
 import { join, resolve } from 'node:path';
 import { whyNoHosts } from '#tests/support/hosts/requirements';
 import { Sandbox } from '#tests/support/hosts/sandbox/sandbox';
+import { buildNameOf, inOrderOf } from '../load/builds';
 import { say } from '../measure';
 import type { Options } from '../options';
 import { describeCommit, describeMachine, systemLoad } from '../report/report';
@@ -27,7 +28,7 @@ export async function measureHosts(options: Options, save: (soFar: HostsRun) => 
     return { ...facts, at: new Date().toISOString(), broker: session.broker, load, rows };
   };
   try {
-    for (const row of HOST_ROWS.filter(({ group }) => options.hosts.includes(group))) {
+    for (const row of rowsOf(options)) {
       rows.push(await session.measure(row));
       save(soFar());
     }
@@ -37,36 +38,57 @@ export async function measureHosts(options: Options, save: (soFar: HostsRun) => 
   return soFar();
 }
 
+function rowsOf({ hosts, rows: prefixes }: Options): readonly HostRow[] {
+  const rows = HOST_ROWS.filter(({ group }) => hosts.includes(group));
+  const unknown = prefixes.find((prefix) => !rows.some(({ title }) => title.startsWith(prefix)));
+  if (unknown !== undefined)
+    throw new Error(`no title begins with "${unknown}"; there are: ${rows.map(({ title }) => title).join('; ')}`);
+  return rows.filter(({ title }) => prefixes.length === 0 || prefixes.some((prefix) => title.startsWith(prefix)));
+}
+
+interface Outcomes {
+  readonly samples: Sample[];
+  readonly failures: string[];
+}
+
 class HostsSession {
   broker = '';
   private hosts: Hosts | null = null;
+  /** Counted across rows, so that the builds' order also alternates with one repetition. */
+  private rounds = 0;
 
   constructor(private readonly options: Options) {}
 
   async measure(row: HostRow): Promise<HostRowResult> {
-    const samples: Sample[] = [];
-    const failures: string[] = [];
-    const repetitions = row.group === 'overload' ? 1 : this.options.repeat;
-    for (let done = 0; done < repetitions; done += 1) {
-      const hosts = this.hosts ?? (await this.start());
-      say(`${row.title} …`);
-      try {
-        const taken = await this.sample(hosts, row);
-        for (const sample of taken) say(`    ${JSON.stringify(sample)}`);
-        samples.push(...taken);
-      } catch (error) {
-        say(String(error));
-        failures.push(String(error));
-        await this.stop();
-      }
-    }
+    const { dist, otherDist, repeat } = this.options;
+    const own: Outcomes = { samples: [], failures: [] };
+    const other: Outcomes = { samples: [], failures: [] };
+    const turns = [() => this.takeTurn(row, dist, own)];
+    if (otherDist !== null) turns.push(() => this.takeTurn(row, otherDist, other));
+    const repetitions = row.group === 'overload' ? 1 : repeat;
+    for (let done = 0; done < repetitions; done += 1) for (const turn of inOrderOf(this.rounds++, turns)) await turn();
     const { outage: _, ...described } = row;
-    return { ...described, samples, failures };
+    return { ...described, ...own, ...(otherDist !== null && { other: { name: buildNameOf(otherDist), ...other } }) };
   }
 
   async stop(): Promise<void> {
     await this.hosts?.stop();
     this.hosts = null;
+  }
+
+  private async takeTurn(row: HostRow, dist: string, { samples, failures }: Outcomes): Promise<void> {
+    const hosts = this.hosts ?? (await this.start());
+    say(`${row.title}, ${buildNameOf(dist)} …`);
+    try {
+      await hosts.call('setBuild', resolve(dist));
+      const taken = await this.sample(hosts, row);
+      for (const sample of taken) say(`    ${JSON.stringify(sample)}`);
+      samples.push(...taken);
+    } catch (error) {
+      say(String(error));
+      failures.push(String(error));
+      await this.stop();
+    }
   }
 
   private async start(): Promise<Hosts> {

@@ -1,4 +1,5 @@
 /** Formats the measurements on three hosts as a table. */
+import { median } from '../load/builds';
 import { markOf, type Run, tableLines } from '../report/report';
 import type { HostRow } from './rows';
 
@@ -29,6 +30,8 @@ export interface HostRowResult extends Omit<HostRow, 'outage'> {
   readonly samples: readonly Sample[];
   /** Why repetitions gave no sample. */
   readonly failures: readonly string[];
+  /** The build of `--other-dist`, measured in turns with this one. */
+  readonly other?: Pick<HostRowResult, 'samples' | 'failures'> & { readonly name: string };
 }
 
 export interface HostsRun extends Omit<Run, 'rows' | 'series' | 'budgets'> {
@@ -40,19 +43,44 @@ interface Summary {
   readonly atReturn?: string;
   /** What the targets apply to. */
   readonly value: number;
+  /** What two builds are compared by; absent for counts and failures. */
+  readonly medianMs?: number;
 }
 
 export function hostsTable(rows: readonly HostRowResult[], { withTargets }: { readonly withTargets: boolean }): string {
+  const hasOther = rows.some(({ other }) => other !== undefined);
   const body = rows.map((row) => {
     const { title, floor, goal, samples } = row;
     const { result, atReturn = '', value } = summaryOf(row);
     const targets = [`${floor} / ${goal}`, markOf({ value, floor, goal, lessIsBetter: true })];
-    return [title, result, atReturn, String(samples.length), ...(withTargets ? targets : [])];
+    return [
+      title,
+      result,
+      atReturn,
+      String(samples.length),
+      ...(withTargets ? targets : []),
+      ...(hasOther ? [otherCell(row)] : []),
+    ];
   });
   return tableLines(
-    ['Fault', 'Result', 'At the return', 'Runs', ...(withTargets ? ['Floor / goal', 'Meets'] : [])],
+    [
+      'Fault',
+      'Result',
+      'At the return',
+      'Runs',
+      ...(withTargets ? ['Floor / goal', 'Meets'] : []),
+      ...(hasOther ? ['Other build'] : []),
+    ],
     body,
   );
+}
+
+/** The ratio is this build's median pause over the other's. */
+function otherCell(row: HostRowResult): string {
+  if (row.other === undefined) return '';
+  const [own, other] = [summaryOf(row), summaryOf({ ...row, ...row.other })];
+  const ratio = own.medianMs && other.medianMs ? `, ratio ${(own.medianMs / other.medianMs).toFixed(2)}` : '';
+  return `${row.other.name}: ${other.result}${ratio}`;
 }
 
 /** For the docs: the loss of the master's host and of a secondary's share a line. */
@@ -76,13 +104,18 @@ function summaryOf({ group, samples, failures }: HostRowResult): Summary {
   if (group === 'overload') return ofOverload(samples[0] as OverloadSample);
   const down = (samples as readonly OutageSample[]).map(({ downMs }) => downMs);
   const back = (samples as readonly OutageSample[]).map(({ backMs }) => backMs);
-  return { result: spread(down), atReturn: spread(back), value: Math.max(...down, ...back) / 1000 };
+  return {
+    result: spread(down),
+    atReturn: spread(back),
+    value: Math.max(...down, ...back) / 1000,
+    medianMs: median(down),
+  };
 }
 
 function ofHangs(samples: readonly HangSample[]): Summary {
   const [own, etcd] = [median(samples.map(({ ownMs }) => ownMs)), median(samples.map(({ etcdMs }) => etcdMs))];
   const result = `${seconds(own)} s (etcd ${samples[0]?.etcdVersion}: ${seconds(etcd)} s)`;
-  return { result, value: own / etcd };
+  return { result, value: own / etcd, medianMs: own };
 }
 
 function ofOverload({ elections, minutes, entries, bulks, failedCalls }: OverloadSample): Summary {
@@ -92,12 +125,6 @@ function ofOverload({ elections, minutes, entries, bulks, failedCalls }: Overloa
 
 function spread(timesMs: readonly number[]): string {
   return `${seconds(median(timesMs))} s${timesMs.length > 1 ? ` (${seconds(Math.max(...timesMs))})` : ''}`;
-}
-
-function median(values: readonly number[]): number {
-  const sorted = values.toSorted((a, b) => a - b);
-  const middle = (sorted.length - 1) / 2;
-  return ((sorted[Math.floor(middle)] ?? Number.NaN) + (sorted[Math.ceil(middle)] ?? Number.NaN)) / 2;
 }
 
 function seconds(ms: number): string {

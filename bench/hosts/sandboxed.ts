@@ -27,6 +27,11 @@ export async function start(folders: Folders, dist: string): Promise<string> {
   return deployment.brokers.version();
 }
 
+/** Of the logs that follow, and their clients. */
+export async function setBuild(dist: string): Promise<void> {
+  deployment = { ...deployment, dist };
+}
+
 /** Of the logs that follow; null: the default. */
 export async function setElectionTimeout(ms: number | null): Promise<void> {
   timers = ms === null ? {} : { ELECTION_TIMEOUT_MS: String(ms), HEARTBEAT_INTERVAL_MS: String(ms / 2) };

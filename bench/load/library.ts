@@ -3,9 +3,9 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import type { RlogClient } from '#client/index';
 
-export function libraryClient(dist: string, url: string): RlogClient {
+export function libraryClient(dist: string, ...urls: string[]): RlogClient {
   const library = createRequire(__filename)(resolve(dist, 'packages/client/index.js')) as {
     readonly RlogClient: typeof RlogClient;
   };
-  return new library.RlogClient({ urls: [url] });
+  return new library.RlogClient({ urls });
 }

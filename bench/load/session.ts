@@ -40,6 +40,7 @@ async function append(cluster: BenchCluster, appends: number, clients: number): 
 export class BenchSession implements BenchContext {
   readonly isQuick: boolean;
   readonly dist: string;
+  readonly otherDist: string | null;
   readonly seconds: number;
   readonly soakMinutes: number;
   private readonly scratch = mkdtempSync(join(tmpdir(), 'rlog-bench-'));
@@ -53,6 +54,7 @@ export class BenchSession implements BenchContext {
   ) {
     this.isQuick = options.isQuick;
     this.dist = options.dist;
+    this.otherDist = options.otherDist;
     this.seconds = options.seconds;
     this.soakMinutes = options.minutes;
   }

@@ -28,7 +28,12 @@ const ROWS_PLACE = ['<!-- measured: written by npm run bench -- --docs -->', '<!
 const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs -->', '<!-- /hosts -->'] as const;
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
 /** The rows with a block of their own, and the ids of their results. */
-const OWN_BLOCKS = { lists: /^lists-/, backup: /^(backup|restore)/, 'bad-node': /^bad-node/ };
+const OWN_BLOCKS = {
+  lists: /^lists-/,
+  backup: /^(backup|restore)/,
+  'bad-node': /^bad-node/,
+  'failover-…': /^failover-(pause|elections|break)-/,
+};
 const PAUSES_PLACE = [
   '<!-- pauses: written by npm run bench -- --rows soak,turns --docs -->',
   '<!-- /pauses -->',

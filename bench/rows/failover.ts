@@ -126,7 +126,7 @@ export async function appendAnywhere(nodes: readonly BenchNode[], startedAt: num
   throw new Error(`no append within ${GIVE_UP_MS / 1000} s`);
 }
 
-async function startAgain(cluster: BenchCluster, node: BenchNode): Promise<void> {
+export async function startAgain(cluster: BenchCluster, node: BenchNode): Promise<void> {
   if (node === cluster.master) await cluster.startMaster();
   else await node.start();
 }

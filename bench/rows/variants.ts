@@ -1,13 +1,13 @@
 /** This build against another one, and on another version of Node. */
 import { execFileSync } from 'node:child_process';
-import { basename, resolve } from 'node:path';
+import { buildNameOf } from '../load/builds';
 import { inPairs } from '../load/pairs';
 import type { Row, RowResult } from '../row';
 import { LINES, rateOf } from './appends';
 
 /** @param dist the other build, whose checkout's folder names it in the table */
 export function againstBuild(dist: string): Row {
-  const name = basename(resolve(dist, '..'));
+  const name = buildNameOf(dist);
   return {
     id: 'other-dist',
     title: `appends against ${name}`,

@@ -74,3 +74,11 @@ test("the docs show a secondary's host beside the master's, a failure too", () =
     '| stop | 0.20 s | | 1 |',
   ]);
 });
+
+test.each([
+  [[], 'old: 2.00 s, ratio 0.50'],
+  [['no ack'], 'old: failed in 1 of 2 runs'],
+])('another build with the failures %j is shown as "%s"', (failures, cell) => {
+  const other = { name: 'old', samples: [{ downMs: 2000, backMs: 0 }], failures };
+  expect(cells({ samples: [{ downMs: 1000, backMs: 0 }], other }).at(-1)).toBe(cell);
+});
