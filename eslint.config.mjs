@@ -141,6 +141,7 @@ export default tseslint.config(
     files: ['packages/client/**/*.ts', 'packages/console/{model,page}/**/*.{ts,tsx}'],
     rules: { 'no-restricted-globals': ['error', 'process', 'Buffer', 'require'] },
   },
-  // The rooms of a core are leaves: only the machine and its view know several of them.
+  // The rooms of a core are leaves: only the machine, its phases and its view know several of them.
   room('services/*/core/*/**/*.ts', packages, only('protocol'), otherRoom),
+  room('services/master/core/phases/*.ts', packages, only('protocol')),
 );

@@ -14,7 +14,7 @@ export function reigningMaster(nemesis: Nemesis): string | null {
 /** Has the master been elected, whether it takes appends yet or not? */
 export function isElected(nemesis: Nemesis, node: string): boolean {
   const machine = nemesis.world.masterOf(node)?.machine;
-  return machine !== undefined && /reigning/.test(`${machine}`.slice(0, 24));
+  return machine !== undefined && machine.view.reign !== null;
 }
 
 /** Looks every few milliseconds until it is so, or too late; then goes on. */

@@ -24,6 +24,8 @@ export interface LockOwner {
 export class BrokerLink {
   /** Times that this process has taken the lock, each on another connection. */
   locksTaken = 0;
+  /** Numbers the batches. A confirm can outlive the leader that published its batch. */
+  readonly batchIds = { next: 1 };
   private isUp = false;
   private isControlUp = false;
   private isLockedOut = false;

@@ -1,20 +1,41 @@
-/**
- * Reads what a master knows of its log and of the other nodes before it reigns: whether it may begin,
- * lead or force a log, and what it waits for.
- */
-import { electionTimeoutMs } from '#protocol/election-timeout';
-import { type Identity, logIdOf, longerOf } from '#protocol/identity';
-import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
-import { includesVoter, sameVoter } from '#protocol/voters';
-import { majority, nodeCount } from '#protocol/write-concern';
-import type { BirthSituation } from './election/candidacy';
-import { contradiction, type ForcePlan, isAhead, planForce, planNew } from './election/force';
+/** Reports a master's elections: its log and voters, what it waits for, and what a force would do. */
+import { type Identity, logIdOf } from '#protocol/identity';
+import type { OutlineView } from '#protocol/log/outline';
+import type { Refuser } from './election/election';
+import type { ForcePlan } from './election/force';
 import type { ForeignNode } from './election/foreign-nodes';
+import { forcePlanOf } from './forced-recovery';
+import type { Candidate } from './phases/candidate';
+import type { Raft } from './raft';
 import type { MasterState } from './state';
 
-/** The part of `MasterView` (view.ts) that elections need. */
+/** The facts by which a promotable node decides to become a secondary again. */
+export interface Tenure {
+  /** Another node leads, or has a better claim. */
+  readonly isSuperseded: boolean;
+  /** Another process has the lock, and this node needs it. */
+  readonly isLockedOut: boolean;
+  /** … and stands for election, or leads. */
+  readonly hasRival: boolean;
+  /** The core has released the lock, because it could not be elected or could not commit. */
+  readonly hasReleasedLock: boolean;
+  /** It takes appends, or would if the other gates let it. */
+  readonly isLeading: boolean;
+  /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
+  readonly progress: number | null;
+  /** False while a candidate waits for the syncs of the votes. */
+  readonly canAct: boolean;
+  /** A write has waited for long, as last seen in its reign. */
+  readonly isDiskStalled: boolean;
+}
+
+/** The part of `MasterView` (view.ts) that concerns elections. */
 export class ElectionView {
-  constructor(protected readonly state: MasterState) {}
+  protected readonly state: MasterState;
+
+  constructor(protected readonly raft: Raft) {
+    this.state = raft.state;
+  }
 
   get outline(): OutlineView {
     return this.state.log.outline;
@@ -32,7 +53,7 @@ export class ElectionView {
 
   /** The longest known identity of this node's log; null: it is blank. */
   get identity(): Identity | null {
-    return longerOf(this.state.promised.identity, this.outline.identity) ?? this.state.settings.logId;
+    return this.state.hardState.identity;
   }
 
   /** Nodes that hold another log, members or not. */
@@ -42,81 +63,27 @@ export class ElectionView {
 
   /** Voters that are up with the store that has the vote; null: this node does not reign. */
   get votersUp(): readonly string[] | null {
-    return this.state.reigning === null ? null : this.state.membership.votersUp;
+    return this.raft.leader === null ? null : this.state.membership.votersUp;
   }
 
   /** Could an entry that is appended now be committed, as far as this node knows? */
   get hasVoters(): boolean {
-    return this.state.reigning === null || this.state.membership.hasVoters;
+    return this.raft.leader === null || this.state.membership.hasVoters;
   }
 
   /** Is a majority of the voters missing, so that an operator may force a configuration? */
   get canForce(): boolean {
-    const { claiming, reigning, membership, contradictedBy } = this.state;
-    return claiming !== null || contradictedBy !== null || (reigning !== null && !membership.hasMajority);
+    return this.raft.phase.canForce;
   }
 
-  /**
-   * Is there no log yet, as far as is known? Then no log has to be recovered: the master only waits
-   * for the nodes to begin one with.
-   */
+  /** As `Candidate.isBootstrapping`. */
   isBeginning(now: number): boolean {
-    return this.state.claiming?.isBeginning(this.birth(now)) === true || this.listensAlone(now);
-  }
-
-  /**
-   * Does the master still listen whether some node holds a log, before it begins one? Then it waits
-   * for time, not for nodes, and another master would need the same time.
-   */
-  listensBeforeBirth(now: number): boolean {
-    return this.isBeginning(now) && !this.state.listening.isComplete(now);
-  }
-
-  /**
-   * Was this log restored from a backup, as it was? Then it is in stores alone that never had a vote. A log
-   * of which a voter is left was not lost.
-   */
-  isRestored(now: number): boolean {
-    const stores = [this.state.self, ...this.state.listening.heard.all(now)];
-    const voters = this.outline.newestConfiguration().members?.voters ?? [];
-    return !voters.some((voter) => includesVoter(stores, voter));
+    return this.candidate?.isBootstrapping(now) === true;
   }
 
   /** The plan of an operator's force at this moment. */
   forcePlan(now: number, begin: 'best' | 'new'): ForcePlan {
-    const { identity, outline } = this;
-    const { self, listening } = this.state;
-    const { heard, foreigners } = listening;
-    const all = heard.all(now);
-    const best = heard.best(now, identity);
-    const isFetching = this.state.reigning === null && best !== null && isAhead(best.end, outline.last);
-    const voters = isFetching ? best.voters : (outline.newestConfiguration().members?.voters ?? []);
-    const facts = {
-      self: self.node,
-      isStuck: this.canForce,
-      contradictedBy: this.contradictedBy(now),
-      isLockedOut: this.state.isLockedOut,
-      isReigning: this.state.reigning !== null,
-      hasListened: listening.isComplete(now),
-      isBlocked: this.state.broker.blocked,
-      identity,
-      continued: heard.toForce(now, identity),
-      own: outline.last,
-      ownFirst: this.state.log.firstSeq,
-      ownSeq: this.state.log.wholeSeq,
-      hasList: outline.newestConfiguration().members !== null,
-      heard: all,
-      best,
-      isAmbiguous: heard.isAmbiguous(now, identity),
-      foreign: foreigners.all(now),
-      missing: voters
-        // The report of a voter that has just left is still known.
-        .filter((voter) => !includesVoter([self, ...all], voter) || this.votersUp?.includes(voter.node) === false)
-        .map(({ node, store }) =>
-          [self, ...all].some((each) => each.node === node && each.store !== store) ? `${node}'s former store` : node,
-        ),
-    };
-    return begin === 'new' ? planNew(facts) : planForce(facts);
+    return forcePlanOf(this.raft, now, begin);
   }
 
   /**
@@ -124,129 +91,49 @@ export class ElectionView {
    * null: they do not.
    */
   anotherLog(now: number): string | null {
-    if (!this.isOutnumbered(now)) return null;
-    const held = this.foreignMembers(now).map(
-      ({ id, log, lastSeq }) => `${id} (log ${log ?? 'unknown'}, up to ${lastSeq})`,
-    );
+    if (!this.state.isOutnumbered(now)) return null;
+    const held = this.state
+      .foreignMembers(now)
+      .map(({ id, log, lastSeq }) => `${id} (log ${log ?? 'unknown'}, up to ${lastSeq})`);
     const own = this.identity === null ? 'none' : logIdOf(this.identity);
     return `This master holds another log (${own}) than the reachable members: ${held.join(', ')}. Nothing is appended, truncated or copied until the wrong disk is replaced, on this node or on theirs.`;
   }
 
-  /**
-   * Node whose log is ahead and lacks entries that are committed here: this master claims nothing while
-   * that node is up with the same store. Null: there is none.
-   */
-  contradictedBy(now: number): string | null {
-    const { contradictedBy: source, listening } = this.state;
-    if (source === null) return null;
-    const heard = listening.heard.all(now).find(({ node }) => node === source.node);
-    const isUp = heard === undefined ? !listening.isComplete(now) : sameVoter(heard, source);
-    return isUp ? source.node : null;
-  }
-
   /** The condition that would end the recovery, as words that follow "waiting for". */
   waitingFor(now: number): string {
-    const { claiming, reigning } = this.state;
-    const contradictedBy = this.contradictedBy(now);
-    const { trouble } = this.state.broker;
-    if (trouble !== null) return `the broker (${trouble})`;
-    if (contradictedBy !== null) return contradiction(contradictedBy);
-    if (this.state.membership.isOutsider) return 'another node to lead: this node is not a member of the log';
-    if (claiming !== null) return claiming.waitingFor(this.birth(now));
-    if (reigning === null && this.state.broker.hasLock) return this.nextElection;
-    if (reigning === null) return this.state.broker.connected ? 'the lock of this log' : 'the broker';
-    if (!reigning.open) return `a majority to hold the first record of epoch ${reigning.id.epoch}`;
-    return `a majority of the voters (${this.voters.join(', ')}) to hold the newest record`;
+    return this.raft.waitingFor(now);
   }
 
-  private get nextElection(): string {
-    const { hasPreVotes, needsLock, settings } = this.state;
-    if (!hasPreVotes || !needsLock) return 'its next election';
-    const timeoutMs = electionTimeoutMs(settings);
-    return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
+  /** The node whose log this candidate fetches; null: none. */
+  get catchUpSource(): Refuser | null {
+    return this.candidate?.candidacy.source ?? null;
   }
 
-  /** The facts about the birth of a log at this moment. */
-  birth(now: number): BirthSituation {
-    const { settings, listening, declaration, force } = this.state;
-    const { birth: mode, inMemory } = settings;
-    const holders = listening.heard.holders(now, this.identity).length + listening.foreigners.all(now).length;
+  /** Elections that have ended since the process started, with this node as the candidate. */
+  get elections(): { readonly won: number; readonly lost: number } {
+    const { electionsStarted: started, electionsWon: won } = this.state.counters;
+    return { won, lost: started - won - (this.candidate === null ? 0 : 1) };
+  }
+
+  /** Whether this node can go on as a master, where another node could lead (succession.ts). */
+  get tenure(): Tenure {
+    const { phase, leader, isLockedOut, canSend } = this.raft;
+    const { broker, isDiskStalled } = this.state;
+    const { progress = 0, waitsForDisks = false } = this.candidate?.candidacy ?? {};
     return {
-      mode,
-      inMemory,
-      freshBroker: declaration.isBrokerFresh && !listening.hasHeardOfALog,
-      someoneHoldsALog: holders > 0,
-      hasListened: listening.isComplete(now),
-      isForced: force.isNewLogForced,
+      isSuperseded: phase.name === 'standby' && phase.isSuperseded,
+      isLockedOut,
+      hasRival: broker.hasRival,
+      hasReleasedLock: broker.hasReleased,
+      isLeading: leader?.reign.open === true,
+      progress: leader !== null || broker.hasLock ? null : progress,
+      // One that is cut off must time out, or it would claim at its return without a pre-vote.
+      canAct: !canSend || !waitsForDisks,
+      isDiskStalled,
     };
   }
 
-  /**
-   * Must this master, whose own vote is enough, still listen? It could lead the members into
-   * another log than they hold. So as many members as an append needs have to answer its claim, with
-   * the ends of their logs. Or it listens for the longest time that a node that is up may be silent.
-   */
-  listensAlone(now: number): boolean {
-    const { claiming, listening } = this.state;
-    return this.leadsAlone && !(listening.isComplete(now) && claiming?.hadTimeToAnswer(now) === true);
-  }
-
-  /**
-   * Would this master lead only because no other node was heard? A process that was stopped for a
-   * while, or cut off, has heard none either. An order to force counts: it takes a claim, which may last.
-   */
-  get restsOnSilence(): boolean {
-    const { settings, force } = this.state;
-    const isBirth = this.outline.newestConfiguration().members === null;
-    return force.isGiven || this.leadsAlone || (isBirth && settings.birth === 'new');
-  }
-
-  /** Is this master's own vote enough, while fewer members have answered than an append needs? */
-  private get leadsAlone(): boolean {
-    const { claiming } = this.state;
-    if (claiming?.needsNobody !== true) return false;
-    const answered = this.members.filter((node) => claiming.hasHeard(node)).length;
-    return answered < majority(nodeCount(this.members.length)) - 1;
-  }
-
-  /**
-   * Must this master stay silent for now? It must while the broker does not know of the log, or
-   * while too many members hold another log.
-   */
-  isSilent(now: number): boolean {
-    return !this.state.declaration.isDone || this.isOutnumbered(now);
-  }
-
-  /**
-   * Is a node ahead of this master, which is the only voter? Then this store has lost records that
-   * it once had.
-   */
-  isRolledBack(now: number): boolean {
-    const best = this.state.listening.heard.best(now, this.identity);
-    return best !== null && !isAtLeastAsUpToDate(this.outline.last, best.end);
-  }
-
-  /**
-   * The epoch in which others have gone on without this master while it was cut off: it has no majority,
-   * and a node that is up, a member or not, follows a later epoch or branch. The only voter always has its
-   * majority, but no followers if they hold a later branch. Null: it has no such reign.
-   */
-  epochAfterOwn(now: number): number | null {
-    const { reigning, listening } = this.state;
-    if (reigning === null || !listening.isComplete(now)) return null;
-    if (this.hasVoters && !(this.isOutnumbered(now) && this.isRolledBack(now))) return null;
-    return listening.heard.epochAfter(now, reigning.sender);
-  }
-
-  /** Do members hold another log, and fewer than an append needs hold this one? */
-  isOutnumbered(now: number): boolean {
-    const { listening, membership } = this.state;
-    if (listening.foreigners.isEmpty || this.foreignMembers(now).length === 0) return false;
-    return membership.table.followers.length < majority(nodeCount(this.members.length)) - 1;
-  }
-
-  private foreignMembers(now: number): readonly ForeignNode[] {
-    const names = new Set([...this.members, ...this.state.settings.secondaries]);
-    return this.state.listening.foreigners.all(now).filter(({ id }) => names.has(id));
+  protected get candidate(): Candidate | null {
+    return this.raft.phase.name === 'candidate' ? this.raft.phase : null;
   }
 }

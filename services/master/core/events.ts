@@ -185,6 +185,8 @@ export type MasterEvent =
   /** The process stops, or (`deposed`) this node is no master any more and goes on as a secondary. */
   | { readonly type: 'shutdown'; readonly why?: 'deposed' };
 
+export type EventOf<Type extends MasterEvent['type']> = Extract<MasterEvent, { readonly type: Type }>;
+
 /** The answer to an append, or to a wait for a write concern. */
 export type Answer =
   | Outcome

@@ -1,70 +1,61 @@
-/**
- * Holds a master's parts and the few facts that several parts need. master.ts, elections.ts
- * and leading.ts change it; view.ts reads it.
- *
- * The log, the link to the broker, the members and the heard logs outlive a reign. A candidacy or a
- * reign belongs to a phase.
- */
+/** Holds the parts of a master that outlive its phases, and the facts that follow from several of them. */
+import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
-import type { Promised } from '#protocol/promised';
 import type { Voter } from '#protocol/record';
+import { majority, nodeCount } from '#protocol/write-concern';
 import { BrokerLink } from './broker-link';
 import { noCounts } from './counters';
-import type { Candidacy } from './election/candidacy';
 import { ForceOrder } from './election/force-order';
+import type { ForeignNode } from './election/foreign-nodes';
 import { Listening } from './election/listening';
+import { LockYieldTimer } from './election/lock-yield';
 import { LogDeclaration } from './election/log-declaration';
-import { Announcer } from './leadership/announcer';
-import { Handover } from './leadership/handover';
+import { HardState } from './hard-state';
+import { Inboxes } from './leadership/inboxes';
 import { PendingIds } from './leadership/pending-ids';
-import { Publisher } from './leadership/publisher';
-import type { Reign } from './leadership/reign';
-import { StallWatch } from './leadership/stall-watch';
 import { Membership } from './members/membership';
 import { Readmission } from './members/readmission';
 import type { MasterCoreSettings, MasterStart } from './settings';
 import { SizeLimit } from './size-limit';
 
-/** Raft's role of this node: follower without a candidacy, candidate, or leader. */
-type Phase =
-  | { readonly name: 'standby' }
-  | { readonly name: 'claiming'; readonly candidacy: Candidacy }
-  | { readonly name: 'reigning'; readonly reign: Reign };
-
-/** The state of one master. */
+/** The state of one master, without that of its phase. */
 export class MasterState {
   readonly self: Voter;
   readonly log: ReplicaLog;
+  readonly hardState: HardState;
   readonly broker = new BrokerLink();
+  readonly lockYield = new LockYieldTimer();
   readonly declaration = new LogDeclaration();
   readonly listening: Listening;
   readonly force = new ForceOrder();
-  readonly handover = new Handover();
   readonly membership: Membership;
+  /** A candidate learns them from the votes. */
+  readonly inboxes = new Inboxes();
   readonly readmission: Readmission;
-  readonly announcer: Announcer;
-  /** Null: this node's log has no failover without the lock. */
-  readonly stalls: StallWatch | null;
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
-  readonly publisher: Publisher;
   readonly pendingIds = new PendingIds();
-  /** This node's vote and the other facts that are on disk beside its log. */
-  promised: Promised;
-  /** The last claim found that the log of this node is ahead and lacks entries that are committed here; null: none. */
-  contradictedBy: Voter | null = null;
+  /** Highest epoch that has made this node step down. */
+  highestEpochSeen = 0;
+  /** No campaign starts before this time, because a master may lead without the lock. */
+  campaignAfter = 0;
+  /** Campaigns in a row whose catch-up has brought nothing in time. */
+  stalledCatchUps = 0;
+  /** The store was rolled back, and is getting a new id. */
+  isRenewing = false;
+  /** As in the last leader's `Announcer`. */
+  durableAtTicks: readonly [number, number] = [0, 0];
   isStopping = false;
+  /** Large requests are under way. */
+  isBusy = false;
   /** Whether the store takes entries. */
   hasRoom = true;
+  /** A write has waited for long, as the leader last saw. */
+  isDiskStalled = false;
   /** When the store last refused a write. */
   storeFailedAt = Number.NEGATIVE_INFINITY;
-  /** Syncs that the store had completed at the last tick. */
-  syncs = 0;
-  /** Another node leads, or has a better claim: this one is to become a secondary (rivals.ts). */
-  isSuperseded = false;
   /** URL of this node's HTTP edge, as other nodes are told; '' until it listens. */
   httpUrl = '';
-  private current: Phase = { name: 'standby' };
 
   constructor(
     readonly settings: MasterCoreSettings,
@@ -81,14 +72,10 @@ export class MasterState {
       baseIndex,
       isInMemory: settings.inMemory,
     });
-    this.promised = promised;
-    this.publisher = new Publisher(this.broker, this.sizeLimit, this.counters, settings);
+    this.hardState = new HardState(this.log, settings.logId, promised);
     this.listening = new Listening(unhealthyAfterMs);
     this.membership = new Membership(settings, this.log.outline);
     this.readmission = new Readmission(settings, this.broker, this.membership);
-    const { self, log, membership: members } = this;
-    this.stalls = this.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
-    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: this }, settings);
   }
 
   /** Do the nodes of this log elect a master by pre-vote, without waiting for the lock? */
@@ -96,50 +83,31 @@ export class MasterState {
     return this.settings.promotable === true && this.settings.quorumAppend;
   }
 
-  /**
-   * Must this node hold the lock to claim or to lead? Not where a majority stands behind it. A sole
-   * voter has none but itself.
-   */
-  get needsLock(): boolean {
-    if (!this.hasPreVotes || (this.reigning === null && this.settings.isNominated !== true)) return true;
-    return (this.log.outline.newestConfiguration().members?.voters.length ?? 0) < 2;
+  /** The nodes that are known to have a full disk, this one included. */
+  get fullNodes(): readonly string[] {
+    return this.hasRoom ? this.membership.full : [this.self.node, ...this.membership.full];
   }
 
-  /** May this node claim, announce and take its members' messages now? */
-  get canSend(): boolean {
-    return this.broker.hasLock || (this.broker.hasControl && !this.needsLock);
+  /** Full disks keep new entries from being stored or committed. */
+  get isOutOfRoom(): boolean {
+    return !this.hasRoom || this.membership.lacksRoom;
   }
 
-  /** Another process has the lock, and this node needs it. */
-  get isLockedOut(): boolean {
-    return this.broker.lockedOut && this.needsLock;
+  /** Has a node reported a more up-to-date copy of this log? */
+  isBehind(now: number): boolean {
+    const best = this.listening.heard.best(now, this.hardState.identity);
+    return best !== null && !isAtLeastAsUpToDate(this.log.outline.last, best.end);
   }
 
-  get phase(): Phase {
-    return this.current;
+  /** Do members hold another log, and fewer than an append needs hold this one? */
+  isOutnumbered(now: number): boolean {
+    const { table, members } = this.membership;
+    if (this.listening.foreigners.isEmpty || this.foreignMembers(now).length === 0) return false;
+    return table.followers.length < majority(nodeCount(members.length)) - 1;
   }
 
-  get claiming(): Candidacy | null {
-    return this.phase.name === 'claiming' ? this.phase.candidacy : null;
-  }
-
-  get reigning(): Reign | null {
-    return this.phase.name === 'reigning' ? this.phase.reign : null;
-  }
-
-  /** Drops the candidacy or the reign. The caller has answered the reign's clients. */
-  becomeStandby(): void {
-    this.current = { name: 'standby' };
-  }
-
-  becomeCandidate(candidacy: Candidacy): void {
-    this.current = { name: 'claiming', candidacy };
-    this.counters.electionsStarted += 1;
-    this.readmission.recordClaim(candidacy.claim.epoch);
-  }
-
-  becomeLeader(reign: Reign): void {
-    this.current = { name: 'reigning', reign };
-    this.counters.electionsWon += 1;
+  foreignMembers(now: number): readonly ForeignNode[] {
+    const names = new Set([...this.membership.members, ...this.settings.secondaries]);
+    return this.listening.foreigners.all(now).filter(({ id }) => names.has(id));
   }
 }

@@ -1,8 +1,4 @@
-/**
- * Reads a master's state: for `/health`, the gates, the driver, and for questions of master.ts that
- * concern several parts. What elections need of it is in election-view.ts.
- */
-
+/** Reports a master's state to `/health`, the gates and the driver. It decides nothing. */
 import type { NewEntry } from '#protocol/entry';
 import type { SeqRange } from '#protocol/log/replica-log';
 import { nodeLabel } from '#protocol/node-label';
@@ -13,11 +9,11 @@ import { nodeCount, requiredAcks, type WriteConcern } from '#protocol/write-conc
 import { type GateFacts, refusalOf } from './admission/gates';
 import type { LockOwner } from './broker-link';
 import type { Counters } from './counters';
-import type { Refuser } from './election/election';
 import { ElectionView } from './election-view';
 import type { Reign } from './leadership/reign';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
+import { olderNodesOf } from './phases/log-format';
 import type { Quorum } from './quorum-gate';
 import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
@@ -27,26 +23,6 @@ import type { SizeLimit } from './size-limit';
  * appends yet. reigning: appends are accepted unless another gate refuses them.
  */
 type PhaseName = 'standby' | 'recovering' | 'reigning';
-
-/** The facts by which a promotable node decides to become a secondary again. */
-export interface Tenure {
-  /** Another node leads, or has a better claim. */
-  readonly isSuperseded: boolean;
-  /** Another process has the lock, and this node needs it. */
-  readonly isLockedOut: boolean;
-  /** … and stands for election, or leads. */
-  readonly hasRival: boolean;
-  /** The core has released the lock, because it could not be elected or could not commit. */
-  readonly hasReleasedLock: boolean;
-  /** It takes appends, or would if the other gates let it. */
-  readonly isLeading: boolean;
-  /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
-  readonly progress: number | null;
-  /** False while a candidate waits for the syncs of the votes. */
-  readonly canAct: boolean;
-  /** A write has waited for long, as last seen in its reign. */
-  readonly isDiskStalled: boolean;
-}
 
 /** A read-only view of one master. */
 export class MasterView extends ElectionView implements GateFacts {
@@ -58,11 +34,6 @@ export class MasterView extends ElectionView implements GateFacts {
     return this.outline.findConfiguration(this.durableIndex).members !== null;
   }
 
-  /** The node whose log this candidate fetches; null: none. */
-  get catchUpSource(): Refuser | null {
-    return this.state.claiming?.source ?? null;
-  }
-
   /** Index up to which this node's log is durable. */
   get durableIndex(): number {
     return this.state.log.durableIndex;
@@ -70,7 +41,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** The epoch of this node's reign, or else the epoch that it promised last. */
   get epoch(): EpochId {
-    return this.state.reigning?.id ?? this.state.promised;
+    return this.raft.epoch;
   }
 
   /**
@@ -83,19 +54,11 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** Nodes that cannot follow a log of format 3: members, and other nodes that were heard lately. */
   olderNodes(now: number): readonly string[] {
-    const { membership, listening } = this.state;
-    const members = this.members.filter((node) => membership.table.knowsStreams(node) === false);
-    return [...new Set([...members, ...listening.heard.older(now)])].filter((node) => !this.removed.includes(node));
+    return olderNodesOf(this.state, now);
   }
 
   get counters(): Readonly<Counters> {
     return this.state.counters;
-  }
-
-  /** Elections that have ended since the process started, with this node as the candidate. */
-  get elections(): { readonly won: number; readonly lost: number } {
-    const { electionsStarted: started, electionsWon: won } = this.state.counters;
-    return { won, lost: started - won - (this.state.claiming === null ? 0 : 1) };
   }
 
   /** The nodes that an operator has removed. */
@@ -148,8 +111,8 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get phaseName(): PhaseName {
-    if (this.state.isLockedOut) return 'standby';
-    return this.state.reigning?.open === true ? 'reigning' : 'recovering';
+    if (this.raft.isLockedOut) return 'standby';
+    return this.reign?.open === true ? 'reigning' : 'recovering';
   }
 
   /** The entries that the broker would not take. */
@@ -159,7 +122,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** The reign of this node; null: it does not reign. */
   get reign(): Reign | null {
-    return this.state.reigning;
+    return this.raft.leader?.reign ?? null;
   }
 
   get link(): { readonly connected: boolean; readonly blocked: boolean; readonly trouble?: string } {
@@ -176,25 +139,20 @@ export class MasterView extends ElectionView implements GateFacts {
   /** The quorum as it is reported: live nodes are not enough if their stores have no vote. */
   get commitQuorum(): Quorum {
     const { quorum } = this;
-    return { ...quorum, ok: quorum.ok && this.hasVoters && this.state.claiming?.lacksVoters !== true };
-  }
-
-  /** Would in-memory voters that restart get their votes back without an operator? */
-  get canReadmit(): boolean {
-    const { reigning, readmission, settings } = this.state;
-    return settings.inMemory && reigning?.open === true && readmission.obstacle === null;
+    return { ...quorum, ok: quorum.ok && this.hasVoters && this.candidate?.candidacy.lacksVoters !== true };
   }
 
   get lostVoters(): LostVoters {
-    const { reigning, claiming, membership, readmission, settings } = this.state;
-    const nodes = claiming?.lostVoters ?? membership.lostVoters;
-    const obstacle = settings.inMemory && reigning !== null ? readmission.obstacle : null;
-    return { nodes, isReadmitting: nodes.length > 0 && this.canReadmit, obstacle };
+    const { membership, readmission, settings } = this.state;
+    const { leader } = this.raft;
+    const nodes = this.candidate?.candidacy.lostVoters ?? membership.lostVoters;
+    if (leader === null || !settings.inMemory) return { nodes, isReadmitting: false, obstacle: null };
+    return { nodes, isReadmitting: nodes.length > 0 && leader.canReadmit, obstacle: readmission.obstacle };
   }
 
   /** The master that reigns instead, as last heard; null: none. */
   get reigningElsewhere(): LockOwner | null {
-    return this.state.isLockedOut ? this.state.broker.owner : null;
+    return this.raft.isLockedOut ? this.state.broker.owner : null;
   }
 
   /** Is this a standby beside nodes of which any may lead? It would be one node more, so it never leads. */
@@ -223,8 +181,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** The nodes that are known to have a full disk, this one included. */
   get fullNodes(): readonly string[] {
-    const { hasRoom, self, membership } = this.state;
-    return hasRoom ? membership.full : [self.node, ...membership.full];
+    return this.state.fullNodes;
   }
 
   /** The members that have not confirmed the purge which an operator ordered last. */
@@ -239,7 +196,7 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get isOutOfRoom(): boolean {
-    return !this.state.hasRoom || this.state.membership.lacksRoom;
+    return this.state.isOutOfRoom;
   }
 
   /**
@@ -247,35 +204,29 @@ export class MasterView extends ElectionView implements GateFacts {
    * positions.
    */
   get mayUseReserve(): boolean {
-    return this.state.claiming !== null || !this.state.hasRoom;
+    return this.raft.phase.name === 'candidate' || !this.state.hasRoom;
   }
 
-  /**
-   * Does this master take trims? One that is elected takes them before its reign opens, if full disks
-   * keep the reign from opening.
-   */
   get canTrim(): boolean {
-    const { reigning, isStopping, isLockedOut } = this.state;
-    if (reigning === null || isStopping || isLockedOut) return false;
-    return reigning.open || (reigning.isBegun && this.isOutOfRoom);
+    return this.raft.leader?.accepts('trim') === true;
   }
 
   /** Requests that wait for their write concern. */
   get waiting(): number {
-    return this.state.reigning?.clients.size ?? 0;
+    return this.reign?.clients.size ?? 0;
   }
 
   /** Bytes of entries that are not yet durable or not yet confirmed by the broker. */
   get inFlightBytes(): number {
-    return this.state.log.pendingBytes + this.state.publisher.window.retainedBytes;
+    return this.state.log.pendingBytes + (this.raft.leader?.publisher.window.retainedBytes ?? 0);
   }
 
   get isCutOff(): boolean {
-    return this.state.settings.promotable === true && !this.state.canSend;
+    return this.state.settings.promotable === true && !this.raft.canSend;
   }
 
   get isUnheard(): boolean {
-    return this.state.stalls?.isUnheard === true;
+    return this.raft.leader?.stalls?.isUnheard === true;
   }
 
   /**
@@ -283,9 +234,8 @@ export class MasterView extends ElectionView implements GateFacts {
    * been replaced, and not yet have noticed that its connection is dead.
    */
   get isAuthoritative(): boolean {
-    const { canSend, settings } = this.state;
-    const isBacked = settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
-    return this.phaseName === 'reigning' && canSend && isBacked;
+    const isBacked = this.state.settings.promotable !== true || (this.quorum.ok && !this.isUnheard);
+    return this.phaseName === 'reigning' && this.raft.canSend && isBacked;
   }
 
   /** Are there entries that a failover could lose, and enough voters to commit them now? */
@@ -294,20 +244,7 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   get successor(): string | null {
-    const { isHearing, successor } = this.state.handover;
-    return isHearing ? null : (successor?.node ?? null);
-  }
-
-  /** Whether this node can go on as a master, where another node could lead (succession.ts). */
-  get tenure(): Tenure {
-    const { broker, claiming, reigning, isLockedOut, isSuperseded } = this.state;
-    const { hasRival, hasReleased: hasReleasedLock } = broker;
-    const progress = reigning !== null || broker.hasLock ? null : (claiming?.progress ?? 0);
-    const isLeading = reigning?.open === true;
-    // One that is cut off must time out, or it would claim at its return without a pre-vote.
-    const canAct = !this.state.canSend || claiming?.waitsForDisks !== true;
-    const isDiskStalled = this.state.stalls?.isDiskStalled === true;
-    return { isSuperseded, isLockedOut, hasRival, hasReleasedLock, isLeading, progress, canAct, isDiskStalled };
+    return this.raft.leader?.transfer.transferee ?? null;
   }
 
   /** Is a node up that could lead next? */
@@ -393,7 +330,8 @@ export class MasterView extends ElectionView implements GateFacts {
    * @param standbys the standby masters that are up
    */
   whatIf(now: number, lost: readonly string[], standbys: readonly string[] = []): WhatIf | Refused {
-    const { head, commit, phaseName, canReadmit } = this;
+    const { head, commit, phaseName } = this;
+    const canReadmit = this.raft.leader?.canReadmit === true;
     const refusal = phaseName === 'reigning' ? null : this.refusal(now);
     return refusal ?? this.state.membership.whatIf(lost, { head, commit, standbys, canReadmit });
   }
@@ -423,9 +361,7 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   override toString(): string {
-    const { self, phase, log, publisher, membership } = this.state;
-    const what = phase.name === 'claiming' ? `claiming (${phase.candidacy})` : phase.name;
-    const { tracker } = membership.table;
-    return `${self.node} ${what} e${this.epoch.epoch} ${log} ${publisher.window} [${tracker}]`;
+    const { self, log, membership } = this.state;
+    return `${self.node} ${this.raft.phase} e${this.epoch.epoch} ${log} [${membership.table.tracker}]`;
   }
 }

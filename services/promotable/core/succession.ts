@@ -42,7 +42,7 @@ export interface Following {
   readonly successor: string | null;
 }
 
-/** How a node stands as a master; the fields are those of `Tenure` in master/core/view.ts. */
+/** How a node stands as a master; the fields are those of `Tenure` in master/core/election-view.ts. */
 export interface Leading {
   readonly isSuperseded: boolean;
   readonly isLockedOut: boolean;

@@ -5,12 +5,12 @@
 
 import type { BirthSituation } from '#master/core/election/candidacy';
 import { Listening } from '#master/core/election/listening';
-import { ElectionView } from '#master/core/election-view';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Reign } from '#master/core/leadership/reign';
 import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
+import { Candidate } from '#master/core/phases/candidate';
 import { Ballot } from '#secondary/core/voting/ballot';
 import { REAL_CORES } from '#simulator/model/world';
 import { replace, secondariesThat } from '#simulator/planting';
@@ -26,10 +26,10 @@ class LeadsAtOnce extends MasterMachine {
 }
 
 function beginsOnAnyBroker(): () => void {
-  const { birth } = ElectionView.prototype;
-  return replace(ElectionView.prototype, 'birth', {
+  const { bootstrapFacts } = Candidate.prototype;
+  return replace(Candidate.prototype, 'bootstrapFacts', {
     value(now: number): BirthSituation {
-      return { ...birth.call(this, now), freshBroker: true };
+      return { ...bootstrapFacts.call(this, now), freshBroker: true };
     },
   });
 }

@@ -1,8 +1,8 @@
 /** Planted bugs in the readmission of restarted in-memory members. */
 
 import { BrokerLink } from '#master/core/broker-link';
-import { Leading } from '#master/core/leading';
 import { Readmission } from '#master/core/members/readmission';
+import { Leader } from '#master/core/phases/leader';
 import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
 
@@ -19,12 +19,14 @@ function forgetsLostLocks(): () => void {
 
 /** Every ack counts as the answer to the newest read round. */
 function trustsOrdinaryAcks(): () => void {
-  const { receiveFromFollower } = Leading.prototype;
-  return replace(Leading.prototype, 'receiveFromFollower', {
-    value(...[message, replyTo, reign, step]: Parameters<typeof receiveFromFollower>) {
-      const round = reign.reads.repeatedRound;
-      if (message.type === 'ack' && round !== null) reign.reads.recordAnswer(message, round);
-      receiveFromFollower.call(this, message, replyTo, reign, step);
+  const { step } = Leader.prototype;
+  return replace(Leader.prototype, 'step', {
+    value(...args: Parameters<typeof step>) {
+      const [event] = args;
+      const { reads } = this.reign;
+      if (event.type === 'fromFollower' && event.message.type === 'ack' && reads.repeatedRound !== null)
+        reads.recordAnswer(event.message, reads.repeatedRound);
+      step.apply(this, args);
     },
   });
 }

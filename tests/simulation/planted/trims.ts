@@ -1,6 +1,5 @@
 /** Planted bugs in the rules by which a log gives up its beginning. */
 
-import { Elections } from '#master/core/elections';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Reign } from '#master/core/leadership/reign';
 import { MasterMachine } from '#master/core/master';
@@ -64,14 +63,16 @@ const trimsOneMore = mastersThat((event, { view }) => [
 ]);
 
 /** A master moves the trim point to its head instead of the requested seq. */
-function pointPassesCommit(): () => void {
-  const { learnTrim } = Elections.prototype;
-  return replace(Elections.prototype, 'learnTrim', {
-    value(...[{ first = 1, ...rest }, step]: Parameters<typeof learnTrim>) {
-      const { commit, head, reign } = Reflect.get(this, 'view');
-      learnTrim.call(this, { ...rest, first: reign !== null && first > commit ? head + 1 : first }, step);
-    },
-  });
+class PointPassesCommit extends MasterMachine {
+  constructor(...args: ConstructorParameters<typeof MasterMachine>) {
+    super(...args);
+    const { hardState } = this.state;
+    const learnTrim = hardState.learnTrim.bind(hardState);
+    hardState.learnTrim = ({ first = 1, ...rest }, step) => {
+      const { commit, head, reign } = this.view;
+      learnTrim({ ...rest, first: reign !== null && first > commit ? head + 1 : first }, step);
+    };
+  }
 }
 
 /** The clock of one voter tells the time. */
@@ -150,5 +151,10 @@ export const PLANTED_TRIM_BUGS: readonly PlantedBug[] = [
   { name: 'every 5 s the master trims all committed entries', seeds: 5, rule: 'S2', cores: trimsUnasked },
   { name: 'retention trims young entries', seeds: 30, rule: 'S2', cores: trimsYoungEntries },
   { name: "an operator's trim takes one entry more", seeds: 30, rule: 'S2', cores: trimsOneMore },
-  { name: 'the trim point passes the commit index', seeds: 100, rule: 'S2', plant: pointPassesCommit },
+  {
+    name: 'the trim point passes the commit index',
+    seeds: 100,
+    rule: 'S2',
+    cores: { ...REAL_CORES, master: (settings, start) => new PointPassesCommit(settings, start) },
+  },
 ];

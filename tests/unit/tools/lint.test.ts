@@ -65,7 +65,7 @@ const VIOLATIONS = [
   imports('services/master/broker', '#master/http/a', '../http/a', '#secondary/a'),
   imports('services/master/broker/appends', '#master/http/append/a'),
   imports('services/master/core', '../a'),
-  imports('services/master/core/election', '../members/a'),
+  imports('services/master/core/election', '../members/a', '../phases/a'),
   imports('packages/cli', '#tools/a'),
   imports('packages/launcher', '#master/a'),
   imports('packages/testing', '#cli/a'),

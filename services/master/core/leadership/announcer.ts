@@ -39,18 +39,18 @@ interface AnnouncerParts {
 
 /** Sends nothing before the reign's configuration is durable. Times are milliseconds. */
 export class Announcer {
-  readonly inboxes = new Inboxes();
   private broadcastAt = 0;
   /** The last announcement to all members. */
   private last = { at: 0, commit: 0, headIndex: 0 };
   /** The durable index at the last two ticks, the older first. A batch may wait one tick to leave. */
-  private durableAtTicks: readonly [number, number] = [0, 0];
-  /** The reign that has named its successor; null: none has. */
-  private handedOver: { readonly reign: Reign; readonly successor: string } | null = null;
+  durableAtTicks: readonly [number, number] = [0, 0];
+  /** Null: none is named. */
+  private successor: string | null = null;
 
   constructor(
     private readonly parts: AnnouncerParts,
     private readonly timers: Timers,
+    readonly inboxes: Inboxes = new Inboxes(),
   ) {}
 
   /**
@@ -82,7 +82,7 @@ export class Announcer {
 
   /** Names the node that is to lead next. Later announcements repeat it, because one without it revokes it. */
   announceSuccessor(successor: string, reign: Reign, out: MasterEffect[]): void {
-    this.handedOver = { reign, successor };
+    this.successor = successor;
     out.push({ do: 'broadcast', message: this.announcement(reign) });
   }
 
@@ -109,7 +109,7 @@ export class Announcer {
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };
-    const heir = this.handedOver?.reign === reign ? { successor: this.handedOver.successor } : {};
+    const heir = this.successor === null ? {} : { successor: this.successor };
     const message = {
       type: 'announce',
       ...reign.sender,

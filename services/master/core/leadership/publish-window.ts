@@ -41,7 +41,8 @@ export class PublishWindow {
   private sentCount = 0;
   private sentBytes = 0;
   private sent: Sent[] = [];
-  private nextId = 1;
+
+  constructor(private readonly ids: { next: number } = { next: 1 }) {}
 
   /** Bytes of the records that are not on their way to the broker. */
   get waitingBytes(): number {
@@ -72,8 +73,8 @@ export class PublishWindow {
     }
     records.length = Math.max(fittingRecords(records, bytesMax).length, 1);
     bytes = bytesOf(records);
-    const publish = { id: this.nextId, records };
-    this.nextId += 1;
+    const publish = { id: this.ids.next, records };
+    this.ids.next += 1;
     this.sent.push({ id: publish.id, count: records.length, bytes, confirmed: false });
     this.sentCount += records.length;
     this.sentBytes += bytes;
@@ -131,7 +132,7 @@ export class PublishWindow {
     this.retainedBytes -= bytesOf(dropped);
   }
 
-  /** Drops every record: the reign has ended, or there are no members. */
+  /** Drops every record: there are no members. */
   clear(): void {
     this.restart();
     this.records = [];

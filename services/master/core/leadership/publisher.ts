@@ -45,9 +45,9 @@ interface Travelling {
   ticks: number;
 }
 
-/** Publishes the records of the present reign. Times are milliseconds. */
+/** Publishes the records of one leader. Times are milliseconds. */
 export class Publisher {
-  readonly window = new PublishWindow();
+  readonly window: PublishWindow;
   /** The newest batch, which may delay the next one; null: publishing need not wait. */
   private travelling: Travelling | null = null;
   /** Time of the next attempt after a failure; null: none is due. */
@@ -65,6 +65,7 @@ export class Publisher {
     private readonly counters: Pick<Counters, 'resends'>,
     { inFlightBytesMax }: Pick<MasterCoreSettings, 'inFlightBytesMax'>,
   ) {
+    this.window = new PublishWindow(broker.batchIds);
     this.unawaitedBytesMax = Math.min(UNAWAITED_BYTES_MAX, inFlightBytesMax / 4);
     this.retainedBytesMax = inFlightBytesMax / 2;
   }
@@ -94,14 +95,6 @@ export class Publisher {
   /** This master stops: what waits leaves now, or a next master would lack it. */
   hurry(): void {
     this.travelling = null;
-  }
-
-  /** The reign has ended: none of its records is published any more. */
-  clear(): void {
-    this.window.clear();
-    this.travelling = null;
-    this.retryAt = null;
-    this.failures = 0;
   }
 
   /** The broker has confirmed the batch. */

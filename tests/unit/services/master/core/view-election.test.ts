@@ -28,8 +28,8 @@ describe('a recovery waits for', () => {
   });
 
   test('what is said first: the trouble with the broker, then an operator, then the votes', () => {
-    const { state, view } = new ViewHarness().up().claim();
-    state.contradictedBy = { node: 's1', store: 'disk-s1' };
+    const { state, raft, view } = new ViewHarness().up().claim();
+    raft.becomeStandby({ now: 0, out: [] }, { node: 's1', store: 'disk-s1' });
     expect(view.waitingFor(0)).toContain('an operator: entries that are committed here are missing from the log of s1');
     state.broker.setTrouble('ACCESS_REFUSED');
     expect(view.waitingFor(0)).toBe('the broker (ACCESS_REFUSED)');
@@ -63,7 +63,7 @@ describe('a master without a log', () => {
     const master = blank();
     onFreshBroker(master);
     master.state.listening.hasHeardOfALog = true;
-    expect(master.view.birth(0).freshBroker).toBe(false);
+    expect(master.candidate.bootstrapFacts(0).freshBroker).toBe(false);
   });
 });
 
@@ -72,29 +72,33 @@ describe('a master whose own vote is enough', () => {
 
   test('listens until as many members as an append needs have answered it, or for long enough', () => {
     const master = alone();
-    expect([0, LISTENED - 1, LISTENED].map((now) => master.view.listensAlone(now))).toEqual([true, true, false]);
+    expect([0, LISTENED - 1, LISTENED].map((now) => master.candidate.mustAwaitMembers(now))).toEqual([
+      true,
+      true,
+      false,
+    ]);
     expect(master.view.isBeginning(0)).toBe(true);
     // A heartbeat does not say where the node's log ends.
     master.hear('s1');
-    expect(master.view.listensAlone(0)).toBe(true);
+    expect(master.candidate.mustAwaitMembers(0)).toBe(true);
     master.answer('s1');
-    expect(master.view.listensAlone(0)).toBe(false);
+    expect(master.candidate.mustAwaitMembers(0)).toBe(false);
   });
 
   test('gives the members the time to answer a claim that comes late', () => {
     const master = new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().claim(LISTENED);
-    expect([LISTENED, 2 * LISTENED].map((now) => master.view.listensAlone(now))).toEqual([true, false]);
+    expect([LISTENED, 2 * LISTENED].map((now) => master.candidate.mustAwaitMembers(now))).toEqual([true, false]);
   });
 
   test('would lead on the silence of the others until enough of them have answered', () => {
     const master = alone();
-    expect(master.view.restsOnSilence).toBe(true);
-    expect(master.answer('s1').view.restsOnSilence).toBe(false);
-    expect(new ViewHarness().up().claim().view.restsOnSilence).toBe(false);
+    expect(master.candidate.mustConfirmLock).toBe(true);
+    expect(master.answer('s1').candidate.mustConfirmLock).toBe(false);
+    expect(new ViewHarness().up().claim().candidate.mustConfirmLock).toBe(false);
   });
 
   test('does not listen alone when others have a vote', () => {
-    expect(new ViewHarness().up().claim().view.listensAlone(0)).toBe(false);
+    expect(new ViewHarness().up().claim().candidate.mustAwaitMembers(0)).toBe(false);
   });
 
   test.each([
@@ -102,7 +106,7 @@ describe('a master whose own vote is enough', () => {
     [0, false],
     [1, true],
   ])('has lost records when a node reports %i entries more: %s', (more, isRolledBack) => {
-    expect(alone().report('s1', endAhead(more)).view.isRolledBack(0)).toBe(isRolledBack);
+    expect(alone().report('s1', endAhead(more)).state.isBehind(0)).toBe(isRolledBack);
   });
 });
 

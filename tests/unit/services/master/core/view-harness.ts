@@ -1,7 +1,7 @@
 /** The state of a master for the tests of its view: each part is set as the machine would set it. */
 import { Candidacy } from '#master/core/election/candidacy';
 import type { MasterEffect } from '#master/core/events';
-import { Reign } from '#master/core/leadership/reign';
+import { Raft } from '#master/core/raft';
 import type { MasterCoreSettings } from '#master/core/settings';
 import { MasterState } from '#master/core/state';
 import { MasterView } from '#master/core/view';
@@ -40,6 +40,7 @@ interface Kept {
 /** A master with a log of three members, and what it hears. */
 export class ViewHarness {
   readonly state: MasterState;
+  readonly raft: Raft;
   readonly view: MasterView;
 
   constructor({ settings = {}, voters = VOTERS, removed = [], promised = {} }: Kept = {}) {
@@ -53,7 +54,18 @@ export class ViewHarness {
       hadText: () => null,
     };
     this.state = new MasterState({ ...SETTINGS, ...settings }, start);
-    this.view = new MasterView(this.state);
+    this.raft = new Raft(this.state);
+    this.view = new MasterView(this.raft);
+  }
+
+  get candidate() {
+    if (this.raft.phase.name !== 'candidate') throw new Error('this master is no candidate');
+    return this.raft.phase;
+  }
+
+  get leader() {
+    if (this.raft.phase.name !== 'leader') throw new Error('this master is no leader');
+    return this.raft.phase;
   }
 
   /** It has the lock, and hears everybody who is connected from now on. */
@@ -69,19 +81,15 @@ export class ViewHarness {
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
     const claim = { epoch: 2, reign: REIGN, log: this.view.identity };
     const options = { claim, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
-    this.state.becomeCandidate(new Candidacy(log, options));
-    this.state.claiming?.recordPromised(now, []);
+    this.raft.becomeCandidate(new Candidacy(log, options));
+    this.candidate.candidacy.recordPromised(now, []);
     return this;
   }
 
   /** It reigns, and waits for a majority to hold its first record. */
   reign(): this {
-    const { log, self, publisher, membership, pendingIds: pending } = this.state;
-    const parts = { log, window: publisher.window, positions: membership.table.tracker, pending };
-    const reign = new Reign({ epoch: 2, reign: REIGN }, self, parts, { forced: false, withoutQuorum: false });
-    this.state.becomeLeader(reign);
     const out: MasterEffect[] = [];
-    reign.begin(['s1', 's2'], out);
+    this.raft.becomeLeader({ epoch: 2, reign: REIGN, log: this.view.identity }, { now: 0, out });
     this.store(out);
     return this;
   }
@@ -90,7 +98,7 @@ export class ViewHarness {
   store(given: readonly MasterEffect[]): void {
     const group = given.findLast((effect) => effect.do === 'store');
     if (group === undefined) throw new Error('nothing was given to the store');
-    this.state.reigning?.recordStored(this.state.log.recordStored(group.generation, 0), []);
+    this.view.reign?.recordStored(this.state.log.recordStored(group.generation, 0), []);
   }
 
   /** These members are up, with the store that has the vote. */
@@ -105,12 +113,11 @@ export class ViewHarness {
 
   /** The member answers this master's claim. */
   answer(node: string): this {
-    const { claiming } = this.state;
-    if (claiming === null) throw new Error('there is no claim to answer');
-    const { claim } = claiming;
+    const { candidacy } = this.candidate;
+    const { claim } = candidacy;
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const said = { granted: true, claimed: claim.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
-    claiming.recordVote(0, { type: 'vote', ...claim, ...said, ...end, node, store: 'disk' }, null, []);
+    candidacy.recordVote(0, { type: 'vote', ...claim, ...said, ...end, node, store: 'disk' }, null, []);
     return this;
   }
 
@@ -119,7 +126,7 @@ export class ViewHarness {
     const { lastIndex: index, lastSeq: applied } = this.view.outline;
     this.hear(...nodes);
     for (const node of nodes) this.state.membership.table.recordPosition(beat(node, { index, applied }), null, []);
-    this.state.reigning?.advance([]);
+    this.view.reign?.advance([]);
     return this;
   }
 

@@ -1,6 +1,5 @@
 import type { MasterEffect } from '#master/core/events';
-import { Reign } from '#master/core/leadership/reign';
-import { beat, REIGN, SELF, SETTINGS } from './reign-harness';
+import { beat, REIGN, SETTINGS } from './reign-harness';
 import { ENTRIES, LOG, openMaster, ViewHarness } from './view-harness';
 
 type Act = (master: ViewHarness) => void;
@@ -9,10 +8,10 @@ const LISTENED = SETTINGS.unhealthyAfterMs;
 const TS = '2026-01-01T00:00:00.000Z';
 
 /** A client appends an entry, which is on its way to the store then. */
-function append({ state }: ViewHarness, message: string): MasterEffect[] {
+function append({ leader }: ViewHarness, message: string): MasterEffect[] {
   const out: MasterEffect[] = [];
   const entries = [{ message, id: null }];
-  state.reigning?.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, out);
+  leader.reign.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, out);
   return out;
 }
 
@@ -95,8 +94,8 @@ test('a successor is a voter that is up and could lead', () => {
 describe('the bytes in flight', () => {
   test('are those of entries on their way to the store, and then to the broker', () => {
     const master = openMaster();
-    const { state, view } = master;
-    state.publisher.window.clear();
+    const { leader, view } = master;
+    leader.publisher.window.clear();
     expect(view.inFlightBytes).toBe(0);
     const effects = append(master, 'm');
     const pending = view.inFlightBytes;
@@ -104,9 +103,21 @@ describe('the bytes in flight', () => {
     expect([view.waiting, view.head]).toEqual([1, ENTRIES]);
     master.store(effects);
     expect([view.inFlightBytes, view.head]).toEqual([pending, ENTRIES + 1]);
-    const batch = state.publisher.window.take();
-    state.publisher.window.recordConfirm(batch?.id ?? -1);
+    const batch = leader.publisher.window.take();
+    leader.publisher.window.recordConfirm(batch?.id ?? -1);
     expect(view.inFlightBytes).toBe(0);
+  });
+
+  test("are not released by the late confirm of a former leader's batch", () => {
+    const master = openMaster();
+    const former = master.leader.publisher.window.take();
+    const step = { now: 0, out: [] };
+    master.raft.stepDown(3, step);
+    master.raft.becomeLeader({ epoch: 4, reign: 'r4', log: LOG }, step);
+    master.store(step.out);
+    const { window } = master.leader.publisher;
+    const own = window.take();
+    expect([former, own].map((batch) => batch && window.recordConfirm(batch.id))).toEqual([false, true]);
   });
 });
 
@@ -118,12 +129,12 @@ describe('members with another log', () => {
     ['one has, and enough are up with this log', (master) => void master.meet('s1').hear('s2'), null],
     ['only a stranger has', (master) => void master.meet('s9'), null],
   ])('keep a master silent unless enough hold its log: %s', (_, act, names) => {
-    const master = new ViewHarness().up();
+    const master = new ViewHarness().up().reign();
     act(master);
     const sentence = master.view.anotherLog(0);
     if (names === null) expect(sentence).toBeNull();
     else expect(sentence).toContain(`another log (${LOG}) than the reachable members: ${names}.`);
-    expect(master.view.isSilent(0)).toBe(names !== null);
+    expect(master.leader.isSilent(0)).toBe(names !== null);
   });
 
   test('keep a blank master silent, which has none itself', () => {
@@ -133,20 +144,20 @@ describe('members with another log', () => {
 
   test('count when only the settings name them', () => {
     const master = new ViewHarness({ settings: { secondaries: ['s1', 's2', 's3'] } }).up().meet('s3');
-    expect(master.view.isOutnumbered(0)).toBe(true);
+    expect(master.state.isOutnumbered(0)).toBe(true);
   });
 
   test('count no longer when they were not heard for a minute', () => {
-    expect(new ViewHarness().up().meet('s1').view.isSilent(60_001)).toBe(false);
+    expect(new ViewHarness().up().reign().meet('s1').leader.isSilent(60_001)).toBe(false);
   });
 });
 
 test('a master is silent until the broker knows of the log', () => {
-  const { state, view } = openMaster();
+  const { state, leader } = openMaster();
   state.declaration.recordReign(true);
-  expect(view.isSilent(0)).toBe(true);
+  expect(leader.isSilent(0)).toBe(true);
   state.declaration.recordConfirmed();
-  expect(view.isSilent(0)).toBe(false);
+  expect(leader.isSilent(0)).toBe(false);
 });
 
 describe('a log that the broker may be told of', () => {
@@ -156,11 +167,8 @@ describe('a log that the broker may be told of', () => {
   });
 
   test('is none while the records of its birth are on their way to the store', () => {
-    const { state, view } = new ViewHarness({ voters: [] });
-    const parts = { log: state.log, window: state.publisher.window, positions: state.membership.table.tracker };
-    const start = { forced: false, withoutQuorum: false };
-    const reign = new Reign({ epoch: 1, reign: REIGN }, SELF, { ...parts, pending: state.pendingIds }, start);
-    reign.begin(['s1', 's2'], []);
+    const { state, raft, view } = new ViewHarness({ voters: [] });
+    raft.becomeLeader({ epoch: 1, reign: REIGN, log: null }, { now: 0, out: [] });
     expect(view.outline.newestConfiguration().members).not.toBeNull();
     expect(view.holdsLog).toBe(false);
     state.log.recordStored(0, 0);
@@ -273,6 +281,6 @@ test.each<[what: string, kept: ConstructorParameters<typeof ViewHarness>[0], ide
 
 test('one line says who it is, its phase and its epoch', () => {
   expect(`${new ViewHarness().view}`).toMatch(/^master standby e0 /);
-  expect(`${new ViewHarness().up().claim().view}`).toMatch(/^master claiming \(.+\) e0 /);
-  expect(`${openMaster().view}`).toMatch(/^master reigning e2 /);
+  expect(`${new ViewHarness().up().claim().view}`).toMatch(/^master candidate \(.+\) e0 /);
+  expect(`${openMaster().view}`).toMatch(/^master leader \(.+\) e2 /);
 });

@@ -1,4 +1,5 @@
 import { readMasterSettings } from '#master/config';
+import { Raft } from '#master/core/raft';
 import { MasterState } from '#master/core/state';
 import { MasterView } from '#master/core/view';
 import { masterHealth } from '#master/status/health';
@@ -22,7 +23,7 @@ function healthOf(environment: Environment, hindrances: readonly string[] = []) 
   const state = new MasterState({ ...settings, ...self }, start);
   state.counters.resends = 4;
   const found = { members: [], outdated: [], shortage: null, hindrances, policiesUnknown: null, counted };
-  return masterHealth({ view: new MasterView(state), settings, ...found }, 0);
+  return masterHealth({ view: new MasterView(new Raft(state)), settings, ...found }, 0);
 }
 
 test('health shows what the core, the driver and the broker edge have counted', () => {

@@ -32,7 +32,7 @@ test('an append that waits is named with the nodes that hold it, while its clien
   const master = openMaster();
   for (const request of [1, 2]) {
     const entries = [{ message: 'm', id: `id ${request}` }];
-    master.state.reigning?.append({ type: 'append', request, entries, ts: TS, writeConcern: 'all' }, []);
+    master.leader.reign.append({ type: 'append', request, entries, ts: TS, writeConcern: 'all' }, []);
   }
   const { waiting, waitingCount } = reporterOf(master).read();
   expect(waiting).toEqual([{ seq: 4, id: 'id 1', w: 3, acks: [], sinceMs: expect.any(Number) }]);

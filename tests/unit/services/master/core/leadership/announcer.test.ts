@@ -208,7 +208,4 @@ test('once a successor is named, the later announcements of the reign name it to
   const { harness, announcer, announce } = announcing(reignOfThree());
   announcer.announceSuccessor('s2', harness.reign, []);
   expect(announce()).toMatchObject([{ message: { successor: 's2' } }]);
-  const next: MasterEffect[] = [];
-  announcer.announceTo('q1', reignOfThree().reign, next);
-  expect(next).toMatchObject([{ message: expect.not.objectContaining({ successor: 's2' }) as unknown }]);
 });

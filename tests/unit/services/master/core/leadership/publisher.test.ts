@@ -137,16 +137,13 @@ test('after a batch that the broker did not take all goes out again, in order, o
   expect(counters.resends).toBe(1);
 });
 
-test('neither what travelled nor a wait outlives the reign, or the link', () => {
-  for (const end of ['clear', 'becomeDown'] as const) {
-    const { publisher, sent, add } = publisherUp();
-    add(1);
-    add(1);
-    publisher.recordFailure(1_000, { publish: sent[0]?.id ?? 0, random: 0.5 }, []);
-    publisher[end]();
-    const kept = end === 'clear' ? [] : [1, 2];
-    expect(add(1)).toEqual([[...kept, 3]]);
-  }
+test('a lost link ends the backoff, and unconfirmed records are published again', () => {
+  const { publisher, sent, add } = publisherUp();
+  add(1);
+  add(1);
+  publisher.recordFailure(1_000, { publish: sent[0]?.id ?? 0, random: 0.5 }, []);
+  publisher.becomeDown();
+  expect(add(1)).toEqual([[1, 2, 3]]);
 });
 
 test('nothing is published without the lock', () => {

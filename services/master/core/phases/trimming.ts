@@ -1,19 +1,17 @@
 /**
- * Decides how a master gives up the beginning of the log: whether it may, when the trim point moves,
- * when a request is answered, and when its own store drops the records.
+ * Decides how a leader trims the log: whether it may, when the trim point moves, when a request is
+ * answered, and whether a member still needs the records.
  *
  * A trim takes effect when its record is committed. Full disks may keep the record from a majority, or
  * this master from writing the snapshot that a member needs first. So then the trim point moves first
- * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have room for the rest of the log. The request is still answered only after the commit.
+ * (shared/protocol/log/trim-point.ts): the nodes drop what they hold, and have room for the rest of the log.
+ * The request is still answered only after the commit.
  */
 import { lastInputIn } from '#protocol/bookkeeping';
-import type { Promised } from '#protocol/promised';
-import type { Elections } from './elections';
-import type { Step, Trim, TrimLog } from './events';
-import type { PendingTrim, Reign } from './leadership/reign';
-import { refused } from './refusals';
-import type { MasterState } from './state';
-import type { MasterView } from './view';
+import type { Step, Trim, TrimLog } from '../events';
+import type { PendingTrim, Reign } from '../leadership/reign';
+import { refused } from '../refusals';
+import type { MasterState } from '../state';
 
 /** For how long a request waits for full disks to take its record, or for members to purge. */
 const WAIT_MS = 20_000;
@@ -22,58 +20,38 @@ const WAIT_MS = 20_000;
 export class Trimming {
   constructor(
     private readonly state: MasterState,
-    private readonly view: MasterView,
-    private readonly elections: Pick<Elections, 'saveCommit' | 'learnTrim'>,
+    private readonly reign: Reign,
   ) {}
 
   trim(event: TrimLog, step: Step): void {
     const { request, before, lastInput, purge = false, isUnrecorded = false } = event;
-    const { reigning, log } = this.state;
+    const { log, hardState } = this.state;
     const answer = (trim: Trim): void => void step.out.push({ do: 'reply', to: 'trim', request, reply: trim });
-    if (reigning === null || !this.view.canTrim)
-      return answer(
-        this.view.refusal(step.now) ?? refused('recovering', 'Not ready yet.', this.view.situation(step.now)),
-      );
     const obstacle = this.obstacleTo(event);
     if (obstacle !== null) return answer(obstacle);
     if (isUnrecorded) {
-      this.elections.learnTrim({ first: before, lastInput }, step);
+      hardState.learnTrim({ first: before, lastInput }, step);
       if (purge) log.drops.learnPurge(before);
       return answer({ outcome: 'done', first: Math.max(before, log.firstSeq) });
     }
-    this.record(event, reigning, step);
-    reigning.trims.add({ request, index: log.outline.lastIndex, first: before, isPurge: purge, since: step.now });
+    this.record(event, step);
+    this.reign.trims.add({ request, index: log.outline.lastIndex, first: before, isPurge: purge, since: step.now });
     return undefined;
   }
 
-  /** After every event of a reign. */
-  proceed({ trims }: Reign, step: Step): void {
+  /** Has to be called after every event. */
+  proceed(step: Step): void {
+    const { trims } = this.reign;
     if (trims.all.length === 0) return;
-    const { log, promised } = this.state;
+    const { log, hardState } = this.state;
     // A trim that somebody waits for takes effect at once.
-    if (trims.all.some(({ index }) => index > promised.commit && index <= log.durableCommitIndex))
-      this.elections.saveCommit(step);
-    if (this.view.isOutOfRoom) {
+    if (trims.all.some(({ index }) => index > hardState.promised.commit && index <= log.durableCommitIndex))
+      hardState.saveCommit(step);
+    if (this.state.isOutOfRoom) {
       const first = log.outline.firstSeqAt(log.durableIndex);
-      this.elections.learnTrim({ first, lastInput: log.lastInputBelow(first) }, step);
+      hardState.learnTrim({ first, lastInput: log.lastInputBelow(first) }, step);
     }
     trims.finish((pending) => this.outcomeOf(pending, step.now), step.out);
-  }
-
-  /** This hard state is durable. */
-  recordSaved(promised: Promised, { out }: Step): void {
-    const { log, reigning } = this.state;
-    const { firstSeq } = log;
-    log.recordCommitSaved(promised.commit, out);
-    if (log.trimPoint.recordSaved(promised)) out.push({ do: 'visible' });
-    if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(out);
-    if (log.firstSeq > firstSeq) reigning?.clients.giveUpBelow(log.firstSeq, out);
-  }
-
-  /** Lets the store drop what was trimmed, if that is due. */
-  drop({ now, out }: Step): void {
-    const { log, hasRoom } = this.state;
-    log.drop({ now, hasRoom, isHeld: (index) => this.isHeldByFollowers(now, index) }, out);
   }
 
   private obstacleTo(event: TrimLog): Trim | null {
@@ -99,14 +77,14 @@ export class Trimming {
   private unableNodes({ purge = false, isUnrecorded = false }: TrimLog): readonly string[] {
     const { log, membership, settings, self } = this.state;
     const { outline } = log;
-    const isPressing = outline.format === 3 && (purge || this.view.fullNodes.length > 0);
+    const isPressing = outline.format === 3 && (purge || this.state.fullNodes.length > 0);
     const isProven = isUnrecorded || isPressing || outline.firstSeqAt(outline.lastIndex) > 1;
     const unable = isProven ? membership.table.unableToTrim : membership.table.withoutTrims;
     return settings.inMemory ? [self.node, ...unable] : unable;
   }
 
   /** Appends a trim record unless the log has one that says as much. No bound of a trim ever falls. */
-  private record(event: TrimLog, reign: Reign, { out }: Step): void {
+  private record(event: TrimLog, { out }: Step): void {
     const { before, purge: isPurge = false } = event;
     const { outline, commitSeq } = this.state.log;
     const { lastIndex } = outline;
@@ -118,7 +96,7 @@ export class Trimming {
     const idsFrom = Math.max(forgotten, outline.idsFromAt(lastIndex));
     const found = lastInputIn({ first: before, lastInput: event.lastInput }, first);
     const lastInput = Math.min(found, this.state.log.lastInputBelow(first));
-    reign.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
+    this.reign.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
   }
 
   /** Null: the request goes on waiting. */
@@ -128,7 +106,7 @@ export class Trimming {
     const isLate = now - since >= WAIT_MS;
     const first = log.firstSeq;
     if (before > (isPurge ? log.recordedPurgeSeq : log.recordedFirstSeq))
-      return isLate && this.view.isOutOfRoom ? this.stillFull(now) : null;
+      return isLate && this.state.isOutOfRoom ? this.stillFull(now) : null;
     if (!isPurge) return { outcome: 'done', first };
     const members = membership.members.filter((node) => table.purgedSeqOf(node) < before);
     const nodes = log.drops.purgedSeq < before ? [self.node, ...members] : members;
@@ -139,21 +117,20 @@ export class Trimming {
 
   private stillFull(now: number): Trim {
     const detail =
-      `The trim is not committed yet: it has freed too little on ${this.view.fullNodes.join(', ')}. ` +
+      `The trim is not committed yet: it has freed too little on ${this.state.fullNodes.join(', ')}. ` +
       'Trim more, or enlarge the disk.';
-    return refused('storage', detail, this.view.situation(now));
+    return refused('storage', detail, this.state.membership.situation(now));
   }
 
   /**
    * Do all members that are up and follow this log hold the record? One whose log differs or whose disk
-   * is full fetches nothing, and nobody fetches from a master that stands by. After a start it is false
-   * until every node that is up was heard: one may be in the middle of a fetch, or of a snapshot.
+   * is full fetches nothing. After a start it is false until every node that is up was heard: one
+   * may be in the middle of a fetch, or of a snapshot.
    */
-  private isHeldByFollowers(now: number, index: number): boolean {
-    const { isLockedOut, reigning, listening, membership } = this.state;
+  isHeldByFollowers(now: number, index: number): boolean {
+    const { listening, membership } = this.state;
     const { table } = membership;
-    if (isLockedOut) return true;
-    if (reigning === null || !listening.isComplete(now)) return false;
+    if (!listening.isComplete(now)) return false;
     const holders = table.tracker.holdersOf(index);
     return table.followers.every((node) => holders.includes(node) || !table.agrees(node) || table.isFull(node));
   }

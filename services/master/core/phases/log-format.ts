@@ -5,23 +5,26 @@
  */
 import type { LogFormat } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import type { Step, Upgrade, UpgradeLog } from './events';
-import { refused } from './refusals';
-import type { MasterState } from './state';
-import type { MasterView } from './view';
+import type { Step, Upgrade } from '../events';
+import type { Reign } from '../leadership/reign';
+import type { MasterState } from '../state';
+import type { UpgradeRequest } from './phase';
+
+/** Nodes that cannot follow a log of format 3: members, and other nodes that were heard lately. */
+export function olderNodesOf({ membership, listening }: MasterState, now: number): readonly string[] {
+  const members = membership.members.filter((node) => membership.table.knowsStreams(node) === false);
+  return [...new Set([...members, ...listening.heard.older(now)])].filter((node) => !membership.removed.includes(node));
+}
 
 /** The format of a log that is bootstrapped now. An absent member is assumed to run this release. */
-export function bootstrapFormat({ settings }: MasterState, view: MasterView, now: number): LogFormat {
-  return view.olderNodes(now).length > 0 ? 2 : (settings.logFormat ?? 2);
+export function bootstrapFormat(state: MasterState, now: number): LogFormat {
+  return olderNodesOf(state, now).length > 0 ? 2 : (state.settings.logFormat ?? 2);
 }
 
 /** Appends the format record unless the log has it. The request is answered once it is committed. */
-export function upgradeLog({ request }: UpgradeLog, state: MasterState, view: MasterView, { now, out }: Step): void {
-  const { reigning, log, membership, isStopping } = state;
+export function upgradeLog({ log, membership }: MasterState, reign: Reign, event: UpgradeRequest, { out }: Step): void {
+  const { request, refusal } = event;
   const answer = (upgrade: Upgrade): void => void out.push({ do: 'reply', to: 'upgrade', request, reply: upgrade });
-  const refusal = view.refusal(now);
-  if (reigning === null || view.phaseName !== 'reigning' || isStopping)
-    return answer(refusal ?? refused('recovering', 'Not ready yet.', view.situation(now)));
   if (log.outline.formatAt(log.commitIndex) === 3) return answer({ outcome: 'done' });
   const isNew = log.outline.formatIndex === null;
   const all = new Set([...membership.members, ...membership.wanted]);
@@ -30,5 +33,5 @@ export function upgradeLog({ request }: UpgradeLog, state: MasterState, view: Ma
   // The record rules out a rollback even if it is never committed, so it is not written without a quorum.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
   if (isNew) out.push(trace('warn', 'log.upgrading', { format: 3 }));
-  return reigning.upgrade(request, out);
+  return reign.upgrade(request, out);
 }

@@ -1,0 +1,76 @@
+/** Takes an operator's force in any phase. election/force.ts has the rules of its plan. */
+import { trace } from '#protocol/trace';
+import { includesVoter } from '#protocol/voters';
+import { type ForcePlan, ifApproved, isAhead, planForce, planNew } from './election/force';
+import type { EventOf, Step } from './events';
+import type { Raft } from './raft';
+import type { MasterState } from './state';
+
+/** Answers with the plan, and carries it out if it is ready. */
+export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void {
+  const { request, begin, approved, at } = event;
+  const { force, hardState } = raft.state;
+  raft.step(event, step);
+  const plan = ifApproved(forcePlanOf(raft, step.now, begin), approved);
+  step.out.push({ do: 'reply', to: 'force', request, reply: plan });
+  if (plan.state === 'refused') return plan.problem === 'plan-changed' ? force.hold(step.now) : undefined;
+  if (plan.state === 'listening' && approved !== undefined) return force.hold(step.now);
+  force.prepare(step.now);
+  raft.step({ type: 'logReported' }, step);
+  if (plan.state !== 'ready') return;
+  const facts = { epoch: hardState.promised.epoch, from: plan.from, lastSeq: plan.lastSeq };
+  step.out.push(trace('error', begin === 'new' ? 'force.new-log' : 'force.branch', facts));
+  if (begin === 'new') force.isNewLogForced = true;
+  else {
+    force.isBranchForced = true;
+    force.restoredAt = isRestored(raft.state, step.now) ? at : null;
+  }
+  raft.step({ type: 'forced', begin }, step);
+}
+
+/** What a force would do at this moment. */
+export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): ForcePlan {
+  const { self, log, listening, broker, membership, hardState } = raft.state;
+  const { identity } = hardState;
+  const { heard, foreigners } = listening;
+  const configuration = log.outline.newestConfiguration().members;
+  const isLeader = raft.phase.name === 'leader';
+  const all = heard.all(now);
+  const best = heard.best(now, identity);
+  const isFetching = !isLeader && best !== null && isAhead(best.end, log.outline.last);
+  const voters = isFetching ? best.voters : (configuration?.voters ?? []);
+  const stores = [self, ...all];
+  const facts = {
+    self: self.node,
+    isStuck: raft.phase.canForce,
+    contradictedBy: raft.contradictedBy(now),
+    isLockedOut: raft.isLockedOut,
+    isReigning: isLeader,
+    hasListened: listening.isComplete(now),
+    isBlocked: broker.blocked,
+    identity,
+    continued: heard.toForce(now, identity),
+    own: log.outline.last,
+    ownFirst: log.firstSeq,
+    ownSeq: log.wholeSeq,
+    hasList: configuration !== null,
+    heard: all,
+    best,
+    isAmbiguous: heard.isAmbiguous(now, identity),
+    foreign: foreigners.all(now),
+    missing: voters
+      // The report of a voter that has just left is still known.
+      .filter((voter) => !includesVoter(stores, voter) || (isLeader && !membership.votersUp.includes(voter.node)))
+      .map(({ node, store }) =>
+        stores.some((each) => each.node === node && each.store !== store) ? `${node}'s former store` : node,
+      ),
+  };
+  return begin === 'new' ? planNew(facts) : planForce(facts);
+}
+
+/** A log that was restored from a backup is only in stores that never had a vote. */
+function isRestored({ self, listening, log }: MasterState, now: number): boolean {
+  const stores = [self, ...listening.heard.all(now)];
+  const voters = log.outline.newestConfiguration().members?.voters ?? [];
+  return !voters.some((voter) => includesVoter(stores, voter));
+}

@@ -1,0 +1,164 @@
+/**
+ * Takes the wire messages of a master in any phase. As in Raft's `Step`, the sender's log and epoch are
+ * checked here, and the phase gets only the messages that pass.
+ *
+ * A *rival* is another node that leads or campaigns. Where the lock decides who tries, only a master that is
+ * locked out listens to rivals. Where a majority can elect without the lock, they meet at any time. Neither
+ * votes in the master's role, so two of them could wait for each other for ever: the one with the lower epoch
+ * becomes a secondary, and with equal epochs the one whose name sorts last.
+ */
+import { extendsLog, isForeign } from '#protocol/identity';
+import { EPOCH_JUMP_MAX } from '#protocol/limits';
+import { trace } from '#protocol/trace';
+import { type ControlMessage, isSameEpoch, type MemberMessage, type MessageOf } from '#protocol/wire/messages';
+import type { Received, Step } from './events';
+import type { Raft } from './raft';
+
+export function receive(raft: Raft, received: Received, step: Step): void {
+  const { message, replyTo } = received;
+  if (message.epoch > raft.epoch.epoch + EPOCH_JUMP_MAX) return;
+  switch (message.type) {
+    case 'announce':
+    case 'claim':
+    case 'prevote':
+      return fromRival(raft, message, replyTo, step);
+    case 'entries':
+    case 'diverged':
+    case 'trimmed':
+      return raft.canSend ? raft.step({ type: 'fetched', message }, step) : undefined;
+    case 'ack':
+    case 'fetch':
+    case 'heartbeat':
+    case 'join':
+    case 'leave':
+    case 'vote':
+      return raft.canSend && checkLog(raft, message, step) ? fromSecondary(raft, message, received, step) : undefined;
+    case 'prevoted':
+    case 'renew':
+    case 'copy':
+    case 'copied':
+    case 'abandon':
+      return;
+  }
+}
+
+/** Records which log the sender holds. @returns false when it cannot follow this node's */
+function checkLog(raft: Raft, message: MemberMessage, step: Step): boolean {
+  const { listening, membership, readmission, hardState } = raft.state;
+  const { identity } = hardState;
+  const { log, node } = message;
+  const isLeader = raft.phase.name === 'leader';
+  const isRelated = !isForeign(log, identity);
+  readmission.recordHeard(message, isLeader);
+  if (isRelated) listening.heard.record(step.now, message);
+  if (!isRelated || (isLeader && extendsLog(log, identity))) {
+    if (listening.foreigners.record(step.now, message))
+      step.out.push(trace('error', 'node.foreign', { peer: node, log: identity, theirs: log }));
+    if (membership.members.includes(node)) membership.table.recordForeign(step.now, message, step.out);
+    return false;
+  }
+  listening.foreigners.forget(node);
+  if (identity === null && log !== null) listening.hasHeardOfALog = true;
+  raft.step({ type: 'logReported' }, step);
+  return true;
+}
+
+function fromSecondary(raft: Raft, message: MemberMessage, received: Received, step: Step): void {
+  const { members, removed } = raft.state.membership;
+  const { replyTo } = received;
+  // A candidate's configuration may be old or missing, so it takes the vote of any node.
+  const isVoteForCandidate = message.type === 'vote' && raft.phase.name === 'candidate';
+  if (removed.includes(message.node)) return;
+  if (members.includes(message.node)) recordMember(raft, message, received, step);
+  else if (!isVoteForCandidate) return raft.step({ type: 'fromNonMember', message, replyTo }, step);
+
+  if (isOutbidBy(raft, message)) return becomeOutbid(raft, message.epoch, step);
+  if (message.type === 'vote') return raft.step({ type: 'vote', message, replyTo }, step);
+  raft.step({ type: isSameEpoch(message, raft.epoch) ? 'fromFollower' : 'fromStaleMember', message, replyTo }, step);
+}
+
+/** Records that a member is alive. Only a leader knows what it has acknowledged, and so detects a rollback. */
+function recordMember({ state, leader }: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
+  const { table } = state.membership;
+  const { replyTo, mayBeOvertaken = false } = received;
+  const isReport = message.type === 'heartbeat' || message.type === 'join';
+  table.recordHeard(now, message, out);
+  if (replyTo !== null) state.inboxes.record(message.node, replyTo, !isReport);
+  if (!isReport) return;
+  const { node, store } = message;
+  if (message.type === 'join') {
+    // A join that an ack has overtaken names less than was acknowledged, although nothing is lost.
+    if (leader !== null && !mayBeOvertaken && table.isRolledBack(message)) {
+      table.recordRolledBack(message);
+      out.push(trace('error', 'member.rolled-back', { peer: node, store, lastIndex: message.lastIndex }));
+    }
+    table.recordJoin(message, out);
+    // A broker that knows of no log has no exchange to bind a queue to.
+    if (state.broker.hasLock && !state.declaration.isBrokerFresh) out.push({ do: 'ensureMember', node });
+  }
+  if (leader !== null && replyTo !== null && table.mustRenew({ node, store }))
+    out.push({ do: 'send', to: replyTo, message: { type: 'renew', ...leader.reign.sender, node, store } });
+}
+
+/**
+ * Does the sender follow a higher epoch, or another candidate of this one? An epoch is valid only within its
+ * log: the vote of a blank node, or of a node in a former branch, does not outbid a master with a log.
+ */
+function isOutbidBy({ epoch, state }: Raft, message: MemberMessage): boolean {
+  const { identity } = state.hardState;
+  const isBinding = identity === null || message.log === identity;
+  return isBinding && !isSameEpoch(message, epoch) && message.epoch >= epoch.epoch;
+}
+
+/** A leader that may have been replaced without losing the lock campaigns again only for a force. */
+function becomeOutbid(raft: Raft, epoch: number, step: Step): void {
+  const { hasPreVotes, force } = raft.state;
+  if (raft.phase.name === 'leader' && hasPreVotes && !force.keepsLock(step.now)) raft.becomeFollower(epoch, step);
+  else raft.stepDown(epoch, step);
+}
+
+function fromRival(raft: Raft, message: ControlMessage, replyTo: string | null, step: Step): void {
+  const { self, broker, hasPreVotes } = raft.state;
+  if (message.node === self.node || (!broker.lockedOut && !hasPreVotes)) return;
+  if (message.type === 'announce') fromLeader(raft, message, step);
+  else if (message.type === 'claim') fromCandidate(raft, message, step);
+  else if (hasPreVotes) raft.step({ type: 'preVote', message, replyTo }, step);
+}
+
+/** A leader of a later epoch or branch deposes this node. One of a foreign log does not. */
+function fromLeader(raft: Raft, message: MessageOf<'announce'>, step: Step): void {
+  const { epoch, log, stalled } = message;
+  const { broker, hardState, hasPreVotes } = raft.state;
+  const { identity } = hardState;
+  const own = raft.epoch.epoch;
+  const isLeader = raft.phase.name === 'leader';
+  if (broker.lockedOut) recordLockOwner(raft, message, step);
+  if (log === null || isForeign(log, identity)) return;
+  const isLaterBranch = extendsLog(log, identity);
+  const isLaterEpoch = log === identity && epoch > own;
+  // A leader that cannot commit keeps no candidate from replacing it.
+  const hasWonOwnEpoch = log === identity && epoch === own && !isLeader && stalled !== true;
+  if (isLaterEpoch || (isLaterBranch && isLeader)) raft.stepDown(epoch, step);
+  if (isLaterBranch) raft.adoptLog(log, step);
+  if (hasPreVotes && (isLaterBranch || isLaterEpoch || hasWonOwnEpoch)) raft.becomeFollower(epoch, step);
+}
+
+function recordLockOwner({ state }: Raft, message: MessageOf<'announce'>, step: Step): void {
+  const { node, httpUrl, log, equal } = message;
+  const { broker, hardState, settings } = state;
+  if (equal && broker.owner?.equal !== true && settings.promotable !== true)
+    step.out.push(trace('error', 'standby.useless', { peer: node }));
+  broker.recordOwner({ node, httpUrl, log, ...(equal && { equal }) });
+  if (log === null || log !== state.log.outline.identity || log !== hardState.identity) return;
+  // A standby does not replicate, but may hold entries from its time as the leader.
+  hardState.learnTrim(message, step);
+  state.log.drops.learnPurge(message.purge);
+}
+
+function fromCandidate(raft: Raft, { node, epoch, log }: MessageOf<'claim'>, step: Step): void {
+  const { broker, self, hasPreVotes, hardState } = raft.state;
+  if (broker.lockedOut) broker.recordRival();
+  if (!hasPreVotes || log === null || log !== hardState.identity) return;
+  const losesTie = epoch === raft.epoch.epoch && raft.phase.name === 'candidate' && node < self.node;
+  if (epoch > raft.epoch.epoch || losesTie) raft.becomeFollower(epoch, step);
+}

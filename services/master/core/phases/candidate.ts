@@ -1,0 +1,187 @@
+/**
+ * Runs Raft's candidate, for one epoch. election/candidacy.ts counts the votes and fetches missing records.
+ * This file acts on its verdict, and guards the two cases that no majority backs: a bootstrap and a sole voter.
+ */
+import { extendsLog } from '#protocol/identity';
+import { trace } from '#protocol/trace';
+import { isSameEpoch, type MessageOf } from '#protocol/wire/messages';
+import { majority, nodeCount } from '#protocol/write-concern';
+import type { BirthSituation, Candidacy } from '../election/candidacy';
+import type { Step } from '../events';
+import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
+
+export class Candidate implements Phase {
+  readonly name = 'candidate';
+  readonly canForce = true;
+
+  constructor(
+    private readonly raft: RaftNode,
+    readonly candidacy: Candidacy,
+  ) {}
+
+  step(event: PhaseEvent, step: Step): void {
+    const { raft, candidacy } = this;
+    const { now, out } = step;
+    switch (event.type) {
+      case 'promiseSaved':
+        if (!isSameEpoch(candidacy.claim, event.promised)) return;
+        candidacy.recordPromised(now, out);
+        return this.poll(step);
+      case 'vote':
+        this.recordVote(event, step);
+        return this.poll(step);
+      case 'fetched':
+        candidacy.receive(now, event.message, out);
+        // The fetched configuration may name other members than the settings do.
+        raft.state.membership.followConfiguration();
+        return this.poll(step);
+      case 'tickElection':
+        candidacy.tick(now, out);
+        return this.poll(step);
+      case 'forced':
+        if (event.begin === 'best') candidacy.force();
+        return this.poll(step);
+      case 'lockConfirmed':
+        return event.round === undefined && raft.state.broker.hasLock ? this.poll(step, true) : undefined;
+      case 'connected':
+        return candidacy.sendClaim(now, out);
+      case 'fromStaleMember':
+        return event.replyTo === null ? undefined : candidacy.sendClaimTo(event.replyTo, out);
+      case 'logReported':
+        return this.adoptReportedLog(step);
+      case 'stored':
+        return candidacy.recordStored(now, out);
+      case 'storeFailed':
+        return event.fatal ? undefined : this.abandon(step);
+      case 'up':
+        return this.votesEndWithLock ? raft.becomeStandby(step) : undefined;
+      case 'locked':
+        return raft.becomeStandby(step);
+      default:
+        return;
+    }
+  }
+
+  progress(now: number): number | null {
+    return this.raft.state.force.keepsLock(now) ? null : this.candidacy.progress;
+  }
+
+  waitsForTime(now: number): boolean {
+    const { listening, campaignAfter } = this.raft.state;
+    const listensForLogs = this.isBootstrapping(now) && !listening.isComplete(now);
+    return listensForLogs || now < campaignAfter || this.candidacy.waitsForDisks;
+  }
+
+  waitingFor(now: number): string {
+    return this.candidacy.waitingFor(this.bootstrapFacts(now));
+  }
+
+  /** Is there no log to recover, as far as is known? Then it only waits for the nodes to start one with. */
+  isBootstrapping(now: number): boolean {
+    return this.candidacy.isBeginning(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
+  }
+
+  bootstrapFacts(now: number): BirthSituation {
+    const { settings, listening, declaration, force, hardState } = this.raft.state;
+    const holders = listening.heard.holders(now, hardState.identity).length + listening.foreigners.all(now).length;
+    return {
+      mode: settings.birth,
+      inMemory: settings.inMemory,
+      freshBroker: declaration.isBrokerFresh && !listening.hasHeardOfALog,
+      someoneHoldsALog: holders > 0,
+      hasListened: listening.isComplete(now),
+      isForced: force.isNewLogForced,
+    };
+  }
+
+  /**
+   * A sole voter could lead the members into another log than they hold. So it waits until a quorum has
+   * answered with the ends of their logs, or for the longest time that a live node may be silent.
+   */
+  mustAwaitMembers(now: number): boolean {
+    const hasListened = this.raft.state.listening.isComplete(now) && this.candidacy.hadTimeToAnswer(now);
+    return this.isUnansweredSoleVoter && !hasListened;
+  }
+
+  /**
+   * Would it win only because no other node was heard? A process that was paused or cut off has heard none
+   * either, so the broker must confirm its lock. A force counts too, because its campaign may take long.
+   */
+  get mustConfirmLock(): boolean {
+    const { settings, force, log } = this.raft.state;
+    const isBlank = log.outline.newestConfiguration().members === null;
+    return force.isGiven || this.isUnansweredSoleVoter || (isBlank && settings.birth === 'new');
+  }
+
+  toString(): string {
+    return `${this.name} (${this.candidacy})`;
+  }
+
+  private get isUnansweredSoleVoter(): boolean {
+    const { members } = this.raft.state.membership;
+    const answered = members.filter((node) => this.candidacy.hasHeard(node)).length;
+    return this.candidacy.needsNobody && answered < majority(nodeCount(members.length)) - 1;
+  }
+
+  /** A readmission needs an election under one unbroken lock (members/readmission.ts). */
+  private get votesEndWithLock(): boolean {
+    const { promotable, inMemory } = this.raft.state.settings;
+    return promotable !== true && (inMemory || this.candidacy.hasVoteFromMemory);
+  }
+
+  private recordVote({ message: vote, replyTo }: Addressed<MessageOf<'vote'>>, step: Step): void {
+    const { hardState } = this.raft.state;
+    if (vote.lastLog === hardState.identity) hardState.learnTrim(vote, step);
+    this.candidacy.recordVote(step.now, vote, replyTo, step.out);
+    step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
+  }
+
+  /** Ends the campaign if it is decided. `isLockConfirmed`: the broker has just confirmed the lock. */
+  private poll(step: Step, isLockConfirmed = false): void {
+    const { raft, candidacy } = this;
+    const { state } = raft;
+    const verdict = candidacy.verdict(step.now, this.bootstrapFacts(step.now));
+    if (verdict === 'pending') return;
+    state.stalledCatchUps = verdict === 'retry' && candidacy.progress === 0 ? state.stalledCatchUps + 1 : 0;
+    if (verdict === 'retry') return raft.becomeStandby(step);
+    if (verdict === 'contradicted') {
+      raft.becomeStandby(step, candidacy.source);
+      return raft.revokeForce(step);
+    }
+    if (candidacy.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
+    if (this.mustAwaitMembers(step.now)) return;
+    if (this.mustConfirmLock && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
+    else raft.becomeLeader(candidacy.claim, step);
+  }
+
+  /** A sole voter that is behind a member has lost records. */
+  private renewStore({ now, out }: Step): void {
+    const { state } = this.raft;
+    if (state.isRenewing) return;
+    state.isRenewing = true;
+    const ahead = state.listening.heard.best(now, state.hardState.identity)?.node;
+    out.push(trace('error', 'store.rolled-back', { lastSeq: state.log.outline.lastSeq, ahead }), { do: 'renewStore' });
+  }
+
+  /** Adopts a log that this node lacks, once enough nodes report it (election/heard-logs.ts). */
+  private adoptReportedLog(step: Step): void {
+    const { force, self, listening, hardState } = this.raft.state;
+    const { identity } = hardState;
+    if (this.candidacy.isCatchingUp) return;
+    const prepared = force.isPrepared(step.now) ? listening.heard.toForce(step.now, identity) : null;
+    const log = listening.heard.adoptable(step.now, identity, self) ?? prepared;
+    if (log === null || !extendsLog(log, identity)) return;
+    this.raft.adoptLog(log, step);
+    this.raft.becomeStandby(step);
+  }
+
+  /**
+   * It cannot store the records that it lacks. If its disk is full, another campaign would only keep the
+   * node that has them from being elected.
+   */
+  private abandon(step: Step): void {
+    const { hasRoom, force } = this.raft.state;
+    this.raft.becomeStandby(step);
+    if (!hasRoom && !force.keepsLock(step.now)) this.raft.releaseLock(step);
+  }
+}

@@ -1,0 +1,300 @@
+/**
+ * Runs Raft's leader, for one epoch: it announces itself, publishes records and takes its followers' reports.
+ * leadership/reign.ts appends and commits. The files beside this one serve reads and operators' requests.
+ */
+import { branchesBetween } from '#protocol/identity';
+import type { LogRecord } from '#protocol/record';
+import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
+import type { EventOf, Step } from '../events';
+import { Announcer } from '../leadership/announcer';
+import { Publisher } from '../leadership/publisher';
+import { Reign } from '../leadership/reign';
+import { StallWatch } from '../leadership/stall-watch';
+import { refused } from '../refusals';
+import type { MasterState } from '../state';
+import { ConfChanges } from './conf-changes';
+import { LeaderTransfer } from './leader-transfer';
+import { bootstrapFormat, upgradeLog } from './log-format';
+import type { Addressed, LeaderRequest, Phase, PhaseEvent, RaftNode } from './phase';
+import { answerReads, beginRead } from './read-index';
+import { Trimming } from './trimming';
+
+export class Leader implements Phase {
+  readonly name = 'leader';
+  readonly reign: Reign;
+  readonly publisher: Publisher;
+  /** Null: this log has no failover without the lock. */
+  readonly stalls: StallWatch | null;
+  readonly transfer: LeaderTransfer;
+  readonly trimming: Trimming;
+  private readonly confChanges: ConfChanges;
+  private readonly announcer: Announcer;
+  private readonly state: MasterState;
+
+  constructor(
+    private readonly raft: RaftNode,
+    claim: Sender,
+    now: number,
+  ) {
+    const { state } = raft;
+    const { self, log, membership: members, inboxes, settings } = state;
+    this.state = state;
+    this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
+    this.reign = this.createReign(claim, now);
+    this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
+    this.stalls?.setBusy(state.isBusy);
+    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: state }, settings, inboxes);
+    this.announcer.durableAtTicks = state.durableAtTicks;
+    this.transfer = new LeaderTransfer(raft, this.reign, this.announcer);
+    this.trimming = new Trimming(state, this.reign);
+    this.confChanges = new ConfChanges(state, this.reign);
+  }
+
+  /** Writes the first records of the epoch, and announces it. */
+  start(step: Step): void {
+    const { log, force, membership, declaration } = this.state;
+    log.cutIncompleteUnit(step.out);
+    declaration.recordReign(log.outline.newestConfiguration().members === null);
+    force.finish();
+    membership.forgetProgress();
+    membership.wantAll();
+    this.writeOpening(step);
+    this.broadcast(step);
+  }
+
+  step(event: PhaseEvent, step: Step): void {
+    const { state, reign, publisher } = this;
+    switch (event.type) {
+      case 'stored':
+        return this.recordStored(event.records, step);
+      case 'storeFailed':
+        return event.fatal ? reign.end('shutting-down', step.out) : this.refuseUnstored(event, step);
+      case 'confirmed':
+      // The member whose queue has refused it fetches the records. To repeat the batch would delay the others.
+      case 'nacked':
+        return publisher.recordConfirm(event.publish);
+      case 'unconfirmed':
+        return publisher.recordFailure(step.now, event, step.out);
+      case 'fromFollower':
+        return this.handleFollower(event, step);
+      case 'fromStaleMember':
+        return this.announceTo(event.replyTo, step);
+      case 'fromNonMember':
+        return this.confChanges.admitJoining(event.message, step);
+      case 'giveUp':
+        if (event.why === 'gone') return reign.clients.forget(event.request);
+        return reign.clients.timeOut(event.request, step.out);
+      case 'trimmed':
+        return reign.clients.giveUpBelow(state.log.firstSeq, step.out);
+
+      case 'readIndex':
+        return beginRead(state, reign, event.request, step);
+      case 'remove':
+      case 'admit':
+        return this.confChanges.request(event, step);
+      case 'trim':
+        return this.trimming.trim(event, step);
+      case 'upgrade':
+        return upgradeLog(state, reign, event, step);
+      case 'transfer':
+        return this.transfer.begin(event, step) ? this.broadcast(step) : undefined;
+
+      case 'tickHeartbeat':
+        return this.tickHeartbeat(event.syncs, step);
+      case 'busy':
+        this.stalls?.setBusy(event.isBusy);
+        // The pause may come before the next tick.
+        return event.isBusy && this.stalls !== null ? this.announceToMembers(step) : undefined;
+      case 'connected':
+      case 'declared':
+        return this.broadcast(step);
+      case 'up':
+        // A readmission needs a read round under this lock (members/readmission.ts).
+        return state.settings.inMemory && state.settings.promotable !== true ? reign.reads.beginLock() : undefined;
+      case 'lockConfirmed':
+        return event.round === undefined ? undefined : this.confChanges.readmit(event.round, step);
+      case 'down':
+        return publisher.becomeDown();
+
+      case 'tickElection':
+      case 'force':
+        return this.stepDownIfReplaced(step);
+      case 'forced':
+        return event.begin === 'best' ? this.raft.becomeStandby(step) : undefined;
+      case 'shutdown':
+        publisher.hurry();
+        return reign.end(event.why ?? 'shutting-down', step.out);
+      default:
+        return;
+    }
+  }
+
+  /** Continues the work that any event may have unblocked. */
+  advance(step: Step): void {
+    const { state, reign } = this;
+    if (state.declaration.isDone) this.publisher.publish(step.now, reign, step.out);
+    if (answerReads(state, reign, step)) this.announceToMembers(step);
+    this.trimming.proceed(step);
+    if (state.isStopping) this.transfer.abort(step);
+    else this.transfer.proceed(step);
+  }
+
+  /** Answers every request that waits. */
+  end(step: Step): void {
+    this.state.durableAtTicks = this.announcer.durableAtTicks;
+    this.state.log.flush(step.out);
+    this.reign.end('deposed', step.out);
+    this.transfer.abort(step);
+  }
+
+  /** A trim is accepted before the epoch's first commit too, if full disks prevent that commit. */
+  accepts(request: LeaderRequest['type']): boolean {
+    const { raft, state, reign } = this;
+    if (request === 'transfer') return reign.open && raft.canSend;
+    if (state.isStopping || raft.isLockedOut) return false;
+    return reign.open || (request === 'trim' && reign.isBegun && state.isOutOfRoom);
+  }
+
+  get canForce(): boolean {
+    return !this.state.membership.hasMajority;
+  }
+
+  /** Would in-memory voters that restart get their votes back without an operator? */
+  get canReadmit(): boolean {
+    return this.state.settings.inMemory && this.reign.open && this.state.readmission.obstacle === null;
+  }
+
+  progress(): number | null {
+    const { open, commitIndex, durableIndex } = this.reign;
+    // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
+    const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasVoters || this.canReadmit;
+    return keepsLock ? null : commitIndex;
+  }
+
+  waitsForTime(): boolean {
+    return false;
+  }
+
+  waitingFor(): string {
+    if (!this.reign.open) return `a majority to hold the first record of epoch ${this.reign.id.epoch}`;
+    return `a majority of the voters (${this.state.membership.voters.join(', ')}) to hold the newest record`;
+  }
+
+  /** It sends nothing while the broker does not know of the log, or too many members hold another log. */
+  isSilent(now: number): boolean {
+    return !this.state.declaration.isDone || this.state.isOutnumbered(now);
+  }
+
+  toString(): string {
+    return `${this.name} (${this.publisher.window})`;
+  }
+
+  private createReign({ epoch, reign, log: claimed }: Sender, now: number): Reign {
+    const { self, log, force, membership, pendingIds: pending, settings } = this.state;
+    const parts = { log, window: this.publisher.window, positions: membership.table.tracker, pending, membership };
+    const held = log.outline.identity;
+    return new Reign({ epoch, reign }, self, parts, {
+      forced: force.isBranchForced,
+      restoredAt: force.restoredAt,
+      // Only a forced leader starts without records of the log that it claimed.
+      lost: held === null || claimed === null ? [] : branchesBetween(held, claimed),
+      format: bootstrapFormat(this.state, now),
+      withoutQuorum: !settings.quorumAppend,
+      namesNodes: settings.promotable === true,
+    });
+  }
+
+  /** Repeated after a failed write, when the first configuration may name other members than before. */
+  private writeOpening({ out }: Step): void {
+    this.reign.begin(this.state.membership.wanted, out);
+    this.state.membership.followConfiguration();
+  }
+
+  private tickHeartbeat(syncs: number, step: Step): void {
+    const { state, reign, publisher, stalls, confChanges } = this;
+    const { now, out } = step;
+    if (!reign.open) this.writeOpening(step);
+    stalls?.checkDisk(now, syncs, out);
+    state.isDiskStalled = stalls?.isDiskStalled === true;
+    if (this.mayAnnounce(now)) this.announcer.tick(now, reign, state.broker.hasLock, out);
+    if (publisher.isRetryDue(now)) for (const node of state.membership.members) out.push({ do: 'ensureMember', node });
+    publisher.tick();
+    confChanges.proceed(step);
+    if (confChanges.updateLearners(now)) this.broadcast(step);
+  }
+
+  /**
+   * Others have continued without this leader if it has no majority, and a live node follows a later epoch or
+   * branch. A sole voter always has its majority, but no followers if they hold a later branch.
+   */
+  private stepDownIfReplaced(step: Step): void {
+    const { state } = this;
+    const { now } = step;
+    if (!state.listening.isComplete(now)) return;
+    if (state.membership.hasVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
+    const epoch = state.listening.heard.epochAfter(now, this.reign.sender);
+    if (epoch === null) return;
+    // Only a candidate is told which log the nodes hold and who votes in it, so listening restarts.
+    state.listening.begin(now);
+    this.raft.stepDown(epoch, step);
+  }
+
+  /** A sole voter commits its epoch by storing it, and adds its members in the same step. */
+  private recordStored(records: readonly LogRecord[], step: Step): void {
+    const wasOpen = this.reign.open;
+    this.reign.recordStored(records, step.out);
+    if (!wasOpen) this.confChanges.proceed(step);
+  }
+
+  private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
+    const { log, membership } = this.state;
+    const { clients, trims, upgrades, durableIndex } = this.reign;
+    const why = `could not be stored: ${what}.`;
+    clients.recount();
+    trims.refuse('storage', `The trim ${why}`, out, ({ index }) => index > durableIndex);
+    if (log.outline.formatIndex === null) upgrades.refuse('storage', `The upgrade ${why}`, out);
+    for (const { request } of clients.dropAfter(durableIndex))
+      out.push({ do: 'answer', request, answer: refused('storage', `The entry ${why}`, membership.situation(now)) });
+  }
+
+  private handleFollower({ message, replyTo }: Addressed<MemberMessage>, step: Step): void {
+    if (message.type === 'ack' || message.type === 'heartbeat') this.recordProgress(message, step);
+    else if (message.type === 'fetch') this.answerFetch(message, replyTo, step);
+    else if (message.type === 'join') this.announceTo(replyTo, step);
+  }
+
+  private recordProgress(report: MessageOf<'ack' | 'heartbeat'>, step: Step): void {
+    const { membership, log } = this.state;
+    if (report.type === 'ack' && report.round !== undefined) this.reign.reads.recordAnswer(report, report.round);
+    const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
+    const held = log.wholeIndexOf(report);
+    const hasMoved = membership.table.recordPosition(report, checksum, step.out, held);
+    const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
+    if (log.recordCommit(Math.min(commit, held))) step.out.push({ do: 'visible' });
+    if (!hasMoved) return;
+    this.reign.advance(step.out);
+    this.confChanges.proceed(step);
+  }
+
+  private answerFetch(fetch: MessageOf<'fetch'>, to: string | null, { now, out }: Step): void {
+    if (to === null || this.isSilent(now)) return;
+    const answer = this.state.log.answerFetch(fetch, { to, sender: this.reign.sender, store: this.state.self.store });
+    if (answer !== null) out.push(answer);
+  }
+
+  private mayAnnounce(now: number): boolean {
+    return this.raft.canSend && !this.isSilent(now);
+  }
+
+  private broadcast({ now, out }: Step): void {
+    if (this.mayAnnounce(now)) this.announcer.announceToAll(now, this.reign, out);
+  }
+
+  private announceToMembers({ now, out }: Step): void {
+    if (this.mayAnnounce(now)) this.announcer.announceToMembers(now, this.reign, out);
+  }
+
+  private announceTo(queue: string | null, { now, out }: Step): void {
+    if (queue !== null && !this.isSilent(now)) this.announcer.announceTo(queue, this.reign, out);
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Runs a master that neither leads nor campaigns. It is Raft's follower, except that it does not replicate
+ * or vote. It campaigns as soon as it may send.
+ */
+import { electionTimeoutMs } from '#protocol/election-timeout';
+import type { Voter } from '#protocol/record';
+import { trace } from '#protocol/trace';
+import { sameVoter } from '#protocol/voters';
+import type { MessageOf, Sender } from '#protocol/wire/messages';
+import { Candidacy } from '../election/candidacy';
+import type { Step } from '../events';
+import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
+
+export class Standby implements Phase {
+  readonly name = 'standby';
+  /** Another node leads, or has a better claim: this promotable node is to become a secondary. */
+  isSuperseded = false;
+
+  /** @param conflicting the store whose log is ahead, and lacks entries that are committed here */
+  constructor(
+    private readonly raft: RaftNode,
+    private conflicting: Voter | null = null,
+  ) {}
+
+  step(event: PhaseEvent, step: Step): void {
+    if (event.type === 'campaign') this.campaign(event.reign, step);
+    else if (event.type === 'preVote') this.grantPreVote(event, step);
+    // The log that was ahead may follow the master that has the lock now.
+    else if (event.type === 'locked') this.conflicting = null;
+  }
+
+  get canForce(): boolean {
+    return this.conflicting !== null;
+  }
+
+  progress(now: number): number | null {
+    return this.raft.state.force.keepsLock(now) ? null : 0;
+  }
+
+  waitsForTime(now: number): boolean {
+    return now < this.raft.state.campaignAfter;
+  }
+
+  waitingFor(): string {
+    const { broker, hasPreVotes, settings } = this.raft.state;
+    if (!broker.hasLock) return broker.connected ? 'the lock of this log' : 'the broker';
+    if (!hasPreVotes || !this.raft.needsLock) return 'its next election';
+    const timeoutMs = electionTimeoutMs(settings);
+    return `its next election, after listening for another master for up to ${timeoutMs} ms (ELECTION_TIMEOUT_MS)`;
+  }
+
+  /** The node with the conflicting store, while it is up. It prevents a campaign. Null: there is none. */
+  contradictedBy(now: number): string | null {
+    const { conflicting } = this;
+    const { listening } = this.raft.state;
+    if (conflicting === null) return null;
+    const heard = listening.heard.all(now).find(({ node }) => node === conflicting.node);
+    const isUp = heard === undefined ? !listening.isComplete(now) : sameVoter(heard, conflicting);
+    return isUp ? conflicting.node : null;
+  }
+
+  toString(): string {
+    return this.name;
+  }
+
+  /**
+   * Votes for itself in an epoch above every known one. The claim names the end of a durable log: a master
+   * that is elected for records which a failed write then removes could lack committed ones.
+   */
+  private campaign(reign: string, step: Step): void {
+    const { raft } = this;
+    const { self, log, settings, hardState, membership, force, stalledCatchUps: stalls } = raft.state;
+    if (this.isSuperseded || this.waitsForTime(step.now)) return;
+    // The records of a former leader may still be collected.
+    if (!log.isIdle) return log.flush(step.out);
+    if (this.contradictedBy(step.now) !== null) return;
+    this.conflicting = null;
+    if (membership.isOutsider) return raft.releaseLock(step);
+    const epoch = this.nextEpoch(step.now);
+    const { identity } = hardState;
+    const claim: Sender = { epoch, reign, log: identity };
+    const terms = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
+    const candidacy = new Candidacy(log, { ...settings, ...terms, claim, self, stalls });
+    raft.becomeCandidate(candidacy);
+    hardState.save({ epoch, reign, votedFor: `${self.node}/${self.store}` }, step);
+    step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));
+    candidacy.start(step.now, step.out);
+  }
+
+  /** A forced epoch is also above those in every log that was heard: their branches end here. */
+  private nextEpoch(now: number): number {
+    const { log, hardState, listening, force, highestEpochSeen } = this.raft.state;
+    const written = force.isBranchForced ? listening.heard.all(now).map(({ end }) => end.epoch) : [];
+    return Math.max(hardState.promised.epoch, highestEpochSeen, log.outline.lastEpoch, ...written) + 1;
+  }
+
+  /** A standby has heard no master either. It becomes a secondary and votes once it hears the claim. */
+  private grantPreVote({ message: { round, log }, replyTo: to }: Addressed<MessageOf<'prevote'>>, step: Step): void {
+    const { self, broker, hardState } = this.raft.state;
+    const { epoch, reign } = hardState.promised;
+    if (to === null || !broker.hasControl || log !== hardState.identity) return;
+    step.out.push({ do: 'send', to, message: { type: 'prevoted', epoch, reign, log, ...self, round, granted: true } });
+  }
+}
