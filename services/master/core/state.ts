@@ -43,8 +43,6 @@ export class MasterState {
   stalledCatchUps = 0;
   /** The store was rolled back, and is getting a new id. */
   isRenewing = false;
-  /** As in the last leader's `Announcer`. */
-  durableAtTicks: readonly [number, number] = [0, 0];
   isStopping = false;
   /** Large requests are under way. */
   isBusy = false;

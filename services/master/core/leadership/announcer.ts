@@ -43,7 +43,7 @@ export class Announcer {
   /** The last announcement to all members. */
   private last = { at: 0, commit: 0, headIndex: 0 };
   /** The durable index at the last two ticks, the older first. A batch may wait one tick to leave. */
-  durableAtTicks: readonly [number, number] = [0, 0];
+  private durableAtTicks: readonly [number, number] = [0, 0];
   /** Null: none is named. */
   private successor: string | null = null;
 

@@ -44,7 +44,6 @@ export class Leader implements Phase {
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: state }, settings, inboxes);
-    this.announcer.durableAtTicks = state.durableAtTicks;
     this.transfer = new LeaderTransfer(raft, this.reign, this.announcer);
     this.trimming = new Trimming(state, this.reign);
     this.confChanges = new ConfChanges(state, this.reign);
@@ -141,7 +140,6 @@ export class Leader implements Phase {
 
   /** Answers every request that waits. */
   end(step: Step): void {
-    this.state.durableAtTicks = this.announcer.durableAtTicks;
     this.state.log.flush(step.out);
     this.reign.end('deposed', step.out);
     this.transfer.abort(step);
