@@ -127,6 +127,7 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
           if (!isAnchored) events.blockedChanged(reason);
         },
         troubleChanged: (reason) => events.troubleChanged(reason),
+        quickRetryMs: () => this.quickRetryMs(),
         callbackThrew: (error) => events.callbackThrew(error),
         trace: events.trace,
       },
@@ -158,6 +159,11 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
 
   /** Takes a delivery of another process from `queue`. */
   protected abstract take(queue: string, delivery: ConsumeMessage): void;
+
+  /** As in `LinkRole`. */
+  protected quickRetryMs(): number | null {
+    return null;
+  }
 
   /** Things that keep the broker from its work although the session lives, for people. */
   get warnings(): readonly string[] {

@@ -20,6 +20,7 @@ import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
 import { missedHeartbeatsMs } from '#process/node-settings';
+import { disconnectTimeoutMs } from '#protocol/election-timeout';
 import type { SecondaryNode } from '#secondary/compose';
 import { SECONDARY } from '#secondary/role';
 import type { LogStore } from '#storage/log-store';
@@ -53,13 +54,18 @@ export class PromotableNode {
   private readonly control: PromotableLink;
   private ticker: NodeJS.Timeout | null = null;
   private isLooking = false;
+  /** The reply queues with a pending probe. That of a silent host stays unanswered for long. */
+  private readonly probing = new Set<string>();
 
   constructor(private readonly parts: Parts) {
     const { first, settings, handle, logger } = parts;
     const { nodeId: node } = settings[first];
     this.host = new NodeHost(settings[first], handle, logger);
     const edge = edgeOptionsOf(settings[first], this.host.brokers);
-    const options = controlOptionsOf(edge, missedHeartbeatsMs(settings[first]));
+    const options = {
+      ...controlOptionsOf(edge, missedHeartbeatsMs(settings[first])),
+      disconnectTimeoutMs: disconnectTimeoutMs(settings[first]),
+    };
     this.control = new PromotableLink(options, {
       trace: traceTo(logger),
       callbackThrew: (error) => handle.fail(error),
@@ -103,9 +109,19 @@ export class PromotableNode {
   private follow(node: SecondaryNode): void {
     for (const move of this.succession.follow(performance.now(), node.standing())) {
       if (move === 'lead') this.become('master');
-      else if (move === 'ask') node.askForPreVotes();
+      else if (move === 'ask') node.askForPreVotes(() => setImmediate(() => this.tick()));
+      else if (move === 'probe') void this.probeMaster(node);
       else void this.lookAtLock(node);
     }
+  }
+
+  private async probeMaster(node: SecondaryNode): Promise<void> {
+    const queue = node.standing()?.probe?.queue;
+    if (queue === undefined || this.probing.has(queue)) return;
+    this.probing.add(queue);
+    const state = await this.control.probe(queue);
+    this.probing.delete(queue);
+    if (state !== 'unknown' && this.host.tenure?.node === node) node.recordProbe(queue, state !== 'alive');
   }
 
   private async lookAtLock(node: SecondaryNode): Promise<void> {

@@ -37,7 +37,8 @@ export type SecondaryNode = SecondaryPort &
     /** How it stands for the succession of the master; null: it must not lead now. */
     standing(): Standing | null;
     /** Asks the voters for pre-votes; `standing` shows the result. */
-    askForPreVotes(): void;
+    askForPreVotes(onAnswer: () => void): void;
+    recordProbe(queue: string, isGone: boolean): void;
   };
 
 /** Creates a node that is not started. */
@@ -50,6 +51,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const injector = new FaultInjector(settings.faults, Math.random);
   const catchUp = new CatchUpReport(view, logger);
   const tracing = SecondaryTracing.create(logger, topologyOf(settings.logName).entriesExchange);
+  let onPreVoteAnswer = (): void => undefined;
   const broker = new SecondaryBroker(
     {
       tracing,
@@ -64,7 +66,10 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       // Asked for when they are shown.
       troubleChanged: () => undefined,
       messageLimitChanged: () => undefined,
-      control: (message, replyTo) => driver.receiveControl(message, replyTo),
+      control: (message, replyTo) => {
+        driver.receiveControl(message, replyTo);
+        if (message.type === 'prevoted') onPreVoteAnswer();
+      },
       delivery: (message, handle) => driver.receiveDelivery(message, handle),
       entriesMissing: () => driver.dispatch({ type: 'entriesMissing' }),
       malformed: (what) => logEvent(logger, 'warn', 'wire.malformed', what),
@@ -112,7 +117,11 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),
     standing: () => view.standing,
-    askForPreVotes: () => driver.dispatch({ type: 'preVote', random: Math.random() }),
+    askForPreVotes: (onAnswer) => {
+      onPreVoteAnswer = onAnswer;
+      driver.dispatch({ type: 'preVote', random: Math.random() });
+    },
+    recordProbe: (queue, isGone) => driver.dispatch({ type: 'queueProbed', queue, isGone }),
     faults: () => injector.settings,
     setFaults: (change) => driver.setFaults(change),
   };

@@ -86,6 +86,8 @@ export interface LinkRole<Ready> {
    * Why there is no session, in the broker's words; null when one has lasted. Called when it changes.
    */
   troubleChanged(reason: string | null): void;
+  /** Delay of the first attempts, if the role must reconnect urgently. Left out or null: they back off. */
+  quickRetryMs?(): number | null;
   callbackThrew(error: unknown): void;
   trace: Trace;
 }
@@ -113,6 +115,8 @@ const EVENT_OF_END: Readonly<Record<SessionEnd['phase'], LogEvent>> = {
 };
 
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5000 };
+/** Attempts after a stable session that may come without backoff. */
+export const QUICK_RETRIES = 32;
 const CONNECT_TIMEOUT_MS = 5000;
 /**
  * A session that was up for a shorter time counts as a failed attempt, so that a broker that closes
@@ -139,6 +143,8 @@ export class AmqpLink<Ready> implements Anchor {
   private readonly reasons = new LinkTrouble();
   /** Failed attempts since the last stable session. */
   private failures = 0;
+  /** Those of them that were repeated without backoff. */
+  private quickRetries = 0;
   /** Subject of the last warning; a repetition is logged at debug level. Null when up. */
   private trouble: string | null = null;
   /** As last told to the role. */
@@ -235,11 +241,14 @@ export class AmqpLink<Ready> implements Anchor {
       if (this.stop.signal.aborted) return;
       // The anchor reports its own end, and has its own backoff.
       if (mooring?.session.isOpen === false) continue;
+      const mayHurry = this.quickRetries < QUICK_RETRIES && !KEPT_CODES.has(end.error.code);
+      const quickMs = mayHurry ? (this.role.quickRetryMs?.() ?? null) : null;
+      if (quickMs !== null) this.quickRetries += 1;
       this.failures += 1;
       this.reportEnd(url, end);
       // What this side has closed says nothing against the broker.
       if (end.error.code !== 'closed' && mooring === null) brokers.turn();
-      await pause(this.retryDelayMs(), this.stop.signal);
+      await pause(quickMs ?? this.retryDelayMs(), this.stop.signal);
     }
   }
 
@@ -249,14 +258,14 @@ export class AmqpLink<Ready> implements Anchor {
    * at which a node finds the one broker that is back.
    */
   private retryDelayMs(): number {
-    const { rounds } = this;
+    const rounds = this.roundsOf(this.failures - this.quickRetries);
     return retryDelayMs(this.options.retry ?? RETRY, Number.isInteger(rounds) ? rounds : 1, Math.random());
   }
 
   /** Failed rounds through the list; a fraction while addresses are left in this round. */
-  private get rounds(): number {
+  private roundsOf(failures: number): number {
     const { brokers, anchor = null } = this.options;
-    return this.failures / (anchor === null ? brokers.count : 1);
+    return failures / (anchor === null ? brokers.count : 1);
   }
 
   /** Resolves with the reason why the session ended; never rejects. */
@@ -352,7 +361,7 @@ export class AmqpLink<Ready> implements Anchor {
     if (!this.isUp) return;
     this.isUp = false;
     if (this.steady !== null) clearTimeout(this.steady);
-    if (performance.now() - this.downSinceMs >= STABLE_AFTER_MS) this.failures = 0;
+    if (performance.now() - this.downSinceMs >= STABLE_AFTER_MS) [this.failures, this.quickRetries] = [0, 0];
     this.downSinceMs = performance.now();
     if (!this.stop.signal.aborted) this.call(() => this.role.down(error));
   }
@@ -393,7 +402,7 @@ export class AmqpLink<Ready> implements Anchor {
   private reportEnd(url: string, { phase, error }: SessionEnd): void {
     const trouble = `${phase} ${error.code}`;
     // The list may name brokers that are not deployed, as in compose.yaml.
-    const isSkipped = isUnresolved(error) && !Number.isInteger(this.rounds);
+    const isSkipped = isUnresolved(error) && !Number.isInteger(this.roundsOf(this.failures));
     const level = isSkipped || trouble === this.trouble ? 'debug' : 'warn';
     if (!isSkipped) this.trouble = trouble;
     if (error.code !== 'closed') {

@@ -19,7 +19,21 @@ export function busyGraceMs(timeoutMs: number): number {
   return Math.max(0, DEFAULT_MS_MIN - timeoutMs);
 }
 
-/** Interval of the messages that a failover waits for: direct announcements, pre-votes and claims. */
+/** Interval of the messages that a failover waits for: pre-votes and claims. */
 export function repeatMs(timers: Timers): number {
   return electionTimeoutMs(timers) / 8;
+}
+
+/** Interval of a leader's announcements to its members. The last one tells them when it has crashed. */
+export function announceMs(timers: Timers): number {
+  return Math.min(repeatMs(timers), Math.max(DEFAULT_MS_MIN, electionTimeoutMs(timers)) / 20);
+}
+
+/**
+ * The election timeout once the master's connection is known to have ended. It outlasts a break of a quarter
+ * of the timeout, with the announcement interval before it and the reconnection after it.
+ */
+export function disconnectTimeoutMs(timers: Timers): number {
+  const timeoutMs = electionTimeoutMs(timers);
+  return timeoutMs / 4 + Math.max(DEFAULT_MS_MIN, timeoutMs) / 8;
 }

@@ -95,6 +95,16 @@ export class ControlSession {
     });
   }
 
+  /** Asks the broker whether a queue is gone. No answer comes if it cannot tell, or the session ends. */
+  probe(queue: string, done: (isGone: boolean) => void): void {
+    const { up, world } = this;
+    up?.up(() =>
+      world.broker.exclusive.probe(up, queue, (state) => {
+        if (state !== 'unknown') up.down(() => this.enter(() => done(state !== 'alive')));
+      }),
+    );
+  }
+
   /** Leaves the node id to others for a while. What is still to be said goes out first. */
   withdraw(): void {
     const { connection, world } = this;

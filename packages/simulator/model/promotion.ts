@@ -56,8 +56,17 @@ export class Promotion {
     for (const move of succession.follow(world.now, process.machine.standing)) {
       if (move === 'lead') this.change(process, 'master');
       else if (move === 'ask') process.dispatch({ type: 'preVote', random: world.random.next() });
+      else if (move === 'probe') this.probeMaster(process);
       else this.lookAtLock(process);
     }
+  }
+
+  private probeMaster(process: SecondaryProcess): void {
+    const queue = process.machine.standing?.probe?.queue;
+    if (queue === undefined) return;
+    this.control.probe(queue, (isGone) => {
+      if (process.isAlive) process.dispatch({ type: 'queueProbed', queue, isGone });
+    });
   }
 
   /** One look at a time. Its answer is lost with the connection. */

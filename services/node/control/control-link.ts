@@ -17,10 +17,12 @@ import type { ConsumeMessage } from 'amqplib/callback_api';
 import type { QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
-import type { AmqpLink, Anchor, Mooring } from '#amqp/link';
+import { type AmqpLink, type Anchor, type Mooring, QUICK_RETRIES } from '#amqp/link';
+import { probeQueue } from '#amqp/probe';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
 import { BrokerEdge, type EdgeEvents, type EdgeOptions } from '#node/broker-edge';
+import type { QueueState } from '#protocol/exclusive-names';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 
@@ -29,6 +31,8 @@ export interface ControlOptions extends EdgeOptions {
   readonly expiresMs: number;
   /** An inbox that got no broadcast for this long is bound again, in milliseconds. */
   readonly controlSilenceMs: number;
+  /** A master that stays disconnected for so many milliseconds is replaced. Left out: it is not. */
+  readonly disconnectTimeoutMs?: number;
 }
 
 /** The role that uses the control connection. Its exclusive queue is the inbox. */
@@ -155,12 +159,15 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
 
   /** Whether no living master has the lock of the log; false when that is not known. Never rejects. */
   async isLockFree(): Promise<boolean> {
-    const { session } = this;
-    if (session === null) return false;
+    return (await this.probe(this.options.topology.repliesQueue, probeExclusive)) === 'none';
+  }
+
+  /** The state of a queue; `unknown` also without a session. */
+  async probe(queue: string, ask: typeof probeQueue = probeQueue): Promise<QueueState> {
     try {
-      return (await probeExclusive(session, this.options.topology.repliesQueue)) === 'none';
+      return this.session === null ? 'unknown' : await ask(this.session, queue);
     } catch (error) {
-      if (error instanceof AmqpError) return false;
+      if (error instanceof AmqpError) return 'unknown';
       throw error;
     }
   }
@@ -205,6 +212,11 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
 
   protected override headersOf(message: WireMessage): Envelope['headers'] {
     return this.role?.leads?.headersOf(message);
+  }
+
+  protected override quickRetryMs(): number | null {
+    const { disconnectTimeoutMs: timeoutMs } = this.options;
+    return this.role?.leads === undefined || timeoutMs === undefined ? null : timeoutMs / QUICK_RETRIES;
   }
 
   protected override worksAlone(): boolean {

@@ -15,8 +15,8 @@
  * §5.2); a node that leads at the wrong moment is refused. The rules make one node, and soon, the one
  * that tries:
  *
- * - A node asks for pre-votes after an election timeout. It looks at the lock after half that time,
- *   and asks at once if it is free: the master has crashed.
+ * - A node asks for pre-votes after an election timeout, which is shorter once the master's reply queue is
+ *   gone. It ignores the lock unless its pre-vote stays unanswered.
  * - Nodes take turns by their rank, and one that has granted a pre-vote lets the asking node try.
  * - A candidate's time stands still while votes are being synced.
  * - Directly after it has connected, a node waits longer: when the broker was restarted, the master
@@ -24,7 +24,7 @@
  * - A node that has a full disk or no vote leaves the others some time. So does one
  *   that met another log: of two logs, the one that most nodes hold gets a master.
  */
-import { electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
+import { announceMs, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
 /** How a node stands as a secondary; the fields are those of secondary/core/voting/standing.ts. */
 export interface Following {
@@ -34,6 +34,8 @@ export interface Following {
   readonly hasRoom: boolean;
   readonly quietSince: number;
   readonly hasHeard: boolean;
+  readonly expiresAt: number;
+  readonly probe: { readonly dueAt: number } | null;
   readonly hasMaster: boolean;
   readonly hasWonPreVote: boolean;
   readonly yieldsUntil: number | null;
@@ -53,8 +55,11 @@ export interface Leading {
   readonly canAct: boolean;
 }
 
-/** What a secondary does: look at the lock and report it to `recordLook`, ask for pre-votes, or change its role. */
-export type Move = 'look' | 'ask' | 'lead';
+/**
+ * What a secondary does: probe the master's reply queue, ask for pre-votes, look at the lock and report it
+ * to `recordLook`, or change its role.
+ */
+export type Move = 'probe' | 'ask' | 'look' | 'lead';
 
 export interface SuccessionSettings extends Timers {
   readonly node: string;
@@ -89,6 +94,7 @@ export class Succession {
   /** This node may claim without the lock. It ends once the node has led. */
   isNominated = false;
   private readonly timeoutMs: number;
+  private nextProbeAt = 0;
   private nextLookAt = 0;
   private nextAskAt = 0;
   private nextTransferAt = 0;
@@ -122,11 +128,15 @@ export class Succession {
       this.freeSince = null;
       this.askingSince = null;
       if (standing?.hasMaster) this.failures = 0;
-      return [];
+      return standing !== null && this.takeProbe(now, standing) ? ['probe'] : [];
     }
     if (now < this.pauseUntil) return [];
-    if (this.mayTakeLock(now, standing)) return ['lead'];
     const moves: Move[] = this.takeAsk(now, standing) ? ['ask'] : [];
+    if (!this.needsLock(now, standing)) {
+      this.freeSince = null;
+      return moves;
+    }
+    if (this.mayTakeLock(now, standing)) return ['lead'];
     if (now < this.nextLookAt) return moves;
     this.nextLookAt = now + LOOK_MS;
     return [...moves, 'look'];
@@ -185,13 +195,16 @@ export class Succession {
     return this.step.spentMs >= this.timeoutMs * Math.min(most, first * 2 ** this.failures);
   }
 
-  /** The time from which this node looks at the lock. */
-  private overdueAt({ quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt }: Following): number {
+  /** The time from which this node tries to lead. */
+  private overdueAt(standing: Following): number {
+    const { quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt } = standing;
     if (!isVoter && !this.settings.isFounder) return Number.POSITIVE_INFINITY;
-    const returnMs = hasHeard ? 0 : RETURN_INTERVALS * this.settings.heartbeatIntervalMs;
-    const usualMs = Math.max(this.timeoutMs / 2, returnMs, successor === null ? 0 : SUCCESSOR_MS);
+    // Without pre-votes, only a free lock lets a node lead, and a live master holds it.
+    let at = this.asksForPreVotes(standing) ? standing.expiresAt : quietSince + this.timeoutMs / 2;
+    if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
+    if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
     // After a failed election a full node waits no longer: full nodes that lack records could take turns for ever.
-    const at = quietSince + usualMs + (isVoter && (hasRoom || !hasMaster) ? 0 : DISADVANTAGE_MS);
+    if (!isVoter || (!hasRoom && hasMaster)) at += DISADVANTAGE_MS;
     return foreignAt === null ? at : Math.max(at, foreignAt + DISADVANTAGE_MS);
   }
 
@@ -204,7 +217,7 @@ export class Succession {
     const { timeoutMs } = this;
     const { rank, yieldsUntil } = standing;
     if (!this.asksForPreVotes(standing) || now < this.nextAskAt) return false;
-    const lostAt = this.overdueAt(standing) + (this.freeSince === null ? timeoutMs / 2 : 0);
+    const lostAt = this.overdueAt(standing);
     if (now < Math.max(lostAt, yieldsUntil ?? lostAt) + rank * ASK_RANK_MS) return false;
     this.askingSince ??= now;
     // Broadcasts also go to the queues of a dead broker, which take only so many.
@@ -212,14 +225,25 @@ export class Succession {
     return true;
   }
 
+  /** @returns true when the reply queue of a late master is to be probed now */
+  private takeProbe(now: number, standing: Following): boolean {
+    const { probe } = standing;
+    if (!this.asksForPreVotes(standing) || probe === null || now < Math.max(probe.dueAt, this.nextProbeAt))
+      return false;
+    this.nextProbeAt = now + announceMs(this.settings);
+    return true;
+  }
+
   /** A free lock proves little where a master may lead without it, so the voters are asked first. */
-  private mayTakeLock(now: number, standing: Following): boolean {
-    const { freeSince, askingSince, timeoutMs } = this;
-    const { rank, lag, refusedAt } = standing;
-    if (freeSince === null || now < freeSince + rank * LOCK_RANK_MS) return false;
-    if (lag > LAG_MAX && now < freeSince + DISADVANTAGE_MS) return false;
+  private needsLock(now: number, standing: Following): boolean {
+    const { askingSince, timeoutMs } = this;
     if (!this.asksForPreVotes(standing)) return true;
     const isUnanswered = askingSince !== null && now >= askingSince + timeoutMs / 2;
-    return isUnanswered && (refusedAt === null || now >= refusedAt + timeoutMs);
+    return isUnanswered && (standing.refusedAt === null || now >= standing.refusedAt + timeoutMs);
+  }
+
+  private mayTakeLock(now: number, { rank, lag }: Following): boolean {
+    const delayMs = Math.max(rank * LOCK_RANK_MS, lag > LAG_MAX ? DISADVANTAGE_MS : 0);
+    return this.freeSince !== null && now >= this.freeSince + delayMs;
   }
 }

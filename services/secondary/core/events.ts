@@ -24,6 +24,8 @@ export type SecondaryEvent =
   | { readonly type: 'blocked'; readonly blocked: boolean }
   /** Ask the voters for pre-votes, or ask again. */
   | { readonly type: 'preVote'; readonly random: number }
+  /** The broker has answered a probe of the master's reply queue. */
+  | { readonly type: 'queueProbed'; readonly queue: string; readonly isGone: boolean }
   /** Another process runs under this node id. */
   | { readonly type: 'locked' }
   /** The entries queue does not exist, or was deleted while it was consumed. */

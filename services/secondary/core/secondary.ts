@@ -98,6 +98,8 @@ export class SecondaryMachine {
         return this.restartTimer(now, event.blocked);
       case 'preVote':
         return this.askForPreVotes(now, event.random, out);
+      case 'queueProbed':
+        return this.parts.timer.recordProbe(now, event.queue, event.isGone);
       case 'locked':
         session.becomeLockedOut();
         out.push(trace('error', 'node.duplicate-id', { node: self.node }));
@@ -185,6 +187,7 @@ export class SecondaryMachine {
     const isNew = message.type === 'claim' ? ballot.isAbove(message) : ballot.isToFollow(message);
     if (!isNew && !ballot.follows(message)) return;
     master.recordAddress(now, replyTo);
+    timer.recordReplyQueue(now, replyTo);
     const storing = message.type === 'announce' ? message.storing : undefined;
     timer.hear(now, message, storing !== undefined && disks.excuses(now, storing, out));
     if (timer.quietSince >= now) preVote.cancel();

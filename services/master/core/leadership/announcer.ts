@@ -10,7 +10,7 @@
  *
  * Linearizable reads send theirs at once.
  */
-import { repeatMs, type Timers } from '#protocol/election-timeout';
+import { announceMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
@@ -64,7 +64,7 @@ export class Announcer {
     if (now >= this.broadcastAt) return this.announceToAll(now, reign, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
     const isQueueLate = durableIndex > this.last.headIndex && (!isPublishing || reign.replicatedIndex < older);
-    const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + repeatMs(this.timers);
+    const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
     if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, reign, out);
   }
 

@@ -8,7 +8,7 @@
 /** A live member sends an ack long before it has received so many. */
 const UNANSWERED_MAX = 100;
 /** A member that cannot receive goes on sending heartbeats, so each allows only what an idle master sends. */
-const HEARTBEAT_CREDIT = 6;
+const HEARTBEAT_CREDIT = 10;
 
 export class Inboxes {
   private readonly known = new Map<string, { readonly queue: string; unanswered: number }>();

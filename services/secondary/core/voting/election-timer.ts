@@ -4,12 +4,25 @@
  * Silence counts only while the node could have heard one. After a reconnection or a broker alarm all
  * nodes would be overdue at once, so the timer restarts. Time in which the process itself did not run
  * is left out.
+ *
+ * A master's reply queue ends with its connection, so the queue of a late master is probed. If it is gone,
+ * the master has crashed or is reconnecting, and a shorter timeout applies.
  */
-import { busyGraceMs, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
+import { busyGraceMs, disconnectTimeoutMs, electionTimeoutMs, type Timers } from '#protocol/election-timeout';
 import type { MessageOf } from '#protocol/wire/messages';
 
 /** A longer time between two steps, as a share of the election timeout, means that the process was stopped. */
 const STOPPED_SHARE = 0.25;
+
+/** The reply queue of the last master or candidate. */
+interface ReplyQueue {
+  readonly name: string;
+  /** When a message last named it. */
+  readonly heardAt: number;
+  /** When a message or a probe last showed that it exists. */
+  aliveAt: number;
+  isGone: boolean;
+}
 
 /** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
 export class ElectionTimer {
@@ -24,17 +37,20 @@ export class ElectionTimer {
   /** The silence began with a message that did not report a stall. */
   private wasHealthy = false;
   private steppedAt: number | null = null;
+  private replyQueue: ReplyQueue | null = null;
   private readonly timeoutMs: number;
 
-  constructor(timers: Timers) {
+  constructor(private readonly timers: Timers) {
     this.timeoutMs = electionTimeoutMs(timers);
   }
 
   /** Has to be called at the start of each step. */
   advance(now: number): void {
     const idleMs = now - (this.steppedAt ?? now);
-    if (idleMs > STOPPED_SHARE * this.timeoutMs) this.quietSince += idleMs;
     this.steppedAt = now;
+    if (idleMs <= STOPPED_SHARE * this.timeoutMs) return;
+    this.quietSince += idleMs;
+    if (this.replyQueue !== null) this.replyQueue.aliveAt += idleMs;
   }
 
   /**
@@ -57,6 +73,30 @@ export class ElectionTimer {
     }
   }
 
+  /** Such a message wants answers in this queue. */
+  recordReplyQueue(now: number, name: string | null): void {
+    this.replyQueue = name === null ? null : { name, heardAt: now, aliveAt: now, isGone: false };
+  }
+
+  /** The queue to probe, and from when; null: there is none. */
+  get probe(): { readonly queue: string; readonly dueAt: number } | null {
+    const { replyQueue } = this;
+    if (replyQueue === null || replyQueue.isGone) return null;
+    return { queue: replyQueue.name, dueAt: replyQueue.heardAt + this.timeoutMs / 4 };
+  }
+
+  recordProbe(now: number, queue: string, isGone: boolean): void {
+    if (this.replyQueue?.name !== queue) return;
+    if (isGone) this.replyQueue.isGone = true;
+    else this.replyQueue.aliveAt = now;
+  }
+
+  /** When the election timeout ends. */
+  get expiresAt(): number {
+    const at = this.quietSince + this.timeoutMs;
+    return this.replyQueue?.isGone ? Math.min(at, this.replyQueue.aliveAt + disconnectTimeoutMs(this.timers)) : at;
+  }
+
   /** Whether the master has missed some announcements, and may be lost soon. */
   isMasterLate(now: number): boolean {
     return now - this.quietSince >= this.timeoutMs / 4;
@@ -68,11 +108,12 @@ export class ElectionTimer {
     this.hasHeard = false;
     this.wasHealthy = false;
     this.successor = null;
+    this.replyQueue = null;
     this.isBlocked = isBlocked;
   }
 
-  /** Whether a pre-vote may be granted. Half the timeout, so that the first node to ask is not refused. */
+  /** Whether a pre-vote may be granted. That is before the timeout ends, so that the first node to ask is not refused. */
   isMasterLost(now: number): boolean {
-    return !this.isBlocked && now - this.quietSince >= this.timeoutMs / 2;
+    return !this.isBlocked && (this.replyQueue?.isGone === true || now - this.quietSince >= this.timeoutMs / 2);
   }
 }

@@ -19,6 +19,10 @@ export interface Standing {
   readonly quietSince: number;
   /** It has heard one since it connected. */
   readonly hasHeard: boolean;
+  /** When its election timeout ends. */
+  readonly expiresAt: number;
+  /** As `ElectionTimer.probe`. */
+  readonly probe: { readonly queue: string; readonly dueAt: number } | null;
   /** A master has announced itself in the epoch that it follows. */
   readonly hasMaster: boolean;
   /** A majority of the voters has granted its pre-vote. */
@@ -49,6 +53,8 @@ export function standingOf(parts: SecondaryParts): Standing | null {
     hasRoom: reporter.hasRoom,
     quietSince: timer.quietSince,
     hasHeard: timer.hasHeard,
+    expiresAt: timer.expiresAt,
+    probe: timer.probe,
     hasMaster: master.isKnown,
     hasWonPreVote: preVote.isWon(members?.voters ?? []),
     yieldsUntil: preVote.yieldsUntil,

@@ -6,7 +6,7 @@ import dns from 'node:dns';
 import { createServer, type Server, type Socket } from 'node:net';
 import { BrokerAddresses } from '#amqp/addresses';
 import { AmqpError } from '#amqp/error';
-import { AmqpLink, type LinkRole } from '#amqp/link';
+import { AmqpLink, type LinkRole, QUICK_RETRIES } from '#amqp/link';
 import { retryDelayMs } from '#protocol/retry-policy';
 
 jest.mock('#protocol/retry-policy', () => {
@@ -200,6 +200,19 @@ it('the backoff grows with the rounds, not with the addresses that nobody has', 
   });
   const steps = jest.mocked(retryDelayMs).mock.calls.map(([, attempt]) => attempt);
   expect(steps.slice(0, 12)).toEqual([1, 1, 1, 1, 1, 2, 1, 1, 3, 1, 1, 4]);
+});
+
+it('an urgent role gets a bounded number of quick retries, and then the whole backoff', async () => {
+  const brokers = new BrokerAddresses([await listen((socket) => socket.destroy())]);
+  jest.mocked(retryDelayMs).mockClear();
+  await new Promise<void>((enough) => {
+    const role = roleOf(({ fields }) => {
+      if (fields.attempts === QUICK_RETRIES + 3) void link.close().then(enough);
+    });
+    const link = new AmqpLink<void>({ ...FAST, brokers }, { ...role, quickRetryMs: () => 1 });
+    link.start();
+  });
+  expect(jest.mocked(retryDelayMs).mock.calls.map(([, attempt]) => attempt)).toEqual([1, 2, 3]);
 });
 
 it('a link that was never started closes, and no address is a fault', async () => {

@@ -8,6 +8,8 @@ const WELL: Following = {
   hasRoom: true,
   quietSince: 0,
   hasHeard: true,
+  expiresAt: 1_000,
+  probe: null,
   hasMaster: true,
   hasWonPreVote: false,
   yieldsUntil: null,
@@ -48,14 +50,22 @@ function nominated(): Succession {
   return succession;
 }
 
+describe('a voter probes the reply queue', () => {
+  test('of a late master until its timeout ends', () => {
+    expect(timesOf('probe', { probe: { dueAt: 250 }, expiresAt: 375 })).toEqual([250, 300, 350]);
+  });
+
+  test('never where there are no pre-votes', () => {
+    expect(timesOf('probe', { probe: { dueAt: 250 } }, { succession: successionOf({ hasPreVotes: false }) })).toEqual(
+      [],
+    );
+  });
+});
+
 describe('a secondary looks at the lock', () => {
   test.each<[what: string, standing: Partial<Following>, at: number | undefined]>([
-    ['after half an election timeout', {}, 500],
-    ['later when it has heard no master since it connected', { hasHeard: false }, 1_500],
-    ['later when another node was named as the successor', { successor: 'a' }, 2_000],
-    ['later when its disk is full', { hasRoom: false }, 5_500],
-    ['as soon as others with a full disk, once an election has failed', { hasRoom: false, hasMaster: false }, 500],
-    ['later when it has met another log', { hasHeard: false, foreignAt: 100 }, 5_100],
+    ['once its pre-vote has stayed unanswered for half a timeout', {}, 1_500],
+    ['a timeout after a voter has refused', { refusedAt: 1_200 }, 2_200],
     ['not at all without a vote', { isVoter: false }, undefined],
   ])('%s', (_, standing, at) => {
     expect(timesOf('look', standing)[0]).toBe(at);
@@ -66,7 +76,7 @@ describe('a secondary looks at the lock', () => {
   });
 
   test('again after a while, and never while a master is heard', () => {
-    const succession = successionOf();
+    const succession = successionOf({ hasPreVotes: false });
     const looks = [];
     for (let now = 0; now < 1_000; now += 10)
       if (succession.follow(now, { ...WELL, quietSince: now < 700 ? 0 : 700 }).includes('look')) looks.push(now);
@@ -77,14 +87,20 @@ describe('a secondary looks at the lock', () => {
 describe('a secondary asks for pre-votes', () => {
   test.each<[what: string, standing: Partial<Following>, at: number]>([
     ['after an election timeout, whoever has the lock', {}, 1_000],
+    ['when a vanished reply queue has ended the timeout', { expiresAt: 375 }, 375],
+    ['later when it has heard no master since it connected', { hasHeard: false }, 1_500],
+    ['later when another node was named as the successor', { successor: 'a', expiresAt: 375 }, 2_000],
+    ['later when its disk is full', { hasRoom: false }, 6_000],
+    ['as soon as others with a full disk, once an election has failed', { hasRoom: false, hasMaster: false }, 1_000],
+    ['later when it has met another log', { hasHeard: false, foreignAt: 100 }, 5_100],
     ['later by its rank', { rank: 2 }, 1_300],
     ['after the time that it has left to another one', { yieldsUntil: 1_400 }, 1_400],
   ])('%s', (_, standing, at) => {
     expect(timesOf('ask', standing)[0]).toBe(at);
   });
 
-  test('as soon as it finds the lock free', () => {
-    expect(timesOf('ask', {}, { isFree: true })[0]).toBe(505);
+  test('no sooner when the lock is free', () => {
+    expect(timesOf('ask', {}, { isFree: true })[0]).toBe(1_000);
   });
 
   test('often at first, then no more often than a master announces itself', () => {
@@ -103,10 +119,10 @@ describe('a secondary asks for pre-votes', () => {
 
 describe('a free lock makes a node lead', () => {
   test.each<[what: string, standing: Partial<Following>, at: number]>([
-    ['once its pre-vote has stayed unanswered', {}, 1_005],
-    ['later by its rank', { rank: 2 }, 1_300],
-    ['a timeout after a voter has refused', { refusedAt: 900 }, 1_900],
-    ['later when it lacks much', { lag: 5_000 }, 5_500],
+    ['once its pre-vote has stayed unanswered', {}, 1_505],
+    ['later by its rank', { rank: 2 }, 2_600],
+    ['a timeout after a voter has refused', { refusedAt: 900 }, 1_905],
+    ['later when it lacks much', { lag: 5_000 }, 6_500],
   ])('%s', (_, standing, at) => {
     const succession = successionOf();
     expect(timesOf('lead', standing, { succession, isFree: true })[0]).toBe(at);
@@ -198,11 +214,11 @@ test('a node that is never elected tries less and less often, until it hears a m
     succession.becomeMaster();
     succession.becomeSecondary(now, 1);
     let at = now;
-    while (!succession.follow(at, { ...WELL, quietSince: now - 1_000 }).includes('look')) at += 10;
+    while (!succession.follow(at, { ...WELL, expiresAt: now }).includes('ask')) at += 10;
     return at - now;
   };
   expect([0, 10_000, 20_000, 30_000].map(fail)).toEqual([250, 500, 1_000, 2_000]);
-  succession.follow(40_000, { ...WELL, quietSince: 40_000 });
+  succession.follow(40_000, { ...WELL, expiresAt: 41_000 });
   expect(fail(50_000)).toBe(250);
 });
 
@@ -212,5 +228,5 @@ test('a master that has given up the lock leaves the others time, also when it l
   succession.lead(10, LEADS, false);
   succession.lead(20, { ...LEADS, hasReleasedLock: true }, false);
   succession.becomeSecondary(1_000, 0);
-  expect(timesOf('look', { hasHeard: false }, { succession })[0]).toBe(5_000);
+  expect(timesOf('ask', { hasHeard: false }, { succession })[0]).toBe(5_000);
 });

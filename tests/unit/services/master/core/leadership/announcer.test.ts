@@ -96,11 +96,11 @@ test.each([
   expect([20, 40, 60, 80].map((now) => tick(now, isPublishing))).toEqual(sent);
 });
 
-test('where members stand for election, they hear eight announcements per timeout, and of a stall', () => {
+test('where members stand for election, they hear twenty announcements per timeout, and of a stall', () => {
   const stalls = { said: {} };
   const { announce, tick } = announcing(reignOfThree(), stalls);
   expect(announce(0)[0]).not.toHaveProperty('message.stalled');
-  expect([124, 125, 249, 250].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
+  expect([49, 50, 99, 100].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
   stalls.said = { stalled: true };
   expect(announce(300)).toMatchObject([{ message: { stalled: true } }]);
 });

@@ -56,3 +56,47 @@ test('a busy master with a stopped disk times out one second after its write beg
   for (const ms of [100, 500, 900]) made.hear(ms, { ...waiting(ms), busy: true });
   expect(made.quietSince + 350).toBe(1_000);
 });
+
+describe("once the master's reply queue is gone", () => {
+  function disconnected(electionTimeoutMs = 1_000, message = healthy) {
+    const made = new ElectionTimer({ heartbeatIntervalMs: 50, electionTimeoutMs });
+    made.advance(0);
+    made.recordReplyQueue(0, 'q');
+    made.hear(0, message);
+    made.recordProbe(electionTimeoutMs / 4, 'q', true);
+    return made;
+  }
+
+  test.each([
+    [100, 100],
+    [400, 225],
+    [1_000, 375],
+    [8_000, 3_000],
+  ])('a timeout of %d ms ends after %d ms', (timeoutMs, shortenedMs) => {
+    expect(disconnected(timeoutMs).expiresAt).toBe(shortenedMs);
+  });
+
+  test('a busy master gets no grace', () => {
+    expect(disconnected(400, { ...healthy, busy: true }).expiresAt).toBe(225);
+  });
+
+  test('pre-votes are granted, and probing ends', () => {
+    expect([disconnected().isMasterLost(250), disconnected().probe]).toEqual([true, null]);
+  });
+
+  test('a reconnected master has its whole timeout, despite a late probe of its former queue', () => {
+    const made = disconnected();
+    made.recordReplyQueue(300, 'next');
+    made.hear(300, healthy);
+    made.recordProbe(310, 'q', true);
+    expect([made.expiresAt, made.isMasterLost(400)]).toEqual([1_300, false]);
+  });
+
+  test("this node's own pause or reconnection does not count", () => {
+    const made = disconnected();
+    made.advance(5_000);
+    expect(made.expiresAt).toBe(5_375);
+    made.restart(5_100);
+    expect(made.expiresAt).toBe(6_100);
+  });
+});
