@@ -87,7 +87,7 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
   /** Time until which the exclusive queue is not taken, in monotonic milliseconds. */
   private restsUntilMs = 0;
   /** When a message of another node came last, or could first come, by the monotonic clock. */
-  protected heardAtMs = 0;
+  private heardAtMs = 0;
   /** Brokers in a row that were left because no other node was heard. */
   private silentBrokers = 0;
   /** Called when this node's own probe has arrived. */

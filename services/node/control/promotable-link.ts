@@ -2,7 +2,8 @@
  * The control connection of a promotable node. It belongs to the process and outlives each role, so an
  * election needs no declaration: beside the inbox it holds the reply queue of a future master.
  *
- * It connects to the node's home broker first (home-broker.ts), and returns there when it can.
+ * It connects to the node's home broker first (home-broker.ts), and returns there when it can. A move
+ * takes the node's vote away for up to seconds, so it waits for the announcement of a working master.
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
@@ -12,7 +13,7 @@ import { PROBE_TYPE, probeQueue } from '#amqp/probe';
 import { AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
-import type { WireMessage } from '#protocol/wire/messages';
+import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 import { ControlLink } from './control-link';
 import { findHomeBroker } from './home-broker';
 import { HOME_HEADER, homeNameOf } from './shared-homes';
@@ -36,6 +37,10 @@ export class PromotableLink extends ControlLink {
   private starting: Promise<void> | null = null;
   /** By the id of a broadcast whose return is awaited. */
   private readonly echoes = new Map<string, () => void>();
+  /** The reign that was announced last, and the monotonic time of its first announcement. */
+  private announced = { reign: '', sinceMs: 0 };
+  /** Called at each announcement of a working master, which may be this node. */
+  private onWorkingMaster: () => void = () => undefined;
 
   override start(): void {
     const { brokers } = this.options;
@@ -66,6 +71,17 @@ export class PromotableLink extends ControlLink {
   get homeName(): string | null {
     const { current, count } = this.options.brokers;
     return this.home === current ? homeNameOf(current, count) : null;
+  }
+
+  override broadcast(message: Broadcast): boolean {
+    this.watchMaster(message);
+    return super.broadcast(message);
+  }
+
+  protected override read(queue: string, delivery: ConsumeMessage): WireMessage | null {
+    const message = super.read(queue, delivery);
+    this.watchMaster(message);
+    return message;
   }
 
   protected override headersOf(message: WireMessage): Envelope['headers'] {
@@ -115,9 +131,25 @@ export class PromotableLink extends ControlLink {
     return this.home;
   }
 
-  /** Runs as long as the session. A node that hears nobody stays, because an election may be under way. */
+  /** A new master does not count for a few heartbeats: it may need this node to commit its epoch. */
+  private watchMaster(message: WireMessage | null): void {
+    if (message?.type !== 'announce' || message.stalled === true || message.successor !== undefined) return;
+    const now = performance.now();
+    if (message.reign !== this.announced.reign) this.announced = { reign: message.reign, sinceMs: now };
+    if (now - this.announced.sinceMs >= this.options.expiresMs) this.onWorkingMaster();
+  }
+
+  /** Waits for the next announcement, because the master may have failed since the last one. */
+  private hearsWorkingMaster(signal: AbortSignal): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.onWorkingMaster = () => resolve(true);
+      void pause(this.options.expiresMs, signal).then(() => resolve(false));
+    });
+  }
+
+  /** Runs as long as the session. */
   private async returnHome(session: AmqpSession): Promise<void> {
-    const { brokers, expiresMs } = this.options;
+    const { brokers } = this.options;
     let isHome = false;
     for (let attempt = 1; ; attempt += 1) {
       await pause(isHome ? AT_HOME_MS : retryDelayMs(HOME_RETRY, attempt, Math.random()), session.signal);
@@ -125,7 +157,7 @@ export class PromotableLink extends ControlLink {
       const home = await this.findHome();
       isHome = home === brokers.current;
       if (isHome || !(await this.isUsable(home))) continue;
-      if (!session.isOpen || performance.now() - this.heardAtMs > expiresMs) continue;
+      if (!(await this.hearsWorkingMaster(session.signal)) || !session.isOpen) continue;
       this.events.trace('info', 'broker.returning-home', { url: describeUrl(home) });
       brokers.turnTo(home);
       return session.close(CLOSE_TIMEOUT_MS);

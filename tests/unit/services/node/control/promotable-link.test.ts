@@ -1,0 +1,65 @@
+/** When a node returns to its home broker. The broker is usable, and the test plays the other nodes. */
+import { bodyOf, propertiesOf } from '#amqp/wire';
+import { edgeOptionsOf } from '#node/broker-edge';
+import { controlOptionsOf } from '#node/control/control-link';
+import { PromotableLink } from '#node/control/promotable-link';
+import type { WireMessage } from '#protocol/wire/messages';
+import { readSecondarySettings } from '#secondary/config';
+import { PLAIN_MESSAGES } from '#tests/support/wire-messages';
+
+const [HOME, AWAY] = ['amqp://127.0.0.1:1', 'amqp://127.0.0.1:2'];
+const sample = (kind: string, fields: object = {}) =>
+  ({ ...PLAIN_MESSAGES.find(({ type }) => type === kind), ...fields }) as WireMessage;
+
+beforeEach(() => jest.useFakeTimers());
+afterEach(() => jest.useRealTimers());
+
+function awayFromHome() {
+  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'b', AMQP_URL: `${HOME},${AWAY}` }));
+  edge.brokers.turnTo(AWAY);
+  const link = new PromotableLink(controlOptionsOf(edge, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
+  const isUsable = jest.fn(async () => true);
+  Object.assign(link, { findHome: async () => HOME, isUsable });
+  void link.returnHome({ isOpen: true, signal: new AbortController().signal, close: jest.fn() });
+  const hear = (message: WireMessage): void => {
+    const properties = propertiesOf(message, { node: 'a', replyTo: 'a', persistent: false, expiresMs: null });
+    link.receive('inbox', { fields: { exchange: '' }, properties, content: bodyOf(message) });
+  };
+  /** Calls `act` four times a second for half a minute. */
+  const brokerAfter = async (act: (count: number) => void): Promise<string> => {
+    for (let count = 0; count < 120; count += 1) {
+      act(count);
+      await jest.advanceTimersByTimeAsync(250);
+    }
+    return edge.brokers.current;
+  };
+  return { link, isUsable, hear, brokerAfter };
+}
+
+test.each<[string, (count: number) => WireMessage]>([
+  ['pre-votes', () => sample('prevote')],
+  ['vote requests', () => sample('claim')],
+  ['a stalled master', () => sample('announce', { stalled: true })],
+  ['a leadership transfer', () => sample('announce', { successor: 'c' })],
+  ['a new master every second', (count) => sample('announce', { reign: `r${count >> 2}` })],
+])('a node that hears %s stays until a master works', async (_, messageAt) => {
+  const { hear, brokerAfter } = awayFromHome();
+  expect(await brokerAfter((count) => hear(messageAt(count)))).toBe(AWAY);
+  expect(await brokerAfter(() => hear(sample('announce')))).toBe(HOME);
+});
+
+test('a node stays if the master falls silent while it tries its home broker', async () => {
+  const { hear, isUsable, brokerAfter } = awayFromHome();
+  isUsable.mockResolvedValueOnce(false);
+  expect(await brokerAfter(() => isUsable.mock.calls.length < 2 && hear(sample('announce')))).toBe(AWAY);
+});
+
+test('a master returns only while it is not stalled', async () => {
+  const { link, hear, brokerAfter } = awayFromHome();
+  const lead = (fields: object) => () => {
+    hear(sample('heartbeat'));
+    link.broadcast(sample('announce', fields));
+  };
+  expect(await brokerAfter(lead({ stalled: true }))).toBe(AWAY);
+  expect(await brokerAfter(lead({}))).toBe(HOME);
+});
