@@ -57,7 +57,7 @@ export class NodeLog {
     const readable = fields === null ? line : isReplication ? timed(fields) : pretty(line).trimEnd();
     this.recent = [...this.recent, readable].slice(-TAIL_LINES);
     const isSevere = level === null || level >= (pino.levels.values[this.level] ?? Number.POSITIVE_INFINITY);
-    const isNews = isReplication || (RECOVERIES.some((each) => each === event) && fields?.from !== 'Unknown');
+    const isNews = isReplication || (RECOVERIES.some((each) => each === event) && fields?.silentMs !== null);
     const isMistyped = MISTYPED.some((each) => each === event) && this.level !== 'silent';
     if (isSevere || isMistyped || (isNews && this.level === 'warn')) this.show(prefixed(`${this.node} | `, readable));
   }

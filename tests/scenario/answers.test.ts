@@ -223,3 +223,10 @@ test('an id is free again when its entry could not be stored', () => {
   awaitAnswer(cluster, cluster.append('other', 'all', 'order-1'), 'acknowledged');
   expect(cluster.messages('master')).toEqual(['other']);
 });
+
+test('a standby hears no member, and reports none as Unhealthy', () => {
+  const cluster = ready();
+  cluster.start('standby');
+  cluster.run(5_000);
+  expect(cluster.masterOf('standby').view.member(cluster.now, 'secondary-1').status).toBe('Unknown');
+});

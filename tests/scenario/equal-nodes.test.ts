@@ -211,3 +211,11 @@ test('two nodes that are called at once elect one master, and the other follows 
   cluster.run(20_000);
   expect(cluster.leader).toBe(leader);
 });
+
+test('a crashed master becomes Unhealthy at its successor', () => {
+  const cluster = running();
+  append(cluster, 'first');
+  cluster.kill('a');
+  const { view } = cluster.masterOf(runUntilAnotherLeads(cluster, 'a'));
+  cluster.runUntil('it is Unhealthy', () => view.member(cluster.now, 'a').status === 'Unhealthy', 3_100);
+});

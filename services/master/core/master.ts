@@ -253,7 +253,7 @@ export class MasterMachine {
 
   private tick({ reign, random, syncs = 0 }: EventOf<'tick'>, step: Step): void {
     const { state, raft } = this;
-    state.membership.table.tick(step.now, step.out);
+    state.membership.table.tick(step.now, step.out, raft.canSend && !state.broker.blocked);
     if (step.now >= this.nextCommitSaveAt) {
       this.nextCommitSaveAt = step.now + SAVE_COMMIT_MS;
       state.hardState.saveCommit(step);

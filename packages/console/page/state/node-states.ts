@@ -22,7 +22,8 @@ export const STATES: Readonly<Record<NodeState, { readonly word: string; readonl
 };
 
 /** Whether the node's positions are its own word, and not the last that others heard. */
-export function isHeard({ state }: Pick<NodeView, 'state'>): boolean {
+export function isHeard({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
+  if (state === 'Unhealthy') return lastSeenMs !== null;
   return state !== 'unreachable' && state !== 'stopped' && state !== 'removed' && state !== 'Unknown';
 }
 

@@ -2,7 +2,7 @@
  * Decides which members are believed to be up, by the time of their last message. Any message
  * counts, so a member that is slow to append but sends heartbeats is Healthy.
  *
- *     (start) Unknown
+ *     (start) Unknown ──this node has listened for unhealthyAfterMs──▶ Unhealthy
  *     any ──heard──▶ Healthy
  *     Healthy ──silent for suspectAfterMs──▶ Suspected ──silent for unhealthyAfterMs──▶ Unhealthy
  *     any ──left, gone or outdated──▶ Unhealthy (at once)
@@ -11,8 +11,8 @@
  */
 
 /**
- * State of a member. Unknown: not heard since this master started. Only Healthy and Suspected
- * members count as alive.
+ * State of a member. Unknown: not heard yet, and not overdue. Only Healthy and Suspected members
+ * count as alive, so an unheard member is never Suspected.
  */
 export type MemberStatus = 'Unknown' | 'Healthy' | 'Suspected' | 'Unhealthy';
 
@@ -29,6 +29,8 @@ interface Watched {
   status: MemberStatus;
   /** null: never heard. */
   lastSeenAt: number | null;
+  /** Since when this node has listened for it without a break; null: it does not listen. */
+  awaitedSince: number | null;
   /** Its last message said that it stops. */
   hasLeft: boolean;
 }
@@ -45,7 +47,8 @@ export class FailureDetector {
       if (!members.includes(node)) this.watched.delete(node);
     }
     for (const node of members) {
-      if (!this.watched.has(node)) this.watched.set(node, { status: 'Unknown', lastSeenAt: null, hasLeft: false });
+      if (!this.watched.has(node))
+        this.watched.set(node, { status: 'Unknown', lastSeenAt: null, awaitedSince: null, hasLeft: false });
     }
   }
 
@@ -74,10 +77,18 @@ export class FailureDetector {
     return become(node, member, 'Unhealthy', member.lastSeenAt === null ? null : now - member.lastSeenAt);
   }
 
-  /** The transitions of members that have been silent for too long. */
-  tick(now: number): Transition[] {
+  /**
+   * The transitions of members that have been silent for too long.
+   * @param isListening the members' messages can reach this node; a standby gets none
+   */
+  tick(now: number, isListening = true): Transition[] {
     const transitions: Transition[] = [];
     for (const [node, member] of this.watched) {
+      member.awaitedSince = isListening ? (member.awaitedSince ?? now) : null;
+      if (member.status === 'Unknown' && now - (member.awaitedSince ?? now) >= this.bounds.unhealthyAfterMs) {
+        member.status = 'Unhealthy';
+        transitions.push({ node, from: 'Unknown', to: 'Unhealthy', silentMs: null });
+      }
       if (member.lastSeenAt === null || !isUp(member.status)) continue;
       const silentMs = now - member.lastSeenAt;
       const transition = become(node, member, this.statusAfter(silentMs), silentMs);

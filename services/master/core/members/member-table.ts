@@ -220,8 +220,9 @@ export class MemberTable {
     return !this.differing.has(node) && !this.rolledBack.has(node);
   }
 
-  tick(now: number, out: MasterEffect[]): void {
-    for (const transition of this.detector.tick(now)) out.push(traceOf(transition));
+  /** @param isListening as in `FailureDetector.tick` */
+  tick(now: number, out: MasterEffect[], isListening = true): void {
+    for (const transition of this.detector.tick(now, isListening)) out.push(traceOf(transition));
   }
 
   get aliveCount(): number {
@@ -291,7 +292,8 @@ const EVENT_OF_STATUS = {
 } as const;
 
 function traceOf({ node, from, to, silentMs }: Transition): MasterEffect {
-  const level = to === 'Healthy' ? 'info' : 'warn';
+  // Nodes may start in any order, so a late one is no cause for a warning.
+  const level = to === 'Healthy' || from === 'Unknown' ? 'info' : 'warn';
   return trace(level, EVENT_OF_STATUS[to], { peer: node, from, silentMs: wholeMs(silentMs) });
 }
 

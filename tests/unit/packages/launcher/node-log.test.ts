@@ -41,9 +41,9 @@ describe('the terminal shows', () => {
 
   it('the recovery of a member, but not its first sign of life', () => {
     const log = open('warn');
-    for (const from of ['Unknown', 'Unhealthy'])
-      log.take(remark.replace('"lag":7', `"event":"member.healthy","from":"${from}"`));
-    expect(shown).toEqual([expect.stringContaining('Unhealthy')]);
+    for (const silentMs of [null, 4321])
+      log.take(remark.replace('"lag":7', `"event":"member.healthy","from":"Unhealthy","silentMs":${silentMs}`));
+    expect(shown).toEqual([expect.stringContaining('4321')]);
   });
 
   it('a misspelt setting, though other warnings are hidden during the start', () => {

@@ -9,12 +9,22 @@ function detectorOf(...members: string[]): FailureDetector {
   return detector;
 }
 
-test('one that was never heard is Unknown, and silence changes nothing', () => {
+test('one that was never heard stays Unknown while this node cannot listen', () => {
   const detector = detectorOf('s1');
   expect(detector.statusOf('s1')).toBe('Unknown');
-  expect(detector.tick(1_000_000)).toEqual([]);
+  detector.tick(0);
+  expect([...detector.tick(500_000, false), ...detector.tick(1_000_000)]).toEqual([]);
   expect(detector.silentMs(1_000_000, 's1')).toBeNull();
   expect(detector.aliveCount()).toBe(0);
+});
+
+test('one that was never heard becomes Unhealthy, counted from when it became a member', () => {
+  const detector = detectorOf('s1');
+  detector.tick(0);
+  detector.setMembers(['s1', 's2']);
+  expect(detector.tick(2_999)).toEqual([]);
+  expect(detector.tick(3_000)).toEqual([{ node: 's1', from: 'Unknown', to: 'Unhealthy', silentMs: null }]);
+  expect(detector.tick(5_999)).toMatchObject([{ node: 's2' }]);
 });
 
 const silences: [silentMs: number, status: MemberStatus][] = [
@@ -105,7 +115,7 @@ function statusByHistory(history: readonly { at: number; what: string }[], now: 
   const signs = history.filter(({ what }) => what !== 'nothing');
   const heard = signs.filter(({ what }) => what === 'heard').at(-1);
   if (signs.at(-1)?.what === 'left') return 'Unhealthy';
-  if (heard === undefined) return 'Unknown';
+  if (heard === undefined) return now < BOUNDS.unhealthyAfterMs ? 'Unknown' : 'Unhealthy';
   const silentMs = now - heard.at;
   if (silentMs >= BOUNDS.unhealthyAfterMs) return 'Unhealthy';
   return silentMs >= BOUNDS.suspectAfterMs ? 'Suspected' : 'Healthy';
@@ -124,6 +134,7 @@ test('the status is what the history says, and the transitions told lead from on
       const histories = new Map(members.map((node) => [node, [] as { at: number; what: string }[]]));
       const told = new Map<string, MemberStatus>(members.map((node) => [node, 'Unknown']));
       let now = 0;
+      detector.tick(now);
       for (const { afterMs, what, node } of happenings) {
         now += afterMs;
         const transitions = detector.tick(now);
