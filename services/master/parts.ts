@@ -100,6 +100,7 @@ function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, {
     entryTime,
     meter: appends,
     dispatch,
+    isConfirming: (request) => view.reign?.reads.has(request) === true,
     situation: () => view.situation(performance.now()),
     limit: {
       knownBytes: () => late().broker.sizes.limit.knownBytes,

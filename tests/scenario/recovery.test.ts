@@ -135,6 +135,7 @@ test('a removed member is gone at once: n is smaller, also for those who wait, a
   cluster.runUntil('its queue is gone', () => [...cluster.broker.queues.keys()].join() === 'secondary-1', 1_000);
   expect(cluster.masterMachine.view.members).toEqual(['secondary-1']);
   cluster.tellMaster('master', { type: 'remove', request: 2, node: 'secondary-2' });
+  cluster.runUntil('it is answered', () => cluster.memberChanges.has(2), 50);
   expect(cluster.memberChanges.get(2)).toBe('unknown');
 });
 

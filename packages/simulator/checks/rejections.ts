@@ -4,10 +4,17 @@ import type { SimProcess } from '../model/sim-process';
 import type { Operation } from './history';
 import { Violation } from './violation';
 
+/** The master's state when the append arrived. It changes while the rejection waits for its read round. */
+export interface Arrival {
+  readonly commit: number;
+  readonly isUpgraded: boolean;
+}
+
 export function checkRejection(
   { expectedSeq, lines }: Operation,
   answer: UnmetCondition,
   { node, shown, disk }: SimProcess,
+  arrival: Arrival,
 ): void {
   const check = (rule: string, isJustified: boolean): void => {
     if (!isJustified)
@@ -20,11 +27,11 @@ export function checkRejection(
     case 'wrong-expected-seq':
       return check('expectedSeq', expectedSeq !== null && expectedSeq !== answer.head);
     case 'not-upgraded':
-      return check('F1', lines.length > 0 && shown.outline.formatIndex === null);
+      return check('F1', lines.length > 0 && !arrival.isUpgraded);
     case 'position-ahead':
       return check(
         'C1',
-        lines.some(({ position = 0 }) => position > shown.commit),
+        lines.some(({ position = 0 }) => position > arrival.commit),
       );
     case 'wrong-expected-version': {
       const { stream, expectedVersion = answer.version } = lines[answer.line - 1] ?? {};

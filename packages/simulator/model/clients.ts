@@ -6,6 +6,7 @@
  * once. A client that never gives up waits for ever: it must be answered in the end. In some runs
  * linearizable reads are asked of any master, which may have been replaced and not know it.
  */
+import { isUnmetCondition } from '#master/core/append';
 import type { Answer } from '#master/core/events';
 import { generatedId, type NewEntry } from '#protocol/entry';
 import { majority, type WriteConcern } from '#protocol/write-concern';
@@ -213,8 +214,10 @@ export class Clients {
     this.history.try(operation);
     this.open.add(attempt);
     const entries = entriesOf(attempt);
+    const check = this.rejectionCheck(attempt);
     const request = process.append({ entries, writeConcern, expectedSeq }, (answer) => {
       if (!this.open.delete(attempt)) return;
+      check(answer);
       this.take(attempt, answer, timeoutMs);
     });
     if (timeoutMs !== null) this.bound([attempt], { request, timeoutMs });
@@ -231,7 +234,9 @@ export class Clients {
       this.open.add(attempt);
     }
     const taken = [...attempts];
+    const check = this.rejectionCheck(first);
     const told = (answer: Answer): void => {
+      check(answer);
       for (const [at, attempt] of taken.entries())
         if (this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, taken.length), timeoutMs);
     };
@@ -240,6 +245,19 @@ export class Clients {
     const rest = attempts.slice(taken.length).filter((attempt) => this.open.delete(attempt));
     for (const { operation } of rest) this.history.recordRefused(operation);
     if (rest.length > 0) this.attemptAll(rest, timeoutMs);
+  }
+
+  /** An unmet condition is a linearizable read that begins now. */
+  private rejectionCheck({ operation, process }: Attempt): (answer: Answer) => void {
+    const { view } = process.machine;
+    const { commit, cuts } = view;
+    const isUpgraded = view.outline.formatIndex !== null;
+    const floor = this.history.beginRead();
+    return (answer) => {
+      if (!isUnmetCondition(answer)) return;
+      if (view.cuts === cuts) checkRejection(operation, answer, process, { commit, isUpgraded });
+      if (!this.wishes.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
+    };
   }
 
   private bound(attempts: readonly Attempt[], { request, timeoutMs }: { request: number; timeoutMs: number }): void {
@@ -292,7 +310,6 @@ export class Clients {
       case 'wrong-expected-version':
       case 'position-ahead':
       case 'not-upgraded':
-        checkRejection(operation, answer, process);
         return answer.stored === 'unknown' ? this.history.recordUnknown() : this.history.recordRefused(operation);
       case 'id-conflict':
       case 'id-reserved':

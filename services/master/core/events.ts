@@ -265,6 +265,15 @@ export type Reply<Kind extends keyof Replies = keyof Replies> = {
   [To in Kind]: { readonly do: 'reply'; readonly to: To; readonly request: number; readonly reply: Replies[To] };
 }[Kind];
 
+/** An answer from this log that holds only if no other master has been elected (read-rounds.ts). */
+export interface Read {
+  readonly result: Extract<MasterEffect, { do: 'answer' }> | Reply<'readIndex' | 'memberChange' | 'trim'>;
+  /** When it began. */
+  readonly since: number;
+  /** Of an append: what a refusal in place of the result says of earlier attempts. */
+  readonly fate?: Pick<Refused, 'stored'>;
+}
+
 /** An effect that the master's machine asks its driver for. */
 export type MasterEffect =
   | LogEffect

@@ -13,7 +13,7 @@ import { Submission, type SubmissionParts } from './submission';
 import { TURN_COST_MAX, TurnQueue } from './turn-queue';
 import { WaitingRequests } from './waiting-requests';
 
-interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing'> {
+interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing' | 'isConfirming'> {
   readonly lookups: StoreLookups;
   readonly meter: Pick<AppendMeter, 'ended' | 'left'>;
   /** What the broker takes, which is found out before an entry gets its seq. */

@@ -18,6 +18,8 @@ export interface SubmissionParts extends Pick<AppendEventsOptions, 'next' | 'dis
   readonly waiting: WaitingRequests;
   readonly queue: TurnQueue;
   readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
+  /** The core has rejected the request, and waits for a read round before it says so. */
+  readonly isConfirming: (request: number) => boolean;
   /** Null: nobody traces the appends. */
   readonly tracing: Pick<MasterTracing, 'begin'> | null;
 }
@@ -98,7 +100,7 @@ export class Submission {
   /** Returns the cost of the units that the core took. */
   private submit(run: Run): number {
     const { client } = this;
-    const { events, waiting, tracing, dispatch } = this.parts;
+    const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
     const { at, entries } = run;
     if (client.turn?.isLost() === true) {
       this.listener.told(at, unitsIn(run), GONE);
@@ -109,7 +111,7 @@ export class Submission {
     this.requests.push(event.request);
     tracing?.begin(event.request, client);
     dispatch(event);
-    if (client.turn !== undefined && waiting.has(event.request)) client.turn.pass();
+    if (client.turn !== undefined && waiting.has(event.request) && !isConfirming(event.request)) client.turn.pass();
     const { count } = wait;
     if (count === unitsIn(run)) return costOf(entries);
     this.left.push({ ...run, at: at + count, entries: entries.slice(count) });

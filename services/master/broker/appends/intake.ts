@@ -7,6 +7,9 @@
  * place. Requeuing it would let others overtake it, and would count against the delivery limit of a
  * quorum queue.
  *
+ * A message is rejected only after a majority has confirmed this master, because a later one might append
+ * it. A conflict keeps its turn until then: if it has to be retried, nothing has overtaken it.
+ *
  * An intake ends when an admitted entry may have been lost: the epoch changed, or a write failed.
  * Nothing is submitted after that, and the broker redelivers every unsettled message with its id.
  */
@@ -18,7 +21,7 @@ import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import type { WaitingClient } from '#http/wait-signal';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import type { SeqOfId } from '#master/core/admission/idempotency';
-import type { AppendRequest, Outcome } from '#master/core/append';
+import { type AppendRequest, isUnmetCondition, type Outcome } from '#master/core/append';
 import type { MasterPort } from '#master/ports';
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 import { messagingAttributes } from '#node/tracing/messaging';
@@ -56,11 +59,12 @@ const REMOVED: Problem = {
 };
 
 export interface IntakeOptions {
-  readonly master: Pick<MasterPort, 'append' | 'awaitConcern' | 'replication' | 'reader' | 'readiness'>;
+  readonly master: Pick<MasterPort, 'append' | 'awaitConcern' | 'confirmRead' | 'replication' | 'reader' | 'readiness'>;
   readonly seqOfId: SeqOfId;
   readonly topology: Topology;
   readonly logName: string;
   readonly messageBytesMax: number;
+  readonly quorumAppend: boolean;
   readonly trace: Trace;
 }
 
@@ -157,7 +161,8 @@ export class Intake {
     const fate = fateOf(outcome);
     if (fate.is === 'later') return false;
     const isCommitted = committedAt(this.options.master);
-    if (fate.is === 'rejected') return this.reject(delivery, problemOfOutcome(fate.why, isCommitted));
+    if (fate.is === 'rejected')
+      return this.reject(delivery, problemOfOutcome(fate.why, isCommitted), isUnmetCondition(fate.why));
     passTurn(delivery);
     await this.answer(delivery, await answerOf(outcome, this.options.master));
     if (!isCommitted(fate.seq)) {
@@ -189,11 +194,14 @@ export class Intake {
   /**
    * Answers with a permanent problem. An earlier delivery may have been appended under other limits
    * or with more members; then the answer says so, and the message is not moved.
+   * @param isConfirmed a majority has confirmed this master for this problem already
    */
-  private async reject(delivery: Delivery, problem: Problem): Promise<boolean> {
+  private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
+    const { master, quorumAppend } = this.options;
     const earlier = problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
+    if (quorumAppend && !isConfirmed && (await master.confirmRead()).outcome !== 'confirmed') return false;
     const unstored = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
     const members = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
     if (earlier?.is !== 'appended' && !(await this.copyToRejected(delivery, problem))) return false;

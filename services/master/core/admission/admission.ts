@@ -1,6 +1,6 @@
 /**
  * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
- * or is answered at once.
+ * or is rejected. A rejection that depends on the log waits for a read round (leadership/read-rounds.ts).
  *
  *     ask ─▶ ids known? ─new──▶ gates.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (reign.ts)
  *      ▲     │  │       └repeat▶ waits for its concern (reign.ts)
@@ -31,7 +31,7 @@ import type { LogRecord } from '#protocol/record';
 import type { EpochId } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
 import { type Encoded, isUnmetCondition, type StreamVersions } from '../append';
-import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect } from '../events';
+import type { Answer, Append, Await, GiveUp, Loaded, MasterEffect, Read } from '../events';
 import { type Refused, refused, type Situation } from '../refusals';
 import type { SizeLimit } from '../size-limit';
 import { type Admitted, Conditions, type HeadOf, hasTooManyStreams, type LogEnd } from './conditions';
@@ -48,6 +48,8 @@ export interface Admitting extends LogEnd {
   readonly first: number;
   /** No other node is the master, as far as this one can tell. */
   readonly isAuthoritative: boolean;
+  /** A majority of the voters is up. */
+  readonly hasVoters: boolean;
   readonly isStopping: boolean;
   readonly sizeLimit: SizeLimit;
   /** The record with this id that is in the log and not durable yet; null: none. */
@@ -67,6 +69,7 @@ interface TakesRequests {
   };
   /** Gives the entries their seqs and appends them. `encoded`: the results of `encode`, in order. */
   append(event: Append, out: MasterEffect[], admitted: Admitted, encoded?: Encoded): void;
+  answerConfirmed(read: Read, out: MasterEffect[]): void;
   readonly clients: {
     /** @returns false when the log has no such entry */
     await(wait: EntryWait, out: MasterEffect[]): boolean;
@@ -206,7 +209,7 @@ export class Admission {
   /** @returns true when the write concern exceeds the number of nodes, and the request was answered */
   private refuseConcern(event: Append | Await, fate: { readonly stored?: true }, moment: Moment): boolean {
     const unsatisfiable = this.master.unsatisfiable(event.writeConcern);
-    if (unsatisfiable !== null) answer(event.request, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, moment);
+    if (unsatisfiable !== null) this.reject(event, { outcome: 'unsatisfiable', ...unsatisfiable, ...fate }, moment);
     return unsatisfiable !== null;
   }
 
@@ -241,7 +244,7 @@ export class Admission {
       case 'id-conflict':
       case 'id-reserved':
       case 'ids-known':
-        return answer(request, this.answerToClash(event, verdict, moment.now), moment);
+        return this.reject(event, this.answerToClash(event, verdict, moment.now), moment);
     }
   }
 
@@ -269,7 +272,19 @@ export class Admission {
     return 'paused';
   }
 
-  /** A client acts on these answers for good, so they come only from a log that will not be replaced. */
+  /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
+  private reject(event: Append | Await, told: Answer, moment: Moment): void {
+    const { master } = this;
+    const { now, reign, out } = moment;
+    const { request } = event;
+    if (!mayBeStale(told, master.commit)) return answer(request, told, moment);
+    const fate = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
+    const canConfirm = master.isAuthoritative && master.hasVoters && !master.isStopping;
+    const refusal = canConfirm ? null : master.refusal(now);
+    if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
+    reign?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate }, out);
+  }
+
   private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
     const { master } = this;
     const erased = clash.is === 'id-conflict' ? clash.erased : undefined;
@@ -319,7 +334,7 @@ export class Admission {
       // An entry that was in this log before, and is not now, may be in another node's log.
       const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
       const saysStored = verdict.outcome === 'refused' || isUnmetCondition(verdict);
-      return answer(request, isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict, moment);
+      return this.reject(event, isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict, moment);
     }
     // The driver promises no `flush` for the step in which a reading ends.
     const isResumed = wasKnown || draft !== null;
@@ -391,6 +406,12 @@ export class Admission {
 
 function readingOf(event: Append | Await, draft: Draft | null): Reading {
   return { event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false, draft };
+}
+
+/** Whether the answer is final, and a later master's log could give another. */
+function mayBeStale(told: Answer, commit: number): boolean {
+  if (told.outcome === 'id-conflict') return told.seq > commit;
+  return isUnmetCondition(told) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(told.outcome);
 }
 
 function hasIds({ entries }: Append): boolean {

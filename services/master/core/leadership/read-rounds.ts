@@ -12,29 +12,26 @@
  * An answer to an earlier round proves nothing: an election may have come after it. One round is on
  * its way at a time; reads that begin meanwhile share the next one.
  *
+ * A final answer that writes no record, such as a version conflict, is a read too. Recent heartbeats
+ * cannot replace its round: a paused master finds old ones in its socket when it resumes.
+ *
  * A master in memory confirms a new lock in the same way (members/readmission.ts).
  */
 import type { Voter } from '#protocol/record';
-import type { MasterEffect } from '../events';
-import { refused } from '../refusals';
+import type { MasterEffect, Read } from '../events';
+import { type Refused, refused } from '../refusals';
 
-/** A read that waits. */
-interface Read {
-  /** Number of the request, unique in this process. */
-  readonly request: number;
-  /** Seq that the read has to show, with all before it. */
-  readonly head: number;
+interface WaitingRead extends Read {
   /** The first round that can confirm it. */
   readonly round: number;
-  /** When it began. */
-  readonly since: number;
 }
 
 /** The reads of one reign. Times are milliseconds. */
 export class ReadRounds {
   /** Number of the round that was announced last. */
   private announced = 0;
-  private waiting: readonly Read[] = [];
+  /** Oldest first, and so in the order of their rounds. */
+  private readonly waiting: WaitingRead[] = [];
   /** The first round that can confirm the new lock; null: no lock waits for that. */
   private lockRound: number | null = null;
   /** The last round that each node has answered, and its store. */
@@ -54,11 +51,15 @@ export class ReadRounds {
 
   /** Does a read wait for a round, and is none on its way? */
   get isDue(): boolean {
-    return this.waiting.length > 0 && this.waiting.every(({ round }) => round > this.announced);
+    return (this.waiting[0]?.round ?? 0) > this.announced;
   }
 
-  begin(read: Omit<Read, 'round'>): void {
-    this.waiting = [...this.waiting, { ...read, round: this.announced + 1 }];
+  begin(read: Read): void {
+    this.waiting.push({ ...read, round: this.announced + 1 });
+  }
+
+  has(request: number): boolean {
+    return this.waiting.some(({ result }) => result.request === request);
   }
 
   /** The master has taken its lock again. */
@@ -95,27 +96,28 @@ export class ReadRounds {
     return answer !== undefined && answer.store === store && answer.round >= round;
   }
 
-  /** Removes and returns the reads that are confirmed. */
-  take(isConfirmed: (round: number) => boolean): readonly Read[] {
-    return this.remove(({ round }) => isConfirmed(round));
+  /** Answers the reads that are confirmed. */
+  release(isConfirmed: (round: number) => boolean, out: MasterEffect[]): void {
+    for (const { result } of this.removeWhile(({ round }) => isConfirmed(round))) out.push(result);
   }
 
-  /** Removes and returns the reads that began before `time`. */
-  takeBefore(time: number): readonly Read[] {
-    return this.remove(({ since }) => since < time);
+  /** Refuses the reads that began before `time`. */
+  refuseBefore(time: number, refusal: () => Refused, out: MasterEffect[]): void {
+    for (const { result, fate } of this.removeWhile(({ since }) => since < time)) {
+      if (result.do === 'reply') out.push({ ...result, reply: refusal() });
+      else out.push({ ...result, answer: { ...refusal(), ...fate } });
+    }
   }
 
   /** The reign ends. */
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
-    const detail = 'This master stepped down before the read was confirmed. Retry at the next master.';
+    const detail = 'This master stepped down before its answer was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
-    for (const { request } of this.remove(() => true))
-      out.push({ do: 'reply', to: 'readIndex', request, reply: refused(problem, detail, situation) });
+    this.refuseBefore(Number.POSITIVE_INFINITY, () => refused(problem, detail, situation), out);
   }
 
-  private remove(isDone: (read: Read) => boolean): readonly Read[] {
-    const done = this.waiting.filter(isDone);
-    if (done.length > 0) this.waiting = this.waiting.filter((read) => !done.includes(read));
-    return done;
+  private removeWhile(isDone: (read: WaitingRead) => boolean): readonly Read[] {
+    const kept = this.waiting.findIndex((read) => !isDone(read));
+    return this.waiting.splice(0, kept === -1 ? this.waiting.length : kept);
   }
 }

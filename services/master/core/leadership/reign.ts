@@ -18,7 +18,7 @@ import { majorityIndex, sameVoter } from '#protocol/voters';
 import type { EpochId, Sender } from '#protocol/wire/messages';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { Encoded, StreamVersions } from '../append';
-import type { Append, ChangeMember, MasterEffect } from '../events';
+import type { Append, ChangeMember, MasterEffect, Read } from '../events';
 import { AwaitedRecords } from './awaited-records';
 import { ControlWriter, type Opening } from './control-writer';
 import { EntryWriter, type Versions } from './entry-writer';
@@ -168,6 +168,12 @@ export class Reign {
     const client = event.order?.producer ?? event.requestId;
     this.clients.add({ request, first, seq, id: last.id ?? '', writeConcern, versions: written, client }, index, false);
     if (!holds) this.parts.log.flush(out);
+  }
+
+  /** Gives a final answer that writes no record, once a majority has confirmed this leader. */
+  answerConfirmed(read: Read, out: MasterEffect[]): void {
+    if (this.start.withoutQuorum) out.push(read.result);
+    else this.reads.begin(read);
   }
 
   /** The records are durable: they may be published, counted and read. */

@@ -16,7 +16,10 @@ export class ConfChanges {
   request(change: ChangeMember, step: Step): void {
     const { request, type, node } = change;
     const reply = this.state.membership.want(change);
-    if (reply !== null) return void step.out.push({ do: 'reply', to: 'memberChange', request, reply });
+    if (reply !== null) {
+      const result = { do: 'reply', to: 'memberChange', request, reply } as const;
+      return this.reign.answerConfirmed({ result, since: step.now }, step.out);
+    }
     this.reign.awaitChange(change, step.out);
     step.out.push(trace('warn', type === 'admit' ? 'member.admit-ordered' : 'member.remove-ordered', { peer: node }));
     this.proceed(step);

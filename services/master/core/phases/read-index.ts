@@ -3,15 +3,17 @@ import type { Voter } from '#protocol/record';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { Step } from '../events';
 import type { Reign } from '../leadership/reign';
-import { refused } from '../refusals';
+import { type Refused, refused } from '../refusals';
 import type { MasterState } from '../state';
 
 const UNCONFIRMED =
-  'A linearizable read needs a majority of the voters to confirm that this master still leads, and too few have answered.';
+  'This answer needs a majority of the voters to confirm that this master still leads, and too few have answered.';
 
 export function beginRead(state: MasterState, reign: Reign, request: number, step: Step): void {
-  if (!state.membership.hasVoters) return refuseRead(state, request, step);
-  reign.reads.begin({ request, head: state.log.durableSeq, since: step.now });
+  const effect = { do: 'reply', to: 'readIndex', request } as const;
+  if (!state.membership.hasVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
+  const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
+  reign.reads.begin({ result: { ...effect, reply }, since: step.now });
   // The read shows only what is committed.
   reign.awaitOthers(state.log.durableIndex);
 }
@@ -27,14 +29,11 @@ export function answerReads(state: MasterState, { reads }: Reign, step: Step): b
     sameVoter(voter, state.self) || (table.agrees(voter.node) && reads.hasAnswered(voter, round));
   const isConfirmed = (round: number): boolean => isMajority(configuration.voters, (each) => hasAnswered(each, round));
   if (reads.takeLock(isConfirmed)) state.readmission.trustLock();
-  for (const { request, head } of reads.take(isConfirmed))
-    step.out.push({ do: 'reply', to: 'readIndex', request, reply: { outcome: 'confirmed', head } });
-  const timedOut = reads.takeBefore(step.now - state.settings.unhealthyAfterMs);
-  for (const { request } of timedOut) refuseRead(state, request, step);
+  reads.release(isConfirmed, step.out);
+  reads.refuseBefore(step.now - state.settings.unhealthyAfterMs, () => unconfirmed(state, step), step.out);
   return reads.isDue;
 }
 
-function refuseRead({ membership }: MasterState, request: number, { now, out }: Step): void {
-  const reply = refused('recovering', UNCONFIRMED, membership.situation(now));
-  out.push({ do: 'reply', to: 'readIndex', request, reply });
+function unconfirmed({ membership }: MasterState, { now }: Step): Refused {
+  return refused('recovering', UNCONFIRMED, membership.situation(now));
 }

@@ -28,6 +28,10 @@ export class Trimming {
     const { log, hardState } = this.state;
     const answer = (trim: Trim): void => void step.out.push({ do: 'reply', to: 'trim', request, reply: trim });
     const obstacle = this.obstacleTo(event);
+    if (obstacle?.outcome === 'not-committed' || obstacle?.outcome === 'not-published') {
+      const result = { do: 'reply', to: 'trim', request, reply: obstacle } as const;
+      return this.reign.answerConfirmed({ result, since: step.now }, step.out);
+    }
     if (obstacle !== null) return answer(obstacle);
     if (isUnrecorded) {
       hardState.learnTrim({ first: before, lastInput }, step);

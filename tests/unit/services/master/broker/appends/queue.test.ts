@@ -7,6 +7,8 @@ import { AppendQueue } from '#master/broker/appends/queue';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
+import { ReadRounds } from '#master/core/leadership/read-rounds';
+import { Reign } from '#master/core/leadership/reign';
 import { entryOf } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';
 import type { EntriesMessage } from '#protocol/wire/messages';
@@ -51,6 +53,7 @@ let isReplaced: boolean;
 let traces: unknown[];
 /** Runs before an append reaches the master; an outcome replaces the master's. */
 let intercept: jest.Mock;
+let confirmRead: jest.Mock;
 let attached: ReturnType<QueueBroker['connect']>;
 
 /** A master of a log of three nodes that begins alone. */
@@ -74,7 +77,13 @@ beforeEach(async () => {
   broker = new QueueBroker();
   const topology = topologyOf('rlog');
   const readiness = () => (isReady ? node.readiness() : ({ ready: false, reason: '' } as const));
-  const options = { topology, logName: 'rlog', queueType: 'classic', messageBytesMax: 1_000 } as const;
+  const options = {
+    topology,
+    logName: 'rlog',
+    queueType: 'classic',
+    messageBytesMax: 1_000,
+    quorumAppend: true,
+  } as const;
   traces = [];
   intercept = jest.fn();
   const append: MasterNode['append'] = (runs, client, listener) => {
@@ -87,11 +96,13 @@ beforeEach(async () => {
   const position = () => ({ ...node.reader.position(), epoch: isReplaced ? 2 : 1 });
   const reader = Object.create(node.reader, { position: { value: position } });
   const replication = (seq: number) => (isReplaced ? { acks: [], committed: true } : node.replication(seq));
-  const master = { ...node, append, readiness, reader, replication };
+  confirmRead = jest.fn(() => node.confirmRead());
+  const master = { ...node, append, confirmRead, readiness, reader, replication };
   queue = new AppendQueue({ ...options, master, seqOfId: (id) => store.seqOfId(id), trace: () => undefined, fail });
   attach();
 });
 afterEach(async () => {
+  jest.restoreAllMocks();
   node.release();
   await queue.detach();
   attached.end();
@@ -284,6 +295,26 @@ test('a refused append is retried without a redelivery, and nothing overtakes it
   await untilEmpty();
   expect(await entries()).toEqual(THREE);
   expect(giveBack).not.toHaveBeenCalled();
+});
+
+test('a master that no majority confirms rejects nothing', async () => {
+  const giveBack = jest.spyOn(broker.queueOf(appendsQueue), 'giveBack');
+  confirmRead.mockResolvedValue(REFUSED);
+  publish('a', 'x'.repeat(1_001));
+  await eventually('it is back in the queue', () => expect(giveBack).toHaveBeenCalled());
+  expect([depth(), answers(), broker.queueOf(rejectedAppendsQueue).messages]).toEqual([1, [], []]);
+});
+
+test('an unconfirmed conflict is retried before the next append', async () => {
+  jest.spyOn(ReadRounds.prototype, 'release').mockImplementation(() => undefined);
+  jest.spyOn(Reign.prototype, 'answerConfirmed').mockImplementationOnce(function (this: Reign, read) {
+    // Its round times out 100 ms from now.
+    this.reads.begin({ ...read, since: read.since - 2_900 });
+  });
+  publish('a', 'one', { w: 1, expectedSeq: 1 });
+  publish('b', 'two', { w: 1 });
+  await untilEmpty();
+  expect(await entries()).toEqual(['two']);
 });
 
 test('nothing is appended behind an admitted entry whose write has failed', async () => {

@@ -11,7 +11,7 @@ import { REIGN, ReignHarness } from '../reign-harness';
 const TS = '2026-01-01T00:00:00.000Z';
 const SITUATION = { quorum: { required: 2, alive: 3, ok: true }, missing: [] };
 
-/** A reign of three nodes, and a store whose readings end when the test says so. */
+/** A reign of three nodes that confirm it at once, and a store whose readings end when the test says so. */
 class Desk {
   readonly harness = new ReignHarness(['s1', 's2']);
   readonly loads: Extract<MasterEffect, { do: 'load' }>[] = [];
@@ -91,7 +91,10 @@ class Desk {
   }
 
   do(act: (out: MasterEffect[]) => void): MasterEffect[] {
-    const out = this.harness.do(act);
+    const out = this.harness.do((effects) => {
+      act(effects);
+      this.reign?.reads.release(() => true, effects);
+    });
     for (const effect of out) if (effect.do === 'load') this.loads.push(effect);
     return out;
   }
@@ -137,6 +140,7 @@ class Desk {
       get cuts() {
         return desk.cuts;
       },
+      hasVoters: true,
       sizeLimit: desk.sizeLimit,
       pendingHead: (stream) => desk.harness.pending.headOf(stream),
       pendingRecord: (id) => desk.harness.pending.get(id),

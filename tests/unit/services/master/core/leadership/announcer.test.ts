@@ -49,7 +49,8 @@ test('an announcement to all asks in a round of its own while a read waits', () 
   const { harness, announcer, announce } = announcing();
   harness.begin();
   expect(announce()).not.toMatchObject([{ message: { round: expect.anything() as unknown } }]);
-  harness.reign.reads.begin({ request: 1, head: 0, since: 0 });
+  const reply = { outcome: 'confirmed', head: 0 } as const;
+  harness.reign.reads.begin({ result: { do: 'reply', to: 'readIndex', request: 1, reply }, since: 0 });
   expect([...announce(), ...announce()]).toMatchObject([{ message: { round: 1 } }, { message: { round: 2 } }]);
   const toOne: MasterEffect[] = [];
   announcer.announceTo('q1', harness.reign, toOne);

@@ -1,4 +1,4 @@
-import type { MasterEffect } from '#master/core/events';
+import type { MasterEffect, Reply } from '#master/core/events';
 import { ReadRounds } from '#master/core/leadership/read-rounds';
 
 const S1 = { node: 's1', store: 'A' };
@@ -8,8 +8,14 @@ beforeEach(() => {
   rounds = new ReadRounds();
 });
 
-const begin = (request: number, since = 0) => rounds.begin({ request, head: 10 + request, since });
-const take = () => rounds.take((round) => rounds.hasAnswered(S1, round)).map(({ request }) => request);
+const begin = (request: number, since = 0) =>
+  rounds.begin({ result: { do: 'reply', to: 'readIndex', request, reply: { outcome: 'confirmed', head: 1 } }, since });
+
+function take(): number[] {
+  const out: Reply[] = [];
+  rounds.release((round) => rounds.hasAnswered(S1, round), out);
+  return out.map(({ request }) => request);
+}
 
 test('announcements ask for nothing while no read waits', () => {
   expect([rounds.isDue, rounds.nextRound()]).toEqual([false, null]);
@@ -55,8 +61,9 @@ test('the answer of a former store is none of the voter', () => {
 test('reads that have waited too long are given up, and the others with the reign', () => {
   begin(1, 100);
   begin(2, 200);
-  expect(rounds.takeBefore(200)).toMatchObject([{ request: 1, head: 11 }]);
   const out: MasterEffect[] = [];
+  rounds.refuseBefore(200, () => ({ outcome: 'refused', problem: 'recovering' }), out);
+  expect(out.splice(0)).toMatchObject([{ request: 1, reply: { problem: 'recovering' } }]);
   rounds.end('deposed', out);
   const refused = { outcome: 'refused', problem: 'deposed' };
   expect(out).toMatchObject([{ do: 'reply', to: 'readIndex', request: 2, reply: refused }]);
