@@ -79,3 +79,28 @@ describe('a connection break below a quarter of the timeout causes no election',
     expect([leadersOf(cluster), epochsOf(cluster)]).toEqual([['a'], [1, 1, 1]]);
   });
 });
+
+test('a nominated candidate without votes times out, although it holds the lock', () => {
+  const cluster = running();
+  cluster.world.diskOf('c').setStalled(true);
+  cluster.kill('a');
+  cluster.runUntil('b holds the lock', () => cluster.broker.holder === 'b', 1_000);
+  cluster.run(2_400);
+  expect(cluster.world.masterOf('b')).toBeNull();
+});
+
+test('a voter that waits for the lock is elected without it once a majority answers', () => {
+  const cluster = running();
+  // As after the loss of a broker, a declaration of the lock waits.
+  const { exclusive } = cluster.broker;
+  const whenDeclaring = exclusive.whenDeclaring.bind(exclusive);
+  exclusive.whenDeclaring = (connection, run) => (connection.node === 'b' ? undefined : whenDeclaring(connection, run));
+  cluster.cut('c');
+  cluster.kill('a');
+  cluster.runUntil('b waits for the lock', () => cluster.world.masterOf('b') !== null, 2_000);
+  cluster.run(3_000);
+  expect(epochsOf(cluster)).toEqual([1, 1, 1]);
+  cluster.reconnect('c');
+  cluster.run(1_400);
+  expect([leadersOf(cluster), cluster.broker.holder, epochsOf(cluster)]).toEqual([['b'], null, [1, 2, 2]]);
+});

@@ -21,10 +21,12 @@ export interface Tenure {
   readonly hasReleasedLock: boolean;
   /** It takes appends, or would if the other gates let it. */
   readonly isLeading: boolean;
-  /** Changes with each step of a candidate without the lock; null: it is elected, or has the lock. */
+  /** Changes with each step of a nominated candidate; null: it is elected, or campaigns under the lock. */
   readonly progress: number | null;
   /** False while a candidate waits for the syncs of the votes. */
   readonly canAct: boolean;
+  /** Until then an operator's force waits for this node. */
+  readonly forceUntil: number;
   /** A write has waited for long, as last seen in its reign. */
   readonly isDiskStalled: boolean;
 }
@@ -117,8 +119,8 @@ export class ElectionView {
 
   /** Whether this node can go on as a master, where another node could lead (succession.ts). */
   get tenure(): Tenure {
-    const { phase, leader, isLockedOut, canSend } = this.raft;
-    const { broker, isDiskStalled } = this.state;
+    const { phase, leader, isLockedOut, canSend, needsLock } = this.raft;
+    const { broker, force, isNominated, isDiskStalled } = this.state;
     const { progress = 0, waitsForDisks = false } = this.candidate?.candidacy ?? {};
     return {
       isSuperseded: phase.name === 'standby' && phase.isSuperseded,
@@ -126,9 +128,10 @@ export class ElectionView {
       hasRival: broker.hasRival,
       hasReleasedLock: broker.hasReleased,
       isLeading: leader?.reign.open === true,
-      progress: leader !== null || broker.hasLock ? null : progress,
+      progress: isNominated && !(needsLock && broker.hasLock) ? progress : null,
       // One that is cut off must time out, or it would claim at its return without a pre-vote.
       canAct: !canSend || !waitsForDisks,
+      forceUntil: broker.hasLock ? force.keepsLockUntil : 0,
       isDiskStalled,
     };
   }

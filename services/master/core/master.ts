@@ -259,7 +259,7 @@ export class MasterMachine {
       state.hardState.saveCommit(step);
       this.dropTrimmed(step);
     }
-    if (!raft.canSend) return;
+    if (!raft.canSend) return raft.step({ type: 'tickPreVote', random }, step);
     raft.step({ type: 'tickElection' }, step);
     raft.step({ type: 'campaign', reign }, step);
     raft.step({ type: 'tickHeartbeat', syncs }, step);

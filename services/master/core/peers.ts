@@ -34,6 +34,7 @@ export function receive(raft: Raft, received: Received, step: Step): void {
     case 'vote':
       return raft.canSend && checkLog(raft, message, step) ? fromSecondary(raft, message, received, step) : undefined;
     case 'prevoted':
+      return raft.step({ type: 'preVoted', message }, step);
     case 'renew':
     case 'copy':
     case 'copied':

@@ -30,9 +30,11 @@ const OUTNUMBERED = -1;
 
 export class Raft implements RaftNode {
   /** Changes by the `become` methods only. */
-  phase: Standby | Candidate | Leader = new Standby(this);
+  phase: Standby | Candidate | Leader;
 
-  constructor(readonly state: MasterState) {}
+  constructor(readonly state: MasterState) {
+    this.phase = new Standby(this);
+  }
 
   get leader(): Leader | null {
     return this.phase.name === 'leader' ? this.phase : null;
@@ -48,8 +50,8 @@ export class Raft implements RaftNode {
    * voter has none but itself.
    */
   get needsLock(): boolean {
-    const { hasPreVotes, settings, log } = this.state;
-    const isBacked = hasPreVotes && (this.phase.name === 'leader' || settings.isNominated === true);
+    const { hasPreVotes, isNominated, log } = this.state;
+    const isBacked = hasPreVotes && (this.phase.name === 'leader' || isNominated);
     return !isBacked || (log.outline.newestConfiguration().members?.voters.length ?? 0) < 2;
   }
 
@@ -96,6 +98,7 @@ export class Raft implements RaftNode {
 
   becomeLeader(claim: Sender, step: Step): void {
     this.phase = new Leader(this, claim, step.now);
+    this.state.isNominated = false;
     this.state.counters.electionsWon += 1;
     this.phase.start(step);
   }
@@ -136,6 +139,8 @@ export class Raft implements RaftNode {
   tickLock(random: number, step: Step): void {
     const { state, phase } = this;
     const isOutnumbered = state.isOutnumbered(step.now);
+    // A nominated candidate has its own timeout, with the lock or without (promotable/core/succession.ts).
+    if (!isOutnumbered && state.isNominated && !this.needsLock) return;
     if (!isOutnumbered && phase.waitsForTime(step.now)) state.lockYield.restart();
     const progress = isOutnumbered ? OUTNUMBERED : phase.progress(step.now);
     const isShortOfNodes = !isOutnumbered && state.membership.isShortOfNodes;

@@ -35,6 +35,8 @@ export class MasterState {
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
   readonly pendingIds = new PendingIds();
+  /** As in the settings. A later pre-vote sets it too, and the election uses it up. */
+  isNominated: boolean;
   /** Highest epoch that has made this node step down. */
   highestEpochSeen = 0;
   /** No campaign starts before this time, because a master may lead without the lock. */
@@ -61,6 +63,7 @@ export class MasterState {
   ) {
     const { node, store, unhealthyAfterMs } = settings;
     this.self = { node, store };
+    this.isNominated = settings.isNominated === true;
     this.log = new ReplicaLog({
       outline,
       checksum,

@@ -24,7 +24,7 @@
  * - A node that has a full disk or no vote leaves the others some time. So does one
  *   that met another log: of two logs, the one that most nodes hold gets a master.
  */
-import { announceMs, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
+import { announceMs, DEFAULT_MS_MIN, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
 /** How a node stands as a secondary; the fields are those of secondary/core/voting/standing.ts. */
 export interface Following {
@@ -53,6 +53,7 @@ export interface Leading {
   readonly isLeading: boolean;
   readonly progress: number | null;
   readonly canAct: boolean;
+  readonly forceUntil: number;
 }
 
 /**
@@ -108,7 +109,7 @@ export class Succession {
   private hasLed = false;
   /** The core has released the lock: others could do better, and need time to try. */
   private hasGivenUp = false;
-  /** The last progress of a candidate without the lock, and its time spent since; null: the node is none. */
+  /** The last progress of a nominated candidate, and its time spent since; null: the node is none. */
   private step: { readonly progress: number; spentMs: number; seenAt: number } | null = null;
 
   constructor(private readonly settings: SuccessionSettings) {
@@ -176,7 +177,7 @@ export class Succession {
     }
     if (tenure.hasReleasedLock) this.hasGivenUp = true;
     if (tenure.hasReleasedLock || tenure.isSuperseded) return 'follow';
-    if (this.isNominated && tenure.progress !== null)
+    if (tenure.progress !== null && now >= tenure.forceUntil)
       return this.hasTimedOut(now, tenure.progress, tenure.canAct) ? 'follow' : 'stay';
     this.step = null;
     // The lock may be held by this node's own connection, which the broker does not know to be dead.
@@ -192,7 +193,9 @@ export class Succession {
     if (canAct) this.step.spentMs += now - this.step.seenAt;
     this.step.seenAt = now;
     const { first, most } = CANDIDATE_TIMEOUTS;
-    return this.step.spentMs >= this.timeoutMs * Math.min(most, first * 2 ** this.failures);
+    // A short timeout makes no catch-up faster.
+    const longestMs = most * Math.max(this.timeoutMs, DEFAULT_MS_MIN);
+    return this.step.spentMs >= Math.min(longestMs, this.timeoutMs * first * 2 ** this.failures);
   }
 
   /** The time from which this node tries to lead. */

@@ -34,7 +34,11 @@ export class ForceOrder {
 
   /** Whether an operator is waiting for this node, which must then not release the lock. */
   keepsLock(now: number): boolean {
-    return this.isGiven || this.isPrepared(now) || now < this.heldUntil;
+    return now < this.keepsLockUntil;
+  }
+
+  get keepsLockUntil(): number {
+    return this.isGiven ? Number.POSITIVE_INFINITY : Math.max(this.preparedUntil, this.heldUntil);
   }
 
   /** Keeps the lock so that listening can finish. Unlike `prepare`, it lets no log be adopted. */

@@ -34,6 +34,8 @@ export type PhaseEvent =
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }
+  /** The tick of a node that may not send yet. */
+  | { readonly type: 'tickPreVote'; readonly random: number }
   /** A log that this node lacks may have become adoptable. */
   | { readonly type: 'logReported' }
   /** An operator's force takes effect. */
@@ -42,6 +44,7 @@ export type PhaseEvent =
   | ({ readonly type: 'fromFollower' | 'fromStaleMember' | 'fromNonMember' } & Addressed<MemberMessage>)
   | ({ readonly type: 'vote' } & Addressed<MessageOf<'vote'>>)
   | ({ readonly type: 'preVote' } & Addressed<MessageOf<'prevote'>>)
+  | { readonly type: 'preVoted'; readonly message: MessageOf<'prevoted'> }
   | { readonly type: 'fetched'; readonly message: MessageOf<'entries' | 'diverged' | 'trimmed'> };
 
 /** One of Raft's three states. It owns its parts, which end with it. */

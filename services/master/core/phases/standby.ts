@@ -1,13 +1,14 @@
 /**
  * Runs a master that neither leads nor campaigns. It is Raft's follower, except that it does not replicate
- * or vote. It campaigns as soon as it may send.
+ * or vote. It campaigns as soon as it holds the lock or is nominated.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
-import { sameVoter } from '#protocol/voters';
-import type { MessageOf, Sender } from '#protocol/wire/messages';
+import { includesVoter, sameVoter } from '#protocol/voters';
+import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
 import { Candidacy } from '../election/candidacy';
+import { PreCandidacy } from '../election/pre-candidacy';
 import type { Step } from '../events';
 import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 
@@ -15,18 +16,35 @@ export class Standby implements Phase {
   readonly name = 'standby';
   /** Another node leads, or has a better claim: this promotable node is to become a secondary. */
   isSuperseded = false;
+  private readonly preCandidacy: PreCandidacy;
 
   /** @param conflicting the store whose log is ahead, and lacks entries that are committed here */
   constructor(
     private readonly raft: RaftNode,
     private conflicting: Voter | null = null,
-  ) {}
+  ) {
+    this.preCandidacy = new PreCandidacy(raft.state.self, electionTimeoutMs(raft.state.settings) / 2);
+  }
 
   step(event: PhaseEvent, step: Step): void {
-    if (event.type === 'campaign') this.campaign(event.reign, step);
-    else if (event.type === 'preVote') this.grantPreVote(event, step);
-    // The log that was ahead may follow the master that has the lock now.
-    else if (event.type === 'locked') this.conflicting = null;
+    const { state } = this.raft;
+    switch (event.type) {
+      case 'campaign':
+        return this.campaign(event.reign, step);
+      case 'tickPreVote':
+        return this.requestPreVotes(event.random, step);
+      case 'preVoted':
+        state.isNominated ||= this.preCandidacy.recordAnswer(event.message, state.membership.configuration.voters);
+        return;
+      case 'preVote':
+        return this.grantPreVote(event, step);
+      case 'locked':
+        // The log that was ahead may follow the master that has the lock now.
+        this.conflicting = null;
+        return;
+      default:
+        return;
+    }
   }
 
   get canForce(): boolean {
@@ -92,6 +110,18 @@ export class Standby implements Phase {
     const { log, hardState, listening, force, highestEpochSeen } = this.raft.state;
     const written = force.isBranchForced ? listening.heard.all(now).map(({ end }) => end.epoch) : [];
     return Math.max(hardState.promised.epoch, highestEpochSeen, log.outline.lastEpoch, ...written) + 1;
+  }
+
+  private requestPreVotes(random: number, { now, out }: Step): void {
+    const { self, log, broker, hardState, hasPreVotes, membership } = this.raft.state;
+    const { voters } = membership.configuration;
+    if (!hasPreVotes || !broker.hasControl || voters.length < 2 || !includesVoter(voters, self)) return;
+    const round = this.preCandidacy.takeRound(now, random);
+    if (round === null) return;
+    const { epoch, reign } = hardState.promised;
+    const sender = { epoch, reign, log: hardState.identity, node: self.node };
+    const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
+    out.push({ do: 'broadcast', message: { type: 'prevote', ...sender, round, end } });
   }
 
   /** A standby has heard no master either. It becomes a secondary and votes once it hears the claim. */

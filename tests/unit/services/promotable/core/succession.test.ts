@@ -25,6 +25,7 @@ const LEADS: Leading = {
   isLeading: true,
   progress: null,
   canAct: true,
+  forceUntil: 0,
 };
 const CLAIMS: Leading = { ...LEADS, isLeading: false, progress: 0 };
 
@@ -173,6 +174,14 @@ describe('a master follows again', () => {
     expect(succession.lead(5_000, CLAIMS, false)).toBe('stay');
     const decisions = [6_900, 8_899, 8_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
     expect(decisions).toEqual(['stay', 'stay', 'follow']);
+  });
+
+  test("not while an operator's force waits for it", () => {
+    const succession = nominated();
+    const decisions = [0, 8_999, 9_000, 11_000].map((now) =>
+      succession.lead(now, { ...CLAIMS, forceUntil: 9_000 }, false),
+    );
+    expect(decisions).toEqual(['stay', 'stay', 'stay', 'follow']);
   });
 
   test('later by the time in which it could not act', () => {
