@@ -12,7 +12,7 @@ import {
 } from '#protocol/exclusive-names';
 import type { QueueOptions } from './channel';
 import { AmqpError } from './error';
-import { type ProbingSession, probeQueue } from './probe';
+import { type ProbingSession, probeQueues } from './probe';
 import type { AmqpSession } from './session';
 
 /** The part of a session that is used here, so that tests can supply their own. */
@@ -34,9 +34,15 @@ export class LockedError extends AmqpError {
 /**
  * Resolves with the name of the queue that this connection now holds: `name` or one of its fallbacks.
  * Rejects with a `LockedError`, or another `AmqpError`.
+ * @param take the procedure; the log's lock needs `takeLock`
  */
-export async function takeExclusive(session: ExclusiveSession, name: string, options: QueueOptions): Promise<string> {
-  const steps = takeName(name);
+export async function takeExclusive(
+  session: ExclusiveSession,
+  name: string,
+  options: QueueOptions,
+  take = takeName,
+): Promise<string> {
+  const steps = take(name);
   let step = steps.next();
   while (step.done !== true) step = steps.next(await perform(session, step.value, options));
   if (step.value.outcome !== 'taken') throw new LockedError(step.value);
@@ -47,13 +53,13 @@ export async function takeExclusive(session: ExclusiveSession, name: string, opt
 export async function probeExclusive(session: ProbingSession, name: string): Promise<QueueState> {
   const steps = findHolder(name);
   let step = steps.next();
-  while (step.done !== true) step = steps.next(await probeQueue(session, step.value.queue));
+  while (step.done !== true) step = steps.next(await probeQueues(session, step.value.queues));
   return step.value;
 }
 
 async function perform(session: ExclusiveSession, request: NameRequest, options: QueueOptions): Promise<NameAnswer> {
+  if (request.do === 'probe') return probeQueues(session, request.queues);
   const { queue } = request;
-  if (request.do === 'probe') return probeQueue(session, queue);
   try {
     await session.onThrowAwayChannel('exclusive', (channel) =>
       request.do === 'declare' ? channel.declareQueue(queue, options) : channel.deleteQueue(queue),

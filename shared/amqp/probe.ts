@@ -34,27 +34,35 @@ export interface ProbingSession extends Pick<AmqpSession, 'openChannel'> {
  * `AmqpError` when the channel ends.
  */
 export async function probeQueue(session: ProbingSession, queue: string): Promise<QueueState> {
-  if (session.publish.isBlocked) return 'unknown';
+  const [state = 'unknown'] = await probeQueues(session, [queue]);
+  return state;
+}
+
+/** As `probeQueue`, for several queues in one round trip. */
+export async function probeQueues(session: ProbingSession, queues: readonly string[]): Promise<readonly QueueState[]> {
+  const states = queues.map((): QueueState => 'unknown');
+  if (session.publish.isBlocked) return states;
   const channel = await session.openChannel('publish', 'probe', { confirm: true });
   const deadline = performance.now() + ANSWER_MS;
   let check: NodeJS.Timeout | undefined;
   try {
-    return await new Promise<QueueState>((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       check = setInterval(() => {
-        if (session.publish.isBlocked || performance.now() >= deadline) resolve('unknown');
+        if (session.publish.isBlocked || performance.now() >= deadline) resolve();
       }, BLOCKED_CHECK_MS);
-      let isReturned = false;
-      channel.onReturn(() => {
-        isReturned = true;
-      });
-      const to = { exchange: '', routingKey: queue };
+      const returned = new Set<string>();
+      channel.onReturn(({ fields }) => returned.add(fields.routingKey));
       const properties = { type: PROBE_TYPE, mandatory: true, expiration: '0' };
-      channel.publishConfirmed(to, Buffer.alloc(0), properties, (error) => {
-        if (error === null) resolve(isReturned ? 'none' : 'alive');
-        else if (error.code === 'nacked') resolve('dead');
-        else reject(error);
-      });
+      for (const [at, routingKey] of queues.entries()) {
+        channel.publishConfirmed({ exchange: '', routingKey }, Buffer.alloc(0), properties, (error) => {
+          if (error === null) states[at] = returned.has(routingKey) ? 'none' : 'alive';
+          else if (error.code === 'nacked') states[at] = 'dead';
+          else reject(error);
+          if (!states.includes('unknown')) resolve();
+        });
+      }
     });
+    return states;
   } finally {
     clearInterval(check);
     await channel.close(CLOSE_MS);

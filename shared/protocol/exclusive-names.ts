@@ -10,9 +10,7 @@
  *
  * A dead name is skipped for the next fallback: `name`, `name.2`, `name.3` … The broker that comes
  * back deletes its queue, and the first name is free again, while the holder keeps its fallback. So a
- * free name counts only if no later one has a living holder; a client that has taken it gives it up
- * otherwise. Two clients that do this at the same moment may both believe that they hold the lock. That
- * is acceptable: the lock only avoids contested elections, and safety comes from epochs.
+ * client that has declared a name probes the others, and deletes its own if it finds a holder.
  */
 
 /** More brokers than a RabbitMQ cluster has any use for. */
@@ -21,60 +19,80 @@ const NAMES_MAX = 8;
 /** `none`: there is no such queue. `dead`: its broker is down. `unknown`: no answer came. */
 export type QueueState = 'none' | 'alive' | 'dead' | 'unknown';
 
-export interface NameRequest {
-  readonly do: 'declare' | 'probe' | 'delete';
-  readonly queue: string;
-}
+type Probe = { readonly do: 'probe'; readonly queues: readonly string[] };
 
-/** A probe is answered with the queue's state, the other requests with `done` or `refused`. */
-export type NameAnswer = QueueState | 'done' | 'refused';
+export type NameRequest = Probe | { readonly do: 'declare' | 'delete'; readonly queue: string };
 
-export type NameProcedure<Result> = Generator<NameRequest, Result, NameAnswer>;
+/** A probe is answered with the state of each queue, the other requests with `done` or `refused`. */
+export type NameAnswer = readonly QueueState[] | 'done' | 'refused';
+
+export type NameProcedure<Result, Request = NameRequest> = Generator<Request, Result, NameAnswer>;
 
 export interface Taking {
-  /** `held`: a living process has the queue. `undecided`: it is locked, and may be free at the next try. */
+  /** `held`: a living process has the queue. `undecided`: that is not known; try again. */
   readonly outcome: 'taken' | 'held' | 'undecided';
   readonly queue: string;
 }
 
-/** Takes `name`, or the first fallback whose predecessors are dead. */
-export function* takeName(name: string): NameProcedure<Taking> {
+/**
+ * Takes the log's lock. It counts only if, after the declaration, the broker reports every other name as
+ * missing or dead. Of two simultaneous takers, at least one therefore sees the other; both may withdraw.
+ */
+export function* takeLock(name: string): NameProcedure<Taking> {
   const names = namesOf(name);
-  for (const [at, queue] of names.entries()) {
-    if ((yield { do: 'declare', queue }) === 'done') return yield* keepUnlessHeld(queue, names.slice(at + 1));
-    const state = yield { do: 'probe', queue };
-    if (state !== 'dead') return { outcome: state === 'alive' ? 'held' : 'undecided', queue };
-  }
-  return { outcome: 'undecided', queue: name };
+  const own = yield* declareFirst(names);
+  if (own.outcome !== 'taken') return own;
+  const rival = yield* findRival(names.filter((queue) => queue !== own.queue));
+  if (rival !== null) yield { do: 'delete', queue: own.queue };
+  return rival ?? own;
 }
 
 /**
- * Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: the lock is free.
- * Each probe delays a failover, so the search ends at the second missing name. It can therefore miss a
- * holder that had to skip two dead brokers, once both are back.
+ * Takes a name such as a node id, unless the next fallback that is not dead has a holder. An unanswered probe
+ * is no obstacle, so that a member that restarts during an alarm can drain its queue.
  */
-export function* findHolder(name: string): NameProcedure<QueueState> {
+export function* takeName(name: string): NameProcedure<Taking> {
   const names = namesOf(name);
-  const first = yield* skipDead(names);
-  if (first?.state !== 'none') return first?.state ?? 'dead';
-  const later = yield* skipDead(names.slice(names.indexOf(first.queue) + 1));
-  return later?.state ?? 'none';
-}
-
-function* keepUnlessHeld(taken: string, laterNames: readonly string[]): NameProcedure<Taking> {
-  const later = yield* skipDead(laterNames);
-  if (later?.state !== 'alive') return { outcome: 'taken', queue: taken };
-  yield { do: 'delete', queue: taken };
-  return { outcome: 'held', queue: later.queue };
-}
-
-/** Probes up to the first queue that is not dead; null: all are. */
-function* skipDead(names: readonly string[]): NameProcedure<{ queue: string; state: QueueState } | null> {
-  for (const queue of names) {
-    const state = (yield { do: 'probe', queue }) as QueueState;
-    if (state !== 'dead') return { queue, state };
+  const own = yield* declareFirst(names);
+  if (own.outcome !== 'taken') return own;
+  for (const queue of names.slice(names.indexOf(own.queue) + 1)) {
+    const [state] = yield* probe([queue]);
+    if (state === 'dead') continue;
+    if (state !== 'alive') break;
+    yield { do: 'delete', queue: own.queue };
+    return { outcome: 'held', queue };
   }
-  return null;
+  return own;
+}
+
+/** Looks for a holder of the name or of a fallback, without an attempt to take it. `none`: it is free. */
+export function* findHolder(name: string): NameProcedure<QueueState, Probe> {
+  const rival = (yield* findRival([name])) ?? (yield* findRival(namesOf(name).slice(1)));
+  if (rival === null) return 'none';
+  return rival.outcome === 'held' ? 'alive' : 'unknown';
+}
+
+/** Declares the first name that is not dead. */
+function* declareFirst(names: readonly string[]): NameProcedure<Taking> {
+  for (const queue of names) {
+    if ((yield { do: 'declare', queue }) === 'done') return { outcome: 'taken', queue };
+    const [state] = yield* probe([queue]);
+    if (state !== 'dead') return { outcome: state === 'alive' ? 'held' : 'undecided', queue };
+  }
+  return { outcome: 'undecided', queue: names[0] as string };
+}
+
+/** Finds a queue that has a holder, or may have one; null: each is missing or dead. */
+function* findRival(queues: readonly string[]): NameProcedure<Taking | null, Probe> {
+  const states = yield* probe(queues);
+  const held = queues[states.indexOf('alive')];
+  if (held !== undefined) return { outcome: 'held', queue: held };
+  const unanswered = queues[states.indexOf('unknown')];
+  return unanswered === undefined ? null : { outcome: 'undecided', queue: unanswered };
+}
+
+function* probe(queues: readonly string[]): NameProcedure<readonly QueueState[], Probe> {
+  return (yield { do: 'probe', queues }) as readonly QueueState[];
 }
 
 function namesOf(name: string): readonly string[] {

@@ -5,6 +5,7 @@ import { ROOT } from '#tools/build';
 import { eventually } from '../support/eventually';
 import { deploy, logNameOf } from '../support/hosts/deployment';
 import { HOST_FAULTS, type HostFault } from '../support/hosts/faults';
+import { type AlarmResult, FIXED_ROLES, playLockAlarm } from '../support/hosts/lock-alarm';
 import type { Host } from '../support/hosts/network';
 import { type Deployment, Nodes, type Settings } from '../support/hosts/nodes';
 import { type Outage, type OutageResult, playOutage } from '../support/hosts/outage';
@@ -29,6 +30,14 @@ export async function play({ fault, settings, ...outage }: Scenario): Promise<Ou
   played += 1;
   nodes = new Nodes(deployment, logNameOf(played, fault, outage.host, 'master', outage.master), settings);
   return playOutage(nodes, deployment.brokers, { ...outage, fault: HOST_FAULTS[fault] });
+}
+
+/** Replaces the log of the previous scenario. */
+export async function raiseAlarmBesideFallback(settings: Settings): Promise<AlarmResult> {
+  await nodes?.remove();
+  played += 1;
+  nodes = new Nodes(deployment, logNameOf(played, 'alarm'), { ...FIXED_ROLES, ...settings });
+  return playLockAlarm(nodes, deployment.brokers);
 }
 
 /** Publishes to the append queue, and resolves with the ids in the committed stream once it has this one. */

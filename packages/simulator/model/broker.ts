@@ -50,7 +50,7 @@ export class BrokerModel {
     private readonly faults: Faults,
     readonly hosts: Hosts,
   ) {
-    this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts });
+    this.exclusive = new ExclusiveQueues({ timeline, random, faults, hosts, hasAlarm: () => this.isBlocked });
   }
 
   connect(node: string, closed: () => void): Connection | null {

@@ -3,7 +3,7 @@
  * connection. One that cannot be reached stays declared and bound, as with Khepri, and too many messages
  * to it block their sender's connection.
  */
-import type { NameAnswer, NameProcedure, NameRequest } from '#protocol/exclusive-names';
+import type { NameAnswer, NameProcedure, NameRequest, QueueState } from '#protocol/exclusive-names';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { Timeline } from '#simulator/timeline';
 import type { Connection } from './connection';
@@ -32,6 +32,7 @@ interface Parts {
   readonly random: SeededRandom;
   readonly faults: Faults;
   readonly hosts: Hosts;
+  readonly hasAlarm: () => boolean;
 }
 
 export class ExclusiveQueues {
@@ -121,18 +122,31 @@ export class ExclusiveQueues {
     proceed(steps.next());
   }
 
-  /** A confirmed publish to the queue. */
-  probe(from: Connection, queue: string, answered: (answer: NameAnswer) => void): void {
+  /** A confirmed publish to the queue. During an alarm, the sender learns only that it is blocked. */
+  probe(from: Connection, queue: string, answered: (state: QueueState) => void): void {
     const { hosts, timeline } = this.parts;
     const to = this.connectionOf(queue);
-    if (to === null) answered('none');
+    if (this.parts.hasAlarm()) answered('unknown');
+    else if (to === null) answered('none');
     else if (hosts.areLinked(from.host, to.host)) answered('alive');
     else timeline.at(hosts.refusesAt(timeline.now), () => answered('dead'));
   }
 
+  private probeAll(from: Connection, queues: readonly string[], answered: (answer: NameAnswer) => void): void {
+    const states: QueueState[] = [];
+    let pending = queues.length;
+    for (const [at, queue] of queues.entries()) {
+      this.probe(from, queue, (state) => {
+        states[at] = state;
+        pending -= 1;
+        if (pending === 0) answered(states);
+      });
+    }
+  }
+
   private perform(connection: Connection, request: NameRequest, answered: (answer: NameAnswer) => void): void {
+    if (request.do === 'probe') return this.probeAll(connection, request.queues, answered);
     const { queue } = request;
-    if (request.do === 'probe') return this.probe(connection, queue, answered);
     if (request.do === 'declare' && (this.connectionOf(queue) ?? connection) !== connection) return answered('refused');
     this.whenDeclaring(connection, () => {
       if (request.do === 'delete') this.release(connection, queue);

@@ -8,7 +8,7 @@ import type { Answer, MasterEffect, MasterEvent, ReadIndex, Reply, Trim, TrimWay
 import type { MasterMachine } from '#master/core/master';
 import { VoterClocks } from '#master/retention/voter-clocks';
 import type { NewEntry } from '#protocol/entry';
-import { takeName } from '#protocol/exclusive-names';
+import { takeLock } from '#protocol/exclusive-names';
 import type { Sender } from '#protocol/wire/messages';
 import type { WriteConcern } from '#protocol/write-concern';
 import { BrokenInvariant } from '../checks/broken-invariant';
@@ -199,7 +199,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   protected settle(connection: Connection): void {
     const { exclusive } = this.world.broker;
     const enter = (run: () => void): void => this.enter(() => (this.connection === connection ? run() : undefined));
-    exclusive.run(connection, takeName(REPLIES), {
+    exclusive.run(connection, takeLock(REPLIES), {
       enter,
       done: ({ outcome, queue }) => {
         if (outcome !== 'taken') return this.becomeLocked(connection);

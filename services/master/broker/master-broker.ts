@@ -3,7 +3,7 @@
  * and receives the nodes' messages.
  *
  * States of a session, and how each is left:
- *   *locked out*  another process has the replies queue; tried again about every second → *declaring*
+ *   *locked out*  another process has the lock, or may have it; retried every second → *declaring*
  *   *declaring*   exchanges, members' queues, bindings; an exchange that exists with other settings is reported and tried again → *up*
  *   *up*          any end of a connection or of an essential channel, the replies queue deleted, an exchange gone → the next session
  * The lock is held from *declaring* on by the consuming connection and goes with it. It only spares
@@ -18,7 +18,7 @@
 import { once } from 'node:events';
 import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpError, amqpErrorOf } from '#amqp/error';
-import { takeExclusive } from '#amqp/exclusive';
+import { LockedError, takeExclusive } from '#amqp/exclusive';
 import type { LinkOptions } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
@@ -26,6 +26,7 @@ import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '
 import { AnswerQueue } from '#node/control/answer-queue';
 import type { PromotableLink } from '#node/control/promotable-link';
 import { SharedHomes } from '#node/control/shared-homes';
+import { takeLock } from '#protocol/exclusive-names';
 import type { RetryPolicy } from '#protocol/retry-policy';
 import { type Broadcast, type EntriesMessage, type WireMessage, withAnswerQueue } from '#protocol/wire/messages';
 import type { MasterTracing } from '../tracing';
@@ -83,6 +84,8 @@ interface Ready {
 
 const WITHOUT_SESSION =
   'this master lacks the lock or its queues: members fetch their entries, and any append queue or committed stream waits';
+const LOCK_UNDECIDED =
+  'this master cannot tell whether another process has the lock, and waits: check the brokers for an alarm';
 
 const LOCK_RETRY: RetryPolicy = { delayMsMin: 50, delayMsMax: 1000 };
 const MEND_RETRY: RetryPolicy = { delayMsMin: 200, delayMsMax: 5000 };
@@ -105,6 +108,8 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
   private readonly answers: AnswerQueue;
   private active: { readonly session: AmqpSession; readonly publisher: EntriesPublisher } | null = null;
   private lastMismatch: string | null = null;
+  /** The last attempt to take the lock found no holder, and could not rule one out. */
+  private isUndecided = false;
   private repairing: Promise<void> | null = null;
   private readonly works: WorkLink[] = [];
   /** Former members whose queues are still to be deleted. */
@@ -271,7 +276,11 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     const works = this.works.flatMap(({ warnings }) => warnings);
     const homes = this.homes.warningsWith(this.options.control?.homeName ?? null);
     const isFetched = this.active === null && this.options.control?.status().up === true;
-    return [...super.warnings, ...(isFetched ? [WITHOUT_SESSION] : []), ...this.topology.warnings, ...works, ...homes];
+    const { connected, blocked } = this.link.status();
+    // On a single connection, an alarm suspends the attempt before it has an outcome.
+    const isUndecided = this.active === null && connected && (this.isUndecided || blocked);
+    const own = [...(isFetched ? [WITHOUT_SESSION] : []), ...(isUndecided ? [LOCK_UNDECIDED] : [])];
+    return [...super.warnings, ...own, ...this.topology.warnings, ...works, ...homes];
   }
 
   /**
@@ -356,15 +365,19 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     await this.rest(session);
     const { repliesQueue } = this.options.topology;
     const retriable = (error: AmqpError) => error.code === 'locked';
-    const onFailure = () => {
+    const onFailure = (error: AmqpError) => {
       if (this.isClosed) return;
+      const isUndecided = error instanceof LockedError && !error.isHeld;
+      if (isUndecided && !this.isUndecided) this.events.trace('info', 'lock.undecided', { queue: repliesQueue });
+      this.isUndecided = isUndecided;
       this.becomeLockedOut('info', 'lock.waiting', repliesQueue);
       if (this.options.control !== undefined) return;
       this.standbyListener.listen(session).catch((error: unknown) => this.events.callbackThrew(error));
     };
     this.ownQueue = await session.persist('lock', { policy: LOCK_RETRY, retriable, onFailure }, () =>
-      takeExclusive(session, repliesQueue, REPLIES_QUEUE),
+      takeExclusive(session, repliesQueue, REPLIES_QUEUE, takeLock),
     );
+    this.isUndecided = false;
     await this.standbyListener.close();
   }
 

@@ -57,9 +57,13 @@ export class Brokers {
         ra_leaderboard:lookup_leader(rabbitmq_metadata) =:= Target orelse (timer:sleep(20) =:= ok andalso Wait(N - 1))
       end,
       true = Moved(100).`;
-    const env = Object.entries(this.environmentOf(host)).map(([name, value]) => `${name}=${value}`);
-    const evaluate = () => run(...onHost(host, 'env', ...env, 'rabbitmqctl', 'eval', expression));
+    const evaluate = () => this.control(host, 'eval', expression);
     await eventually(`${host} has the leader of three brokers`, evaluate, START);
+  }
+
+  /** The alarm of one broker blocks the publishers of all. */
+  async setMemoryAlarm(host: Host, isOn: boolean): Promise<void> {
+    await this.control(host, 'set_vm_memory_high_watermark', isOn ? '0' : '0.6');
   }
 
   /** Acts on a connection of its own to the broker of this host. */
@@ -72,6 +76,11 @@ export class Brokers {
     } finally {
       await connection.close();
     }
+  }
+
+  private control(host: Host, ...args: string[]): Promise<unknown> {
+    const env = Object.entries(this.environmentOf(host)).map(([name, value]) => `${name}=${value}`);
+    return run(...onHost(host, 'env', ...env, 'rabbitmqctl', ...args));
   }
 
   private environmentOf(host: Host): ReturnType<typeof nodeEnvironment> & NodeJS.ProcessEnv {

@@ -69,7 +69,7 @@ export class Nodes {
     await eventually(`${master} has the master`, look, SETTLE);
   }
 
-  start(host: Host): void {
+  start(host: Host, settings: Settings = {}, role = host === FOUNDER ? 'master' : 'secondary'): void {
     const env = {
       PATH: process.env.PATH,
       NODE_ID: host,
@@ -85,8 +85,9 @@ export class Nodes {
       HTTP_PORT: String(PORT),
       PUBLIC_URL: urlOf(host),
       ...this.settings,
+      ...settings,
     };
-    const script = join(this.deployment.dist, 'services', host === FOUNDER ? 'master' : 'secondary', 'main.js');
+    const script = join(this.deployment.dist, 'services', role, 'main.js');
     const command = [process.execPath, SEMI_SPACE_FLAG, script];
     this.processes.set(host, new HostProcess(host, { command, env, logFile: this.logFileOf(host) }));
   }
@@ -155,7 +156,7 @@ export class Nodes {
   }
 }
 
-async function get<Body>(host: Host, path: string): Promise<Body> {
+export async function get<Body>(host: Host, path: string): Promise<Body> {
   const answer = await fetch(urlOf(host) + path, { redirect: 'manual', signal: AbortSignal.timeout(ANSWER_MS_MAX) });
   if (!answer.ok) throw new Error(`GET ${path} on ${host}: ${answer.status} ${await answer.text()}`);
   return (await answer.json()) as Body;

@@ -24,14 +24,14 @@ class Queues implements ExclusiveSession {
   }
 
   async openChannel(): Promise<AmqpChannel> {
-    let returned: () => void = () => undefined;
+    let returned: (message: object) => void = () => undefined;
     return {
-      onReturn: (listener: () => void) => {
+      onReturn: (listener: typeof returned) => {
         returned = listener;
       },
       publishConfirmed: (to: { routingKey: string }, _body: Buffer, _options: object, settled: Settled) => {
         const state = this.others[to.routingKey];
-        if (state === undefined) returned();
+        if (state === undefined) returned({ fields: to });
         const nack = () => settled(new AmqpError('', { code: 'nacked', blastRadius: 'delivery' }));
         if (state === 'silent') setTimeout(nack, 7_000);
         else if (state === 'dead') nack();
@@ -76,6 +76,7 @@ it.each([
   [{ 'q.2': 'alive' }, 'alive'],
   [{ 'q.2': 'dead', 'q.3': 'alive' }, 'alive'],
   [{ q: 'dead', 'q.3': 'alive' }, 'alive'],
+  [{ 'q.3': 'alive' }, 'alive'],
 ])('a probe of the lock among the queues %j finds the holder: %s', async (others, state) => {
   const queues = new Queues(others);
   expect(await probeExclusive(queues, 'q')).toBe(state);
