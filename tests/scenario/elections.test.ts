@@ -2,7 +2,9 @@
  * Elections in odd circumstances, most of them found by the simulator: who may begin a log, who may
  * claim, who lets go.
  */
+import type { MessageOf } from '#protocol/wire/messages';
 import { SimCluster, type SimOptions } from '../support/fakes/sim-cluster';
+import { PLAIN_MESSAGES } from '../support/wire-messages';
 
 /** All members are voters, with `kept` acknowledged by all. */
 function ready(options: SimOptions = {}): SimCluster {
@@ -231,4 +233,53 @@ test('a standby that fetched a list of other members than its settings name lets
   cluster.runUntil('the standby has the log', () => cluster.recordsOf('standby').length === length, 20_000);
   cluster.reconnect('master');
   cluster.runUntil('a master reigns', () => reigns(cluster, 'master') || reigns(cluster, 'standby'), 60_000);
+});
+
+describe('a deposed master', () => {
+  const HEARTBEAT = PLAIN_MESSAGES.find(({ type }) => type === 'heartbeat') as MessageOf<'heartbeat'>;
+
+  function withoutMajority(options?: SimOptions): SimCluster {
+    const cluster = ready(options);
+    for (const node of cluster.members) cluster.cut(node);
+    cluster.run(4_000);
+    return cluster;
+  }
+
+  function hearEpoch7(cluster: SimCluster, node: string): void {
+    const { identity: log } = cluster.masterOf('master').view;
+    const message = { ...HEARTBEAT, epoch: 7, log, node, store: cluster.world.diskOf(node).store };
+    cluster.tellMaster('master', { type: 'wire', replyTo: null, message });
+  }
+
+  function locksAtNextCampaign(cluster: SimCluster): number | undefined {
+    cluster.runUntil('it campaigns', () => cluster.masterOf('master').view.epoch.epoch === 8);
+    return cluster.world.masterOf('master')?.locksTaken;
+  }
+
+  test.each([
+    ['secondary-1', false],
+    ['secondary-1', true],
+    ['non-member', false],
+  ])('releases the lock when %s is ahead, and leads again without a rival (in memory: %s)', (node, inMemory) => {
+    const cluster = withoutMajority({ inMemory });
+    hearEpoch7(cluster, node);
+    expect(locksAtNextCampaign(cluster)).toBe(2);
+    for (const member of cluster.members) cluster.reconnect(member);
+    cluster.runUntil('it leads', () => reigns(cluster, 'master'));
+    acknowledge(cluster, 'next');
+  });
+
+  test('keeps the lock for a pending force', () => {
+    const cluster = withoutMajority();
+    cluster.force('best', 'master', 'another plan');
+    hearEpoch7(cluster, 'secondary-1');
+    expect(locksAtNextCampaign(cluster)).toBe(1);
+  });
+
+  test('keeps the lock for the force that finds it replaced', () => {
+    const cluster = withoutMajority();
+    hearEpoch7(cluster, 'non-member');
+    cluster.force();
+    expect(locksAtNextCampaign(cluster)).toBe(1);
+  });
 });

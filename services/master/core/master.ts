@@ -261,6 +261,8 @@ export class MasterMachine {
     }
     if (!raft.canSend) return raft.step({ type: 'tickPreVote', random }, step);
     raft.step({ type: 'tickElection' }, step);
+    // A leader that has just stepped down may have released the lock.
+    if (!raft.canSend) return;
     raft.step({ type: 'campaign', reign }, step);
     raft.step({ type: 'tickHeartbeat', syncs }, step);
     raft.tickLock(random, step);

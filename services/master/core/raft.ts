@@ -103,12 +103,18 @@ export class Raft implements RaftNode {
     this.phase.start(step);
   }
 
-  /** Another node has reached `epoch`. The next campaign is for a higher one. */
+  /**
+   * Another node has reached `epoch`. The next campaign is for a higher one. A deposed leader first releases
+   * the lock, or two holders would depose each other for ever. With pre-votes, `becomeFollower` prevents that.
+   */
   stepDown(epoch: number, step: Step): Standby {
     this.state.highestEpochSeen = Math.max(this.state.highestEpochSeen, epoch);
-    if (this.phase.name === 'leader')
-      step.out.push(trace('warn', 'leader.deposed', { epoch: this.epoch.epoch, seen: epoch }));
-    return this.becomeStandby(step);
+    if (this.phase.name !== 'leader') return this.becomeStandby(step);
+    step.out.push(trace('warn', 'leader.deposed', { epoch: this.epoch.epoch, seen: epoch }));
+    const standby = this.becomeStandby(step);
+    const { broker, force, hasPreVotes } = this.state;
+    if (broker.hasLock && !hasPreVotes && !force.keepsLock(step.now)) this.releaseLock(step);
+    return standby;
   }
 
   /** Steps down without another campaign: this promotable node changes its role to secondary. */

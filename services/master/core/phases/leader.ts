@@ -117,7 +117,7 @@ export class Leader implements Phase {
 
       case 'tickElection':
       case 'force':
-        return this.stepDownIfReplaced(step);
+        return this.stepDownIfReplaced(event.type, step);
       case 'forced':
         return event.begin === 'best' ? this.raft.becomeStandby(step) : undefined;
       case 'shutdown':
@@ -225,7 +225,7 @@ export class Leader implements Phase {
    * Others have continued without this leader if it has no majority, and a live node follows a later epoch or
    * branch. A sole voter always has its majority, but no followers if they hold a later branch.
    */
-  private stepDownIfReplaced(step: Step): void {
+  private stepDownIfReplaced(cause: 'tickElection' | 'force', step: Step): void {
     const { state } = this;
     const { now } = step;
     if (!state.listening.isComplete(now)) return;
@@ -234,6 +234,7 @@ export class Leader implements Phase {
     if (epoch === null) return;
     // Only a candidate is told which log the nodes hold and who votes in it, so listening restarts.
     state.listening.begin(now);
+    if (cause === 'force') state.force.hold(now);
     this.raft.stepDown(epoch, step);
   }
 
