@@ -263,7 +263,7 @@ export class Simulation {
     this.trimmer.stop();
     if (ledger.isPromised) {
       yield* this.converge();
-      if (profile.hosts > 1) yield* this.loseHost();
+      if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
       if (!profile.inMemory && takesLargeAppends(profile)) yield* this.slowDown();
       if (profile.isPromotable && profile.timers !== undefined) yield* this.pauseBusyMaster();

@@ -23,6 +23,10 @@ test('a master stays, on slow and full disks, among members with other timers', 
   ).toBeNull();
 });
 
+test('the lock keeps one holder in 6 seeds of the schedule "fallback lock"', () => {
+  expect(failureOf('--seed', FIRST_SEED, '--runs', 6, '--schedule', 'fallback lock')).toBeNull();
+});
+
 test.each(['restarts', 'restarts after failover', 'bit rot'])(
   '40 seeds of the schedule "%s" keep every guarantee',
   (schedule) => {

@@ -9,7 +9,7 @@ import type { PromiseLedger } from '../checks/promise-ledger';
 import { CALM } from '../model/faults';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
-import { breakHost, HOST_FAULTS } from './host-faults';
+import { breakHost, HOST_FAULTS, type HostFault } from './host-faults';
 import { type Action, type Profile, WILD_ACTIONS, type WildAction } from './profile';
 import { StrangeDisks } from './strange-disks';
 
@@ -138,13 +138,11 @@ export class Nemesis {
     master.enter(() => master.dispatch({ type: 'admit', request: this.world.nextRequest(), node }));
   }
 
-  private breakHostOf(node: string, ms: number): void {
+  breakHostOf(node: string, ms: number, faults: readonly HostFault[] = HOST_FAULTS): void {
     const { world } = this;
     if (this.healHost !== null) return;
     this.note('break host', node);
-    const heal = breakHost(world, world.broker.hosts.hostOf(node), this.random.pick(HOST_FAULTS), (on) =>
-      this.kill(on),
-    );
+    const heal = breakHost(world, world.broker.hosts.hostOf(node), this.random.pick(faults), (on) => this.kill(on));
     this.healHost = () => {
       this.healHost = null;
       heal();

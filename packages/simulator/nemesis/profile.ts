@@ -14,7 +14,8 @@ const TAME_SCHEDULES = ['random', 'swizzle', 'short reigns', 'chosen order', 'wi
 const BORDER_SCHEDULES = ['list changes', 'births', 'split votes', 'lost majority'] as const;
 /** Runs in memory with fixed roles. No seed draws them, so that the seeds that once failed keep their runs. */
 const MEMORY_SCHEDULES = ['restarts', 'restarts after failover'] as const;
-export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...MEMORY_SCHEDULES, 'bit rot'] as const;
+const NAMED_SCHEDULES = [...MEMORY_SCHEDULES, 'bit rot', 'fallback lock'] as const;
+export const SCHEDULES = [...TAME_SCHEDULES, ...BORDER_SCHEDULES, ...NAMED_SCHEDULES] as const;
 export type Schedule = (typeof SCHEDULES)[number];
 
 const ACTIONS = [
@@ -72,7 +73,7 @@ export interface Profile {
   readonly secondaries: readonly string[];
   /** Any node may lead: `masters` and `secondaries` both name all of them, `masters` also the guests. */
   readonly isPromotable: boolean;
-  /** Hosts, each with a broker of one cluster. With several, a run ends with the fault of one. */
+  /** Hosts, each with a broker of one cluster. With several, a promotable run ends with the fault of one. */
   readonly hosts: number;
   readonly schedule: Schedule;
   /** Milliseconds in which things go wrong. */
@@ -165,6 +166,7 @@ function withStreams(profile: Profile, random: SeededRandom): Profile {
 
 function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   const drawn = drawTame(random, wish);
+  if (wish.schedule === 'fallback lock') return onHostsWithStandby(withLastingDisks(drawn));
   const tame = wish.schedule === 'bit rot' ? withLastingDisks(drawn) : drawn;
   if (MEMORY_SCHEDULES.some((each) => each === wish.schedule))
     return inMemoryWithStandby(tame, random.split('restarts'));
@@ -182,6 +184,11 @@ function withLastingDisks(profile: Profile): Profile {
   const secondaries = profile.secondaries.length < 2 ? ['s1', 's2'] : profile.secondaries;
   const actions = profile.actions.filter((action) => !others.includes(action));
   return { ...profile, secondaries, actions, inMemory: false, openMembership: false };
+}
+
+/** For the schedule that outlasts the loss of a host. A light load keeps its long runs cheap. */
+function onHostsWithStandby(profile: Profile): Profile {
+  return { ...profile, masters: ['m1', 'm2'], hosts: 3, actions: [], troubleMs: 40_000, clients: 1, thinkMs: 300 };
 }
 
 /** For the schedules that restart most secondaries at once. */

@@ -8,12 +8,14 @@
  * figure 8        two masters take turns, each with slow disks and a few followers (Raft, figure 8)
  *
  * Those at the borders of a log's life are in border-schedules.ts, and those for stores in memory in
- * memory-schedules.ts. Corruption of single records is in bit-rot.ts.
+ * memory-schedules.ts. Corruption of single records is in bit-rot.ts, and a dead lock queue in
+ * fallback-lock.ts.
  */
 
 import { isElected, reigningMaster, when } from '../checks/watching';
 import { bitRot } from './bit-rot';
 import { births, listChanges, lostMajority, splitVotes } from './border-schedules';
+import { fallbackLock } from './fallback-lock';
 import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
 import type { Schedule } from './profile';
@@ -42,6 +44,8 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
       return lostMajority(nemesis);
     case 'bit rot':
       return bitRot(nemesis);
+    case 'fallback lock':
+      return fallbackLock(nemesis);
     case 'restarts':
       return restarts(nemesis);
     case 'restarts after failover':

@@ -40,6 +40,7 @@ import { PLANTED_AVAILABILITY_BUGS } from './availability';
 import { PLANTED_BORDER_BUGS } from './borders';
 import { PLANTED_ID_BUGS } from './ids';
 import { PLANTED_LIST_BUGS } from './lists';
+import { PLANTED_LOCK_BUGS } from './lock';
 import { PLANTED_MEMORY_BUGS } from './memory';
 import type { PlantedBug } from './planted-bug';
 import { PLANTED_READINESS_BUGS } from './readiness';
@@ -245,5 +246,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...PLANTED_READINESS_BUGS,
   ...PLANTED_STREAM_BUGS,
   ...PLANTED_MEMORY_BUGS,
+  ...PLANTED_LOCK_BUGS,
   ...PLANTED_REPAIR_BUGS,
 ];

@@ -1,0 +1,34 @@
+/**
+ * A schedule that moves the lock to a fallback name, and checks that it has a single holder afterwards.
+ *
+ * The master's host is lost, so the standby skips the dead queue. After a power loss the first name is free
+ * again; after a partition both masters hold a name until one is deposed. Then the brokers raise an alarm.
+ */
+import { Violation } from '../checks/violation';
+import { reigningMaster, when } from '../checks/watching';
+import type { Nemesis } from './nemesis';
+
+/** Time for the brokers to give the host up, and for the standby to take the lock. */
+const OUTAGE_MS = 20_000;
+/** Time for the loser of an election to release the lock. */
+const SETTLE_MS = 10_000;
+
+export function fallbackLock(nemesis: Nemesis): void {
+  const { random, world, profile } = nemesis;
+  when(nemesis, () => reigningMaster(nemesis) !== null, loseHost);
+
+  function loseHost(): void {
+    nemesis.breakHostOf(world.broker.holder ?? '', OUTAGE_MS, ['power loss', 'partition']);
+    nemesis.plan(OUTAGE_MS + SETTLE_MS, () => {
+      nemesis.act('block', '');
+      if (random.chance(0.3)) nemesis.act('kill', random.pick(profile.masters));
+      checkHolders();
+    });
+  }
+
+  function checkHolders(): void {
+    const holders = profile.masters.filter((node) => world.masterOf(node)?.isUp);
+    if (holders.length > 1) throw new Violation('lock', `${holders.join(' and ')} both hold the lock`);
+    nemesis.plan(20, checkHolders);
+  }
+}
