@@ -57,7 +57,7 @@ export const TICK_MS = 20;
  * UNHEALTHY_AFTER_MS (services/master/config.ts), and what `missedHeartbeatsMs` returns.
  */
 const HEARTBEAT_MS = 500;
-/** The master announces itself eight times in a timeout, and only at a tick. */
+/** The master announces itself at least eight times in a timeout, and only at a tick. */
 const ELECTION_MS_MIN = 10 * TICK_MS;
 
 /** Limits on what clients may hold of a node. */
