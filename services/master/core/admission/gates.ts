@@ -26,6 +26,7 @@ const WAITERS_MAX = 100_000;
  * it.
  */
 const RESERVE_PAUSE_MS = 3_000;
+const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
 
 /** The facts about a master that the gates need. */
 export interface GateFacts {
@@ -78,6 +79,8 @@ export function refusalOf(master: GateFacts, now: number, entries?: readonly New
     noQuorum(master.situation(now), nodeCount(master.members.length), master.link.trouble, master.lostVoters);
   if (master.isStopping) return refuse('shutting-down', 'This master is shutting down.');
   if (phaseName === 'standby') {
+    // An alarm keeps a master from the lock, whether or not another process has it.
+    if (master.link.blocked && master.reigningElsewhere === null) return refuse('overloaded', ALARM);
     const holder = master.reigningElsewhere?.node ?? 'Another process';
     return refuse('standby', `${capitalLabel(holder)} is the current master: it holds the lock of this log.`);
   }
@@ -92,8 +95,7 @@ export function refusalOf(master: GateFacts, now: number, entries?: readonly New
   if (master.successor !== null)
     return refuse('recovering', `Leadership is being transferred to ${master.successor}. Retry shortly.`);
   // A broker that blocks publishers silences the secondaries too, so name the broker first.
-  if (master.link.blocked)
-    return refuse('overloaded', 'The broker has blocked its publishers: its memory or disk alarm is on.');
+  if (master.link.blocked) return refuse('overloaded', ALARM);
   if (!quorum.ok) return withoutQuorum();
   if (!master.hasVoters) return withoutVoters(master.voters, master.situation(now), master.lostVoters);
   if (master.isUnheard)
