@@ -73,7 +73,7 @@ function fromSecondary(raft: Raft, message: MemberMessage, received: Received, s
   if (members.includes(message.node)) recordMember(raft, message, received, step);
   else if (!isVoteForCandidate) return raft.step({ type: 'fromNonMember', message, replyTo }, step);
 
-  if (isOutbidBy(raft, message)) return becomeOutbid(raft, message.epoch, step);
+  if (isOutbidBy(raft, message)) return void raft.stepDown(message.epoch, step);
   if (message.type === 'vote') return raft.step({ type: 'vote', message, replyTo }, step);
   raft.step({ type: isSameEpoch(message, raft.epoch) ? 'fromFollower' : 'fromStaleMember', message, replyTo }, step);
 }
@@ -109,13 +109,6 @@ function isOutbidBy({ epoch, state }: Raft, message: MemberMessage): boolean {
   const { identity } = state.hardState;
   const isBinding = identity === null || message.log === identity;
   return isBinding && !isSameEpoch(message, epoch) && message.epoch >= epoch.epoch;
-}
-
-/** A leader that may have been replaced without losing the lock campaigns again only for a force. */
-function becomeOutbid(raft: Raft, epoch: number, step: Step): void {
-  const { hasPreVotes, force } = raft.state;
-  if (raft.phase.name === 'leader' && hasPreVotes && !force.keepsLock(step.now)) raft.becomeFollower(epoch, step);
-  else raft.stepDown(epoch, step);
 }
 
 function fromRival(raft: Raft, message: ControlMessage, replyTo: string | null, step: Step): void {

@@ -104,8 +104,8 @@ export class Raft implements RaftNode {
   }
 
   /**
-   * Another node has reached `epoch`. The next campaign is for a higher one. A deposed leader first releases
-   * the lock, or two holders would depose each other for ever. With pre-votes, `becomeFollower` prevents that.
+   * Another node has reached `epoch`. The next campaign is for a higher one. Unless a force waits, a deposed
+   * leader first lets go of its role or its lock, or two leaders would depose each other for ever.
    */
   stepDown(epoch: number, step: Step): Standby {
     this.state.highestEpochSeen = Math.max(this.state.highestEpochSeen, epoch);
@@ -113,7 +113,9 @@ export class Raft implements RaftNode {
     step.out.push(trace('warn', 'leader.deposed', { epoch: this.epoch.epoch, seen: epoch }));
     const standby = this.becomeStandby(step);
     const { broker, force, hasPreVotes } = this.state;
-    if (broker.hasLock && !hasPreVotes && !force.keepsLock(step.now)) this.releaseLock(step);
+    if (force.keepsLock(step.now)) return standby;
+    if (hasPreVotes) standby.isSuperseded = true;
+    else if (broker.hasLock) this.releaseLock(step);
     return standby;
   }
 

@@ -52,6 +52,13 @@ describe('an append', () => {
     }
   });
 
+  test('names the alarm that keeps a master from the lock, and no holder', () => {
+    const { state, view } = new ViewHarness();
+    state.broker.becomeLockedOut();
+    state.broker.setBlocked(true);
+    expect(view.refusal(0)).toMatchObject({ problem: 'overloaded', detail: expect.stringContaining('alarm') });
+  });
+
   test('is refused while enough nodes are up, but not with the stores that have the vote', () => {
     const lost = [{ node: 'master', store: 'M' }, ...['s1', 's2'].map((node) => ({ node, store: 'lost' }))];
     const master = openMaster();
@@ -258,6 +265,16 @@ test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
 ])('a master is %s, in the epoch of its reign or the one promised last', (phase, create, epoch) => {
   const { view } = create();
   expect([view.phaseName, view.epoch.epoch]).toEqual([phase, epoch]);
+});
+
+test.each([
+  [false, true],
+  [true, false],
+])('a deposed promotable leader with a waiting force (%s) becomes a secondary: %s', (isForced, isSuperseded) => {
+  const { state, raft, view } = openMaster({ settings: { promotable: true } });
+  if (isForced) state.force.hold(0);
+  raft.stepDown(3, { now: 0, out: [] });
+  expect(view.tenure.isSuperseded).toBe(isSuperseded);
 });
 
 test('a master that another process locks out is a standby, though its reign goes on', () => {
