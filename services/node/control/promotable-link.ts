@@ -11,7 +11,7 @@ import type { QueueOptions } from '#amqp/channel';
 import { AmqpError, describeUrl } from '#amqp/error';
 import { PROBE_TYPE, probeQueue } from '#amqp/probe';
 import { AmqpSession, pause } from '#amqp/session';
-import type { Envelope } from '#amqp/wire';
+import { bodyOf, type Envelope, propertiesOf } from '#amqp/wire';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 import { ControlLink } from './control-link';
@@ -41,6 +41,9 @@ export class PromotableLink extends ControlLink {
   private announced = { reign: '', sinceMs: 0 };
   /** Called at each announcement of a working master, which may be this node. */
   private onWorkingMaster: () => void = () => undefined;
+  /** This node's own, unless it has been repeated. */
+  private lastAnnouncement: WireMessage | null = null;
+  private disconnectedAtMs = 0;
 
   override start(): void {
     const { brokers } = this.options;
@@ -76,6 +79,22 @@ export class PromotableLink extends ControlLink {
   override broadcast(message: Broadcast): boolean {
     this.watchMaster(message);
     return super.broadcast(message);
+  }
+
+  protected override post(...args: Parameters<ControlLink['post']>): boolean {
+    const [, message] = args;
+    if (message.type === 'announce') this.lastAnnouncement = message;
+    return super.post(...args);
+  }
+
+  protected override async setUp(session: AmqpSession): Promise<void> {
+    await this.repeatAnnouncement(session);
+    await super.setUp(session);
+  }
+
+  protected override becomeDown(error: AmqpError): void {
+    this.disconnectedAtMs = performance.now();
+    super.becomeDown(error);
   }
 
   protected override read(queue: string, delivery: ConsumeMessage): WireMessage | null {
@@ -119,6 +138,21 @@ export class PromotableLink extends ControlLink {
     super.becomeUp(ready, session);
     if (this.options.brokers.count > 1)
       this.returnHome(session).catch((error: unknown) => this.events.callbackThrew(error));
+  }
+
+  /**
+   * After a short break, a master restarts the voters' election timers before its declarations, which can take
+   * longer than the break. It does so once, so a master that gets no session is still replaced.
+   */
+  private async repeatAnnouncement(session: AmqpSession): Promise<void> {
+    const { topology, expiresMs, disconnectTimeoutMs = 0 } = this.options;
+    const message = this.role?.leads === undefined ? null : this.lastAnnouncement;
+    this.lastAnnouncement = null;
+    if (message === null || performance.now() - this.disconnectedAtMs > disconnectTimeoutMs) return;
+    const envelope = { ...this.envelope({ persistent: false, expiresMs }), replyTo: this.replyQueue };
+    await session.onThrowAwayChannel('announcement', async (channel) =>
+      channel.publish(topology.controlExchange, '', bodyOf(message), propertiesOf(message, envelope)),
+    );
   }
 
   /** Releases up to 0.3.0 send acks only to the lock's name, or to that name followed by digits. */

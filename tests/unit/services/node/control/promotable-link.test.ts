@@ -1,4 +1,5 @@
-/** When a node returns to its home broker. The broker is usable, and the test plays the other nodes. */
+/** A node's return to its home broker, and a master's after a break. The test plays broker and peers. */
+import { AmqpError } from '#amqp/error';
 import { bodyOf, propertiesOf } from '#amqp/wire';
 import { edgeOptionsOf } from '#node/broker-edge';
 import { controlOptionsOf } from '#node/control/control-link';
@@ -62,4 +63,24 @@ test('a master returns only while it is not stalled', async () => {
   };
   expect(await brokerAfter(lead({ stalled: true }))).toBe(AWAY);
   expect(await brokerAfter(lead({}))).toBe(HOME);
+});
+
+test.each([
+  ['a master after a short break', true, 250, 1],
+  ['a master after a long break', true, 400, 0],
+  ['a former master', false, 250, 0],
+])('the last announcement is repeated at most once before the declarations: %s', async (_, leads, breakMs, count) => {
+  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
+  const options = { ...controlOptionsOf(edge, 1_500), disconnectTimeoutMs: 375 };
+  const link = new PromotableLink(options, { trace: jest.fn(), callbackThrew: jest.fn() });
+  link.slot.role = { down: jest.fn(), ...(leads && { leads: { headersOf: jest.fn() } }) };
+  const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
+  const publish = jest.fn();
+  const session = { onThrowAwayChannel: (_name, step) => step({ publish }), persist: () => Promise.reject(lost) };
+  link.sendTo('b', sample('announce'));
+  link.becomeDown(lost);
+  jest.advanceTimersByTime(breakMs);
+  await expect(link.setUp(session)).rejects.toBe(lost);
+  await expect(link.setUp(session)).rejects.toBe(lost);
+  expect(publish.mock.calls.map(([, , body]) => body)).toEqual(Array(count).fill(bodyOf(sample('announce'))));
 });
