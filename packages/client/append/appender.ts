@@ -56,6 +56,8 @@ export class Appender {
   /** A call has failed since `prune`, which otherwise need not scan a long queue for each request. */
   private needsPruning = false;
   private pausedUntil = 0;
+  /** The request whose oldest call has set the pause. Its other calls would add one after each node. */
+  private pausedBy: number | null = null;
   private isDue = false;
   private timer: ReturnType<typeof setTimeout> | undefined;
   /** Fail-stop: the earliest call that failed, and the newest entry that was acknowledged. */
@@ -282,7 +284,7 @@ export class Appender {
       if (isPassing(outcome)) failures.push(outcome);
       // The refusal is due to another line, so it costs no retry.
       if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
-        this.retryOrFail(append, outcome);
+        this.retryOrFail(append, outcome, request);
     };
     this.inFlight.push(request);
     const failure = await request.send(this.nodes, this.orderOf(request, after), tell);
@@ -333,13 +335,15 @@ export class Appender {
     this.held = heldAt(position, head) ?? this.held ?? heldAt({ seq: 0, epoch: head?.epoch }, head) ?? undefined;
   }
 
-  private retryOrFail(append: PendingAppend, error: RlogError): void {
+  private retryOrFail(append: PendingAppend, error: RlogError, { number }: AppendRequest): void {
     if (append.isSettled) return;
     const pauseMs = append.call.pauseAfter(error);
     const now = performance.now();
-    if (pauseMs === null) this.fail(append, error);
+    if (pauseMs === null) return this.fail(append, error);
     // A timeout that came too early for this call is no reason to delay the others.
-    else if (this.pausedUntil <= now && !(error instanceof TimeoutError)) this.pausedUntil = now + pauseMs;
+    if (this.pausedUntil > now || error instanceof TimeoutError || this.pausedBy === number) return;
+    this.pausedUntil = now + pauseMs;
+    this.pausedBy = number;
   }
 
   private recordDelivered(): void {

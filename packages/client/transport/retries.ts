@@ -4,9 +4,9 @@ import { nextTurn } from './next-turn';
 
 /** A longer timer would fire at once. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;
-const PAUSE_MS_MAX = 2_000;
+const BACKOFF_MS = { base: 100, max: 2_000 };
 /** So long, a failure may be a failover: all nodes are asked in rounds, with this pause between them. */
-const FAILOVER = { lastsMs: 3_000, pauseMs: 100 };
+const FAILOVER = { lastsMs: 3_000, pauseMs: 60 };
 /** Failures further apart are no series. */
 const APART_MS = 60_000;
 /** A connection that lasted so long was sound: a tail or a long wait may lose many of them. */
@@ -71,7 +71,7 @@ export class Retries {
 
   private backOffMs(): number {
     this.lateFailures += 1;
-    return jittered(Math.min(FAILOVER.pauseMs * 2 ** this.lateFailures, PAUSE_MS_MAX));
+    return jittered(Math.min(BACKOFF_MS.base * 2 ** this.lateFailures, BACKOFF_MS.max));
   }
 
   /** As `afterFailure`, for a call that waits behind the failed one; true: the budget is spent. */

@@ -60,3 +60,22 @@ test.each([
   expect(outcome).toBe(name);
   expect(attempts).toBeLessThan(100);
 });
+
+test('during a failover, appends of different ages pause once per round of the nodes', async () => {
+  const sentAt = [];
+  const fetch = async (url) => {
+    if (url.endsWith('/livez')) return new Response('');
+    sentAt.push(performance.now());
+    await after(1);
+    return refuse('no-master', 503);
+  };
+  const log = new RlogClient({ urls: ['a', 'b', 'c'], fetch });
+  for (let call = 0; call < 200; call += 1) {
+    log.append('m').catch(() => undefined);
+    await jest.advanceTimersByTimeAsync(2);
+  }
+  sentAt.length = 0;
+  await jest.advanceTimersByTimeAsync(1_000);
+  const pauses = sentAt.filter((at, index) => at - sentAt[index - 1] >= 30).length;
+  expect(sentAt.length / pauses).toBeCloseTo(3, 0);
+});
