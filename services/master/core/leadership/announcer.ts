@@ -8,7 +8,7 @@
  * - when the durable queues do not bring new records in time, so that the members fetch them;
  * - several times per election timeout, where a member could stand for election.
  *
- * Linearizable reads send theirs at once.
+ * Linearizable reads send theirs at once, and so does a master that stores records without its queues.
  */
 import { announceMs, type Timers } from '#protocol/election-timeout';
 import type { ReplicaLog } from '#protocol/log/replica-log';
@@ -53,17 +53,14 @@ export class Announcer {
     readonly inboxes: Inboxes = new Inboxes(),
   ) {}
 
-  /**
-   * Sends the announcement that is due, if any.
-   * @param isPublishing batches can be published to the durable queues
-   */
-  tick(now: number, reign: Reign, isPublishing: boolean, out: MasterEffect[]): void {
+  /** Sends the announcement that is due, if any. */
+  tick(now: number, reign: Reign, out: MasterEffect[]): void {
     const { commitIndex, durableIndex } = this.parts.log;
     const [older, newer] = this.durableAtTicks;
     this.durableAtTicks = [newer, durableIndex];
     if (now >= this.broadcastAt) return this.announceToAll(now, reign, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
-    const isQueueLate = durableIndex > this.last.headIndex && (!isPublishing || reign.replicatedIndex < older);
+    const isQueueLate = durableIndex > this.last.headIndex && reign.replicatedIndex < older;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
     if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, reign, out);
   }

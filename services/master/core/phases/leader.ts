@@ -214,7 +214,7 @@ export class Leader implements Phase {
     if (!reign.open) this.writeOpening(step);
     stalls?.checkDisk(now, syncs, out);
     state.isDiskStalled = stalls?.isDiskStalled === true;
-    if (this.mayAnnounce(now)) this.announcer.tick(now, reign, state.broker.hasLock, out);
+    if (this.mayAnnounce(now)) this.announcer.tick(now, reign, out);
     if (publisher.isRetryDue(now)) for (const node of state.membership.members) out.push({ do: 'ensureMember', node });
     publisher.tick();
     confChanges.proceed(step);
@@ -243,6 +243,8 @@ export class Leader implements Phase {
     const wasOpen = this.reign.open;
     this.reign.recordStored(records, step.out);
     if (!wasOpen) this.confChanges.proceed(step);
+    // Without its queues, only an announcement makes the members fetch.
+    if (!this.state.broker.hasLock) this.announceToMembers(step);
   }
 
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {

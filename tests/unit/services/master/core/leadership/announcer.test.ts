@@ -26,9 +26,9 @@ function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: ob
     return out;
   };
   /** Where the announcements of this tick go. */
-  const tick = (now: number, isPublishing = true) => {
+  const tick = (now: number) => {
     const out: MasterEffect[] = [];
-    announcer.tick(now, harness.reign, isPublishing, out);
+    announcer.tick(now, harness.reign, out);
     return out.map((effect) => (effect.do === 'send' ? effect.to : 'all'));
   };
   return { harness, members, edge, announcer, announce, tick };
@@ -86,15 +86,12 @@ test('a commit is announced to the members at the next tick, unless later record
   expect(tick(1)).toEqual([]);
 });
 
-test.each([
-  ['at the third tick without a majority', true, [[], [], ['q1', 'q2'], []]],
-  ['at once while nothing can be published', false, [['q1', 'q2'], [], [], []]],
-])('a new head is announced %s, so that the members fetch it', (_, isPublishing, sent) => {
+test('a new head is announced at the third tick without a majority, so that the members fetch it', () => {
   const { harness, announce, tick } = announcing(reignOfThree());
   announce(0);
   harness.append('a', 2);
   harness.store();
-  expect([20, 40, 60, 80].map((now) => tick(now, isPublishing))).toEqual(sent);
+  expect([20, 40, 60, 80].map((now) => tick(now))).toEqual([[], [], ['q1', 'q2'], []]);
 });
 
 test('where members stand for election, they hear twenty announcements per timeout, and of a stall', () => {
