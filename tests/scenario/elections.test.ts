@@ -269,6 +269,32 @@ describe('a deposed master', () => {
     acknowledge(cluster, 'next');
   });
 
+  test('keeps a lock that an unelectable standby has just released', () => {
+    const cluster = ready();
+    cluster.start('standby');
+    cluster.kill('secondary-2');
+    cluster.run(4_000);
+    cluster.cut('master');
+    cluster.runUntil('the standby has the lock', () => cluster.broker.holder === 'standby');
+    cluster.reconnect('master');
+    cluster.runUntil('it leads again', () => reigns(cluster, 'master') && cluster.masterMachine.view.epoch.epoch > 1);
+    expect(cluster.world.masterOf('master')?.locksTaken).toBe(2);
+  });
+
+  test('releases a later lock under which it has had followers', () => {
+    const cluster = ready();
+    cluster.broker.severNode('master');
+    cluster.run(3_000);
+    hearEpoch7(cluster, 'secondary-1');
+    expect(locksAtNextCampaign(cluster)).toBe(3);
+  });
+
+  test('keeps the lock with QUORUM_APPEND=false, where the next holder would erase its entries', () => {
+    const cluster = withoutMajority({ quorumAppend: false });
+    hearEpoch7(cluster, 'secondary-1');
+    expect(locksAtNextCampaign(cluster)).toBe(1);
+  });
+
   test('keeps the lock for a pending force', () => {
     const cluster = withoutMajority();
     cluster.force('best', 'master', 'another plan');

@@ -109,13 +109,15 @@ export class Raft implements RaftNode {
    */
   stepDown(epoch: number, step: Step): Standby {
     this.state.highestEpochSeen = Math.max(this.state.highestEpochSeen, epoch);
-    if (this.phase.name !== 'leader') return this.becomeStandby(step);
+    const { leader } = this;
+    if (leader === null) return this.becomeStandby(step);
     step.out.push(trace('warn', 'leader.deposed', { epoch: this.epoch.epoch, seen: epoch }));
     const standby = this.becomeStandby(step);
-    const { broker, force, hasPreVotes } = this.state;
+    const { force, hasPreVotes, settings } = this.state;
     if (force.keepsLock(step.now)) return standby;
     if (hasPreVotes) standby.isSuperseded = true;
-    else if (broker.hasLock) this.releaseLock(step);
+    // Without votes, the next holder would lead at once and erase this node's entries.
+    else if (leader.hasLedUnderLock && settings.quorumAppend) this.releaseLock(step);
     return standby;
   }
 

@@ -30,6 +30,8 @@ export class Leader implements Phase {
   private readonly confChanges: ConfChanges;
   private readonly announcer: Announcer;
   private readonly state: MasterState;
+  /** `BrokerLink.locksTaken` at the election, or when a follower was last heard. */
+  private ledUnder: number;
 
   constructor(
     private readonly raft: RaftNode,
@@ -39,6 +41,7 @@ export class Leader implements Phase {
     const { state } = raft;
     const { self, log, membership: members, inboxes, settings } = state;
     this.state = state;
+    this.ledUnder = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
     this.reign = this.createReign(claim, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
@@ -153,6 +156,11 @@ export class Leader implements Phase {
     return reign.open || (request === 'trim' && reign.isBegun && state.isOutOfRoom);
   }
 
+  /** False also for a lock that it has just taken back: a rival with a higher epoch has had its turn then. */
+  get hasLedUnderLock(): boolean {
+    return this.state.broker.hasLock && this.state.broker.locksTaken === this.ledUnder;
+  }
+
   get canForce(): boolean {
     return !this.state.membership.hasMajority;
   }
@@ -259,6 +267,7 @@ export class Leader implements Phase {
   }
 
   private handleFollower({ message, replyTo }: Addressed<MemberMessage>, step: Step): void {
+    this.ledUnder = this.state.broker.locksTaken;
     if (message.type === 'ack' || message.type === 'heartbeat') this.recordProgress(message, step);
     else if (message.type === 'fetch') this.answerFetch(message, replyTo, step);
     else if (message.type === 'join') this.announceTo(replyTo, step);
