@@ -105,3 +105,33 @@ test('with QUORUM_APPEND=false a conflict needs no majority', () => {
   const answer = ask(cluster, 'master', append([entry('second')], { expectedSeq: 0 }));
   expect(answer).toMatchObject({ outcome: 'wrong-expected-seq' });
 });
+
+describe("a producer's conflict during a broker outage", () => {
+  function conflicting() {
+    const cluster = new SimCluster({ logFormat: 3 });
+    cluster.start('master', ...cluster.members);
+    cluster.run(3_000);
+    cluster.stopBroker();
+    const entries = [{ id: 'a', message: 'a', stream: 's', expectedVersion: 1 }];
+    const order = { producer: 'p', request: 1, after: 0, isFailStop: false, follows: null };
+    const request = cluster.world
+      .masterOf('master')
+      .append({ entries, writeConcern: 'majority', order }, (answer, number) => cluster.answers.set(number, answer));
+    cluster.run(5_000);
+    expect(cluster.answerOf(request)).toBeNull();
+    return { cluster, request };
+  }
+
+  test('stays a conflict, because a retry could succeed after later appends', () => {
+    const { cluster, request } = conflicting();
+    cluster.startBroker();
+    cluster.run(3_000);
+    expect(cluster.answerOf(request)).toBe('wrong-expected-version');
+  });
+
+  test("is refused at the client's timeout", () => {
+    const { cluster, request } = conflicting();
+    cluster.giveUp(request, 'timeout');
+    expect(cluster.answerOf(request)).toBe('recovering');
+  });
+});

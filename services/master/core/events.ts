@@ -270,6 +270,8 @@ export interface Read {
   readonly result: Extract<MasterEffect, { do: 'answer' }> | Reply<'readIndex' | 'memberChange' | 'trim'>;
   /** When it began. */
   readonly since: number;
+  /** Of a producer's append. A retry could follow its later appends, so it waits as long as its client. */
+  readonly isOrdered?: boolean;
   /** Of an append: what a refusal in place of the result says of earlier attempts. */
   readonly fate?: Pick<Refused, 'stored'>;
 }

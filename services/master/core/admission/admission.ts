@@ -273,7 +273,7 @@ export class Admission {
   }
 
   /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
-  private reject(event: Append | Await, told: Answer, moment: Moment): void {
+  private reject(event: Append | Await, told: Answer, moment: Moment, isExpired = false): void {
     const { master } = this;
     const { now, reign, out } = moment;
     const { request } = event;
@@ -282,7 +282,8 @@ export class Admission {
     const canConfirm = master.isAuthoritative && master.hasVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
     if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
-    reign?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate }, out);
+    const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(told) && !isExpired;
+    reign?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate, isOrdered }, out);
   }
 
   private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
@@ -334,7 +335,12 @@ export class Admission {
       // An entry that was in this log before, and is not now, may be in another node's log.
       const isUnknown = wasKnown || (!this.master.isAuthoritative && hasIds(event));
       const saysStored = verdict.outcome === 'refused' || isUnmetCondition(verdict);
-      return this.reject(event, isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict, moment);
+      return this.reject(
+        event,
+        isUnknown && saysStored ? { ...verdict, stored: 'unknown' } : verdict,
+        moment,
+        isExpired,
+      );
     }
     // The driver promises no `flush` for the step in which a reading ends.
     const isResumed = wasKnown || draft !== null;

@@ -31,7 +31,9 @@ export class ReadRounds {
   /** Number of the round that was announced last. */
   private announced = 0;
   /** Oldest first, and so in the order of their rounds. */
-  private readonly waiting: WaitingRead[] = [];
+  private waiting: WaitingRead[] = [];
+  /** The requests of those that wait as long as their clients. */
+  private readonly ordered = new Set<number>();
   /** The first round that can confirm the new lock; null: no lock waits for that. */
   private lockRound: number | null = null;
   /** The last round that each node has answered, and its store. */
@@ -56,6 +58,12 @@ export class ReadRounds {
 
   begin(read: Read): void {
     this.waiting.push({ ...read, round: this.announced + 1 });
+    if (read.isOrdered) this.ordered.add(read.result.request);
+  }
+
+  /** The client has timed out or left. */
+  giveUp(request: number): void {
+    this.ordered.delete(request);
   }
 
   has(request: number): boolean {
@@ -98,12 +106,20 @@ export class ReadRounds {
 
   /** Answers the reads that are confirmed. */
   release(isConfirmed: (round: number) => boolean, out: MasterEffect[]): void {
-    for (const { result } of this.removeWhile(({ round }) => isConfirmed(round))) out.push(result);
+    const kept = this.waiting.findIndex(({ round }) => !isConfirmed(round));
+    for (const { result } of this.waiting.splice(0, kept === -1 ? this.waiting.length : kept)) {
+      this.ordered.delete(result.request);
+      out.push(result);
+    }
   }
 
-  /** Refuses the reads that began before `time`. */
+  /** Refuses the reads that began before `time`, except ordered ones. */
   refuseBefore(time: number, refusal: () => Refused, out: MasterEffect[]): void {
-    for (const { result, fate } of this.removeWhile(({ since }) => since < time)) {
+    if ((this.waiting[0]?.since ?? time) >= time) return;
+    const isLate = ({ since, result }: Read): boolean => since < time && !this.ordered.has(result.request);
+    const late = this.waiting.filter(isLate);
+    this.waiting = this.waiting.filter((read) => !isLate(read));
+    for (const { result, fate } of late) {
       if (result.do === 'reply') out.push({ ...result, reply: refusal() });
       else out.push({ ...result, answer: { ...refusal(), ...fate } });
     }
@@ -113,11 +129,7 @@ export class ReadRounds {
   end(problem: 'shutting-down' | 'deposed', out: MasterEffect[]): void {
     const detail = 'This master stepped down before its answer was confirmed. Retry at the next master.';
     const situation = { quorum: { required: 0, alive: 0, ok: false }, missing: [] };
+    this.ordered.clear();
     this.refuseBefore(Number.POSITIVE_INFINITY, () => refused(problem, detail, situation), out);
-  }
-
-  private removeWhile(isDone: (read: WaitingRead) => boolean): readonly Read[] {
-    const kept = this.waiting.findIndex((read) => !isDone(read));
-    return this.waiting.splice(0, kept === -1 ? this.waiting.length : kept);
   }
 }

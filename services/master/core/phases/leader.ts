@@ -84,6 +84,7 @@ export class Leader implements Phase {
       case 'fromNonMember':
         return this.confChanges.admitJoining(event.message, step);
       case 'giveUp':
+        reign.reads.giveUp(event.request);
         if (event.why === 'gone') return reign.clients.forget(event.request);
         return reign.clients.timeOut(event.request, step.out);
       case 'trimmed':
