@@ -370,6 +370,8 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
       const isUndecided = error instanceof LockedError && !error.isHeld;
       if (isUndecided && !this.isUndecided) this.events.trace('info', 'lock.undecided', { queue: repliesQueue });
       this.isUndecided = isUndecided;
+      // A standby's session never gets further, so an earlier trouble would stay for ever.
+      if (!isUndecided) this.tellTrouble(null);
       this.becomeLockedOut('info', 'lock.waiting', repliesQueue);
       if (this.options.control !== undefined) return;
       this.standbyListener.listen(session).catch((error: unknown) => this.events.callbackThrew(error));

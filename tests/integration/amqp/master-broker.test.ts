@@ -233,6 +233,21 @@ describe('the lock', () => {
     expect(second.broker.status()).toMatchObject({ up: true });
   });
 
+  it('a standby that has reconnected reports no trouble with the broker', async () => {
+    await cast.master({ node: 'm1' }).seen.next('up');
+    const proxy = await TcpProxy.open(server.url);
+    cast.urls = [proxy.url];
+    try {
+      const { broker, seen } = cast.master({ node: 'm2' });
+      await seen.next('locked');
+      proxy.cut('RST');
+      await seen.next('broker.session-failed');
+      await eventually('its trouble ends', async () => expect(broker.status().trouble).toBeNull());
+    } finally {
+      await proxy.close();
+    }
+  });
+
   it('a master that yields and finds nobody waiting has the lock again', async () => {
     const { broker, seen } = cast.master({ node: 'm1' });
     await seen.next('up');

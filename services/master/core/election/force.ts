@@ -100,7 +100,7 @@ export type ForcePlan =
 /** Decides what a forced configuration would begin with. */
 export function planForce(facts: ForceFacts): ForcePlan {
   const { isStuck, isLockedOut, isReigning, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
-  if (isLockedOut) return refuse('standby', LOCKED_OUT);
+  if (isLockedOut) return lockedOut(facts);
   if (!isStuck && !isReigning) return NOT_A_CANDIDATE;
   if (!isStuck)
     return refuse(
@@ -137,7 +137,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
       'log-exists',
       `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. Back it up, wipe it, or force from it before you bootstrap a new one.`,
     );
-  if (isLockedOut) return refuse('standby', LOCKED_OUT);
+  if (isLockedOut) return lockedOut(facts);
   if (!isStuck && !facts.isReigning) return NOT_A_CANDIDATE;
   if (!isStuck) return refuse('not-recovering', 'This master is not waiting for a log.');
   if (!hasListened) return listening('a log', facts);
@@ -182,6 +182,14 @@ function startOver(facts: ForceFacts): string {
 
 function refuse(problem: ForceRefusal, detail: string): ForcePlan {
   return { state: 'refused', problem, detail };
+}
+
+/** An alarm keeps a master from the lock, whether or not another process has it. */
+function lockedOut({ isBlocked }: ForceFacts): ForcePlan {
+  return refuse(
+    'standby',
+    isBlocked ? "This master cannot take the lock: clear the broker's alarm first." : LOCKED_OUT,
+  );
 }
 
 function listening(sought: string, { heard, isBlocked }: ForceFacts): ForcePlan {

@@ -238,3 +238,9 @@ describe('an approved plan', () => {
     },
   );
 });
+
+test('a force names the alarm that keeps its master from the lock', () => {
+  const alarm = { isLockedOut: true, isBlocked: true };
+  for (const plan of [planForce({ ...STUCK, ...alarm }), planNew({ ...WAITING, ...alarm })])
+    expect(plan).toMatchObject({ state: 'refused', detail: expect.stringContaining('alarm') });
+});
