@@ -49,7 +49,7 @@ export function* takeLock(name: string): NameProcedure<Taking> {
 
 /**
  * Takes a name such as a node id, unless the next fallback that is not dead has a holder. An unanswered probe
- * is no obstacle, so that a member that restarts during an alarm can drain its queue.
+ * is no obstacle, so that an alarm does not keep a restarted member from its id.
  */
 export function* takeName(name: string): NameProcedure<Taking> {
   const names = namesOf(name);

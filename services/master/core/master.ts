@@ -229,7 +229,7 @@ export class MasterMachine {
     state.listening.begin(step.now);
     // If the leader's configuration is durable, the new session has declared the exchange.
     declaration.recordSession(event.freshBroker, raft.leader?.reign.isFounded === true);
-    // A master may lead without the lock, except on a fresh broker or beside no other voter.
+    // Another master may lead without the lock, except on a fresh broker or beside no other voter.
     const mayHaveRival = hasPreVotes && raft.needsLock && !declaration.isBrokerFresh && membership.voters.length !== 1;
     state.campaignAfter = mayHaveRival ? step.now + electionTimeoutMs(state.settings) : 0;
     raft.step(event, step);

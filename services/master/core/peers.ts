@@ -1,6 +1,6 @@
 /**
- * Takes the wire messages of a master in any phase. As in Raft's `Step`, the sender's log and epoch are
- * checked here, and the phase gets only the messages that pass.
+ * Takes the wire messages of a master in any phase. As in Raft's `Step`, a higher epoch makes the node step down
+ * here, before the phase sees the message. Messages of members with a foreign log end here too.
  *
  * A *rival* is another node that leads or campaigns. Where the lock decides who tries, only a master that is
  * locked out listens to rivals. Where a majority can elect without the lock, they meet at any time. Neither

@@ -30,7 +30,7 @@ export type PhaseEvent =
   | { readonly type: 'trimmed' }
   /** This node can send again. */
   | { readonly type: 'connected' }
-  /** The three parts of a tick, in order. One tick can thus end a phase and start the next. */
+  /** The parts of a tick, in order: a candidate or leader may end, a standby campaigns, a leader announces. */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }

@@ -1,6 +1,6 @@
 /**
- * Runs a master that neither leads nor campaigns. It is Raft's follower, except that it does not replicate
- * or vote. It campaigns as soon as it holds the lock or is nominated.
+ * Runs a master that neither leads nor campaigns. Unlike Raft's follower, which is the secondary here, it
+ * does not replicate or vote. It campaigns as soon as it holds the lock or is nominated.
  */
 import { electionTimeoutMs } from '#protocol/election-timeout';
 import type { Voter } from '#protocol/record';
