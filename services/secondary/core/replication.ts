@@ -168,9 +168,11 @@ export class Replication {
   /** @returns true when records were appended; while the log is unchecked they are buffered */
   private place(now: number, batch: MessageOf<'entries'>, fetched: boolean, out: SecondaryEffect[]): boolean {
     const { placement, ballot, log, gap } = this.parts;
-    if (!placement.isSynced && ballot.isDurable && log.isFollowedBy(batch)) this.becomeSynced(out);
+    const isFirstMatch = !placement.isSynced && ballot.isDurable && log.isFollowedBy(batch);
+    if (isFirstMatch) this.becomeSynced(out);
     const appended = placement.place(batch, out);
-    if (appended) gap.recordProgress(now, fetched);
+    // The first answer of an epoch may be empty, and older than the announcement of the epoch's record.
+    if (appended || isFirstMatch) gap.recordProgress(now, fetched);
     else if (batch.records.length === 0 && log.isFollowedBy(batch)) gap.recordProbed(now);
     return appended;
   }

@@ -256,3 +256,17 @@ describe('an answer that the logs part', () => {
     expect(node.view.outline.lastIndex).toBe(LENGTH);
   });
 });
+
+test("an announcement that overtakes an epoch's first, empty answer is fetched without a backoff", () => {
+  const node = uncheckedNode();
+  const repair = () =>
+    sentIn(
+      node.do((replication, out) => replication.repair(0, 0, out)),
+      'fetch',
+    );
+  const first = repair();
+  expect(first).toHaveLength(1);
+  node.parts.master.record(0, announce(LENGTH + 1, NEXT));
+  node.do((replication, out) => replication.entries(0, batch(LENGTH, 0, NEXT), { tag: null, fail: false }, out));
+  expect(repair()).toEqual(first);
+});
