@@ -35,5 +35,5 @@ export function announceMs(timers: Timers): number {
  */
 export function disconnectTimeoutMs(timers: Timers): number {
   const timeoutMs = electionTimeoutMs(timers);
-  return timeoutMs / 4 + Math.max(DEFAULT_MS_MIN, timeoutMs) / 8;
+  return timeoutMs / 4 + Math.max(DEFAULT_MS_MIN, timeoutMs) / 10;
 }

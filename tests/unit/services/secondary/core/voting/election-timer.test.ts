@@ -69,15 +69,15 @@ describe("once the master's reply queue is gone", () => {
 
   test.each([
     [100, 100],
-    [400, 225],
-    [1_000, 375],
-    [8_000, 3_000],
+    [400, 200],
+    [1_000, 350],
+    [8_000, 2_800],
   ])('a timeout of %d ms ends after %d ms', (timeoutMs, shortenedMs) => {
     expect(disconnected(timeoutMs).expiresAt).toBe(shortenedMs);
   });
 
   test('a busy master gets no grace', () => {
-    expect(disconnected(400, { ...healthy, busy: true }).expiresAt).toBe(225);
+    expect(disconnected(400, { ...healthy, busy: true }).expiresAt).toBe(200);
   });
 
   test('pre-votes are granted, and probing ends', () => {
@@ -95,7 +95,7 @@ describe("once the master's reply queue is gone", () => {
   test("this node's own pause or reconnection does not count", () => {
     const made = disconnected();
     made.advance(5_000);
-    expect(made.expiresAt).toBe(5_375);
+    expect(made.expiresAt).toBe(5_350);
     made.restart(5_100);
     expect(made.expiresAt).toBe(6_100);
   });
