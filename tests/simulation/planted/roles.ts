@@ -60,7 +60,7 @@ export const PLANTED_ROLE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a vote that is forgotten with the role',
-    seeds: 40,
+    seeds: 100,
     schedule: 'split votes',
     promotable: true,
     cores: secondariesFrom(({ promised, ...start }) => {
