@@ -248,7 +248,9 @@ export class AmqpLink<Ready> implements Anchor {
       this.reportEnd(url, end);
       // What this side has closed says nothing against the broker.
       if (end.error.code !== 'closed' && mooring === null) brokers.turn();
-      await pause(quickMs ?? this.retryDelayMs(), this.stop.signal);
+      // With a long election timeout, the first quick retries would be slower than the backoff.
+      const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
+      await pause(delayMs, this.stop.signal);
     }
   }
 
