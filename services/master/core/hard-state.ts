@@ -1,4 +1,4 @@
-/** Keeps what a master stores beside its log: its epoch and vote, its log's identity, commit and trim point. */
+/** Keeps what a master stores beside its log: epoch, vote, log identity, commit and trim point. */
 import { type Identity, longerOf } from '#protocol/identity';
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';

@@ -268,7 +268,7 @@ export class MasterMachine {
     raft.tickLock(random, step);
   }
 
-  /** Lets the store drop trimmed records that no member needs. Nobody fetches from a master that is locked out. */
+  /** Drops trimmed records that no member needs. Nobody fetches from a master that is locked out. */
   private dropTrimmed({ now, out }: Step): void {
     const { isLockedOut, leader } = this.raft;
     const isHeld = (index: number): boolean => isLockedOut || leader?.trimming.isHeldByFollowers(now, index) === true;

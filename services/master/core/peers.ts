@@ -1,6 +1,6 @@
 /**
- * Takes the wire messages of a master in any phase. As in Raft's `Step`, a higher epoch makes the node step down
- * here, before the phase sees the message. Messages of members with a foreign log end here too.
+ * Takes the wire messages of a master in any phase. As in Raft's `Step`, a higher epoch makes the node step
+ * down here, before the phase sees the message. Messages of members with a foreign log end here too.
  *
  * A *rival* is another node that leads or campaigns. Where the lock decides who tries, only a master that is
  * locked out listens to rivals. Where a majority can elect without the lock, they meet at any time. Neither
@@ -78,7 +78,7 @@ function fromSecondary(raft: Raft, message: MemberMessage, received: Received, s
   raft.step({ type: isSameEpoch(message, raft.epoch) ? 'fromFollower' : 'fromStaleMember', message, replyTo }, step);
 }
 
-/** Records that a member is alive. Only a leader knows what it has acknowledged, and so detects a rollback. */
+/** Records that a member is alive. Only a leader knows its acks, and so detects a rollback. */
 function recordMember({ state, leader }: Raft, message: MemberMessage, received: Received, { now, out }: Step): void {
   const { table } = state.membership;
   const { replyTo, mayBeOvertaken = false } = received;

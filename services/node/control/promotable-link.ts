@@ -141,8 +141,8 @@ export class PromotableLink extends ControlLink {
   }
 
   /**
-   * After a short break, a master restarts the voters' election timers before its declarations, which can take
-   * longer than the break. It does so once, so a master that gets no session is still replaced.
+   * After a short break, a master restarts the voters' election timers before its declarations, which can
+   * take longer than the break. It does so once, so a master that gets no session is still replaced.
    */
   private async repeatAnnouncement(session: AmqpSession): Promise<void> {
     const { topology, expiresMs, disconnectTimeoutMs = 0 } = this.options;

@@ -1,4 +1,4 @@
-/** What the loss of the master's reply queue means on a real broker, after a short break and after a crash. */
+/** What the loss of the master's reply queue means on a real broker, after a short break or a crash. */
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onCluster } from '#tests/support/real/cluster';
 import { TcpProxy } from '#tests/support/real/tcp-proxy';

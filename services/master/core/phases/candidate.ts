@@ -1,6 +1,6 @@
 /**
  * Runs Raft's candidate, for one epoch. election/candidacy.ts counts the votes and fetches missing records.
- * This file acts on its verdict, and guards the two cases that no majority backs: a bootstrap and a sole voter.
+ * This file acts on its verdict, and guards the two cases that no majority backs: bootstrap and sole voter.
  */
 import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';

@@ -72,7 +72,7 @@ export class Leader implements Phase {
       case 'storeFailed':
         return event.fatal ? reign.end('shutting-down', step.out) : this.refuseUnstored(event, step);
       case 'confirmed':
-      // The member whose queue has refused it fetches the records. To repeat the batch would delay the others.
+      // The member whose queue has refused it fetches the records. A resend would delay the others.
       case 'nacked':
         return publisher.recordConfirm(event.publish);
       case 'unconfirmed':

@@ -30,7 +30,7 @@ export type PhaseEvent =
   | { readonly type: 'trimmed' }
   /** This node can send again. */
   | { readonly type: 'connected' }
-  /** The parts of a tick, in order: a candidate or leader may end, a standby campaigns, a leader announces. */
+  /** A tick, in order: a candidate or leader may end, a standby campaigns, a leader announces. */
   | { readonly type: 'tickElection' }
   | { readonly type: 'campaign'; readonly reign: string }
   | { readonly type: 'tickHeartbeat'; readonly syncs: number }

@@ -112,7 +112,7 @@ export class ElectionTimer {
     this.isBlocked = isBlocked;
   }
 
-  /** Whether a pre-vote may be granted. That is before the timeout ends, so that the first node to ask is not refused. */
+  /** Whether a pre-vote may be granted: before the timeout ends, so the first node to ask is not refused. */
   isMasterLost(now: number): boolean {
     return !this.isBlocked && (this.replyQueue?.isGone === true || now - this.quietSince >= this.timeoutMs / 2);
   }
