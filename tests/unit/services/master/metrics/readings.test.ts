@@ -98,7 +98,7 @@ test('an election is lost once it is over and was not won', () => {
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
   master.claim();
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 2 });
-  master.state.becomeStandby();
+  master.raft.becomeStandby({ now: 0, out: [] });
   expect(lost()).toEqual({ labels: { outcome: 'lost' }, value: 3 });
 });
 
