@@ -1,7 +1,7 @@
 /**
- * A program of the product as a user starts it: `node dist/…/main.js` with an environment and
- * nothing else. Its JSON log is read line by line, so that a test can wait for what the process
- * says of itself.
+ * A program of the product as a user starts it: `node dist/…/main.js` with an environment and,
+ * in the integration tests, a compile cache. Its JSON log is read line by line, so that a test can wait
+ * for what the process says of itself.
  *
  * Each process is noted in the run's folder until it has ended; global-teardown.ts kills what a
  * crashed test run left there.
@@ -84,9 +84,10 @@ export class RealProcess {
 
   static start({ name, script, dist = join(ROOT, 'dist'), args = [], env }: Program): RealProcess {
     // The third one is how `npm test` finds what an interrupted run has left.
-    const { PATH, HOME, REPLICATED_LOG_TEST_RUN } = process.env;
-    const child = spawn(process.execPath, [join(dist, script), ...args], {
-      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, ...env },
+    const { PATH, HOME, REPLICATED_LOG_TEST_RUN, RLOG_TEST_COMPILE_CACHE } = process.env;
+    const preload = RLOG_TEST_COMPILE_CACHE ? [`--require=${join(__dirname, 'compile-cache.js')}`] : [];
+    const child = spawn(process.execPath, [...preload, join(dist, script), ...args], {
+      env: { PATH, HOME, REPLICATED_LOG_TEST_RUN, RLOG_TEST_COMPILE_CACHE, ...env },
       cwd: RUN_DIR,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
