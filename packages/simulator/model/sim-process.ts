@@ -283,7 +283,7 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
     const { node, sender, shown, disk } = this;
     const { holes, base: baseIndex, promised } = disk;
     const ofStore = { holes, lacksIndex: false, baseIndex, commit: promised.commit, isTakingSnapshot: false };
-    return { ...ofStore, node, isSuspect: false, sender, outline: shown.outline, first: shown.first };
+    return { node, isSuspect: false, sender, outline: shown.outline, first: shown.first, ...ofStore };
   }
 
   private performRepair(effect: RepairEffect): void {
