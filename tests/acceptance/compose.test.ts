@@ -95,8 +95,10 @@ describe('docker compose up', () => {
     }),
   );
 
-  it('logs no warning, and little of the broker', async () => {
-    expect(await project.warnings()).toEqual([]);
+  it('logs no warning except of a stall, and little of the broker', async () => {
+    // The tests beside this one can stall the broker for seconds, which the master rightly reports.
+    const stall = /"member\.suspected".*"from":"Healthy"|"management\.down".*due to timeout/;
+    expect((await project.warnings()).filter((line) => !stall.test(line))).toEqual([]);
     expect((await project.logs('rabbitmq')).length).toBeLessThan(40);
   });
 
