@@ -11,10 +11,10 @@ for (const name of Object.keys(process.env))
 
 /** Pure tests are quick, except these: searches, scenarios, and tests that wait, run many programs or write many files. */
 const PURE_SYSTEM = [
-  'contract/generated-',
+  'contract/(generated-|log-store-properties)',
   'model/(?!damage/quick)',
   'simulation/planted/',
-  'simulation/(sweep|failed-seeds)',
+  'simulation/(sweep|failed-seeds|playback)',
   'unit/ops/',
   'unit/tools/(lint|ci\\.|force|test-runner/tiers)',
   'unit/bench/former-build',

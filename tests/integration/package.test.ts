@@ -21,6 +21,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
 import { needing } from '#tests/support/requirements';
@@ -45,6 +46,7 @@ const pathsIn = (to: object | string): string[] => (typeof to === 'string' ? [to
 let scratch: string;
 /** `source` is the copy of the working tree; the others are projects, named by what they install. */
 type Folder = 'source' | 'tarball' | 'git' | 'client' | 'production';
+const INSTALLS: readonly Folder[] = ['tarball', ...beyondCiSample<Folder>('git')];
 const pathOf = (folder: Folder, ...below: string[]) => join(scratch, folder, ...below);
 
 /** Standard output of a command; rejects with all its output when it fails. */
@@ -86,12 +88,12 @@ beforeAll(async () => {
   await run('source', 'npm', 'run', 'pack:client');
   await install('tarball', pathOf('source', `replicated-log-${VERSION}.tgz`));
   await install('client', pathOf('source', `replicated-log-client-${VERSION}.tgz`));
-  await install('git', `git+${pathToFileURL(pathOf('source'))}`);
+  if (INSTALLS.includes('git')) await install('git', `git+${pathToFileURL(pathOf('source'))}`);
 });
 
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-describe.each(['tarball', 'git'] as const)('installed from %s', (folder) => {
+describe.each(INSTALLS)('installed from %s', (folder) => {
   it('has every file that package.json or a release names, and no sources', () => {
     const installed = pathOf(folder, 'node_modules/replicated-log');
     const exported = pathsIn(manifest.exports);

@@ -1,13 +1,17 @@
-/** With simulation.test.ts: 400 seeds, 100 of them twice. `npm run test:long` runs thousands. */
+/** Continues where simulation.test.ts ends. `npm run test:long` runs thousands of seeds. */
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { FIRST_SEED, failureOf } from './run-seeds';
 
-test(`50 seeds from ${FIRST_SEED + 50} keep every guarantee, and the same seed is the same run`, () => {
-  expect(failureOf('--seed', FIRST_SEED + 50, '--runs', 50, '--twice')).toBeNull();
+test(`80 seeds from ${FIRST_SEED + 20} keep every guarantee, and the same seed is the same run`, () => {
+  expect(failureOf('--seed', FIRST_SEED + 20, '--runs', 80, '--twice')).toBeNull();
 });
 
-test(`300 seeds from ${FIRST_SEED + 100} keep every guarantee`, () => {
-  expect(failureOf('--seed', FIRST_SEED + 100, '--runs', 300)).toBeNull();
-});
+test.each([100, ...beyondCiSample(200, 300)].map((offset) => FIRST_SEED + offset))(
+  '100 seeds from %i keep every guarantee',
+  (seed) => {
+    expect(failureOf('--seed', seed, '--runs', 100)).toBeNull();
+  },
+);
 
 test('30 seeds of promotable nodes keep every guarantee on slow disks and links', () => {
   expect(failureOf('--seed', FIRST_SEED, '--runs', 30, '--promotable', '--slow')).toBeNull();

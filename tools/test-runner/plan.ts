@@ -140,7 +140,7 @@ function jest(projects: readonly Project[], tier: Tier, given: readonly string[]
     kind: 'jest',
     args: ['node_modules/jest/bin/jest.js', '--selectProjects', ...projects, `--maxWorkers=${workers}`, ...rest],
     env: { RLOG_TEST_TIER: tier },
-    minutesMax: tier === 'quick' ? 15 : 70,
+    minutesMax: tier === 'quick' ? 15 : 75,
   };
 }
 

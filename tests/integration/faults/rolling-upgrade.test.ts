@@ -3,6 +3,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { RlogClient } from '#client/client';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { eventually } from '#tests/support/eventually';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
@@ -150,7 +151,7 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6])(
+it.each([...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5), RELEASE_0_6])(
   'a cluster of %s is upgraded under load, and can roll back',
   (commit) =>
     onClusterOf(commit, async (cluster, former) => {
@@ -167,7 +168,7 @@ it.each([RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6])(
     })(),
 );
 
-it.each([RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6])(
+it.each([RELEASE_0_2, ...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5), RELEASE_0_6])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(

@@ -1,11 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { CrashHistory } from './crash-history';
 import { CrashingFileSystem, type CrashKind } from './crashing-file-system';
 import { openOn, randomOf, type SmallSizes, storeOn } from './disk-harness';
 
 const STEPS = 40;
 /** Their histories drop records, too. */
-const SEEDS = [1, 3, 5, 6];
+const SEEDS = [...beyondCiSample(1, 3), 5, 6];
 /** Few files that are extended ahead of their groups, and many that are not. */
 const AHEAD: SmallSizes = { segmentBytes: 12_000, aheadBytes: 8_000 };
 /** A checkpoint every few groups. */
@@ -16,7 +17,7 @@ const HISTORIES = [
   [3, 'streams', STREAMS] as const,
   ...SEEDS.map((seed) => [seed, 'small segments', {}] as const),
   ...SEEDS.map((seed) => [seed, 'files extended ahead', AHEAD] as const),
-  ...SEEDS.slice(2).map((seed) => [seed, 'checkpoints', CHECKPOINTS] as const),
+  ...SEEDS.slice(-2).map((seed) => [seed, 'checkpoints', CHECKPOINTS] as const),
 ];
 /** The kill comes last: it uses up what was left. */
 const KINDS: readonly CrashKind[] = ['power loss', 'power loss', 'kill'];
