@@ -215,6 +215,19 @@ it('an urgent role gets a bounded number of quick retries, and then the whole ba
   expect(jest.mocked(retryDelayMs).mock.calls.map(([, attempt]) => attempt)).toEqual([1, 2, 3]);
 });
 
+it('a quick retry does not wait out a long election timeout', async () => {
+  const brokers = new BrokerAddresses([await listen((socket) => socket.destroy())]);
+  const quickRetryMs = jest.fn(() => 3_600_000);
+  await new Promise<void>((enough) => {
+    const role = roleOf(({ fields }) => {
+      if (fields.attempts === 2) void link.close().then(enough);
+    });
+    const link = new AmqpLink<void>({ ...FAST, brokers }, { ...role, quickRetryMs });
+    link.start();
+  });
+  expect(quickRetryMs).toHaveBeenCalledTimes(2);
+});
+
 it('a link that was never started closes, and no address is a fault', async () => {
   await listen(() => undefined);
   await new AmqpLink<void>(
