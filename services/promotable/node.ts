@@ -116,12 +116,12 @@ export class PromotableNode {
   }
 
   private async probeMaster(node: SecondaryNode): Promise<void> {
-    const queue = node.standing()?.probe?.queue;
-    if (queue === undefined || this.probing.has(queue)) return;
-    this.probing.add(queue);
-    const state = await this.control.probe(queue);
-    this.probing.delete(queue);
-    if (state !== 'unknown' && this.host.tenure?.node === node) node.recordProbe(queue, state !== 'alive');
+    const probe = node.standing()?.probe ?? null;
+    if (probe === null || this.probing.has(probe.queue)) return;
+    this.probing.add(probe.queue);
+    const state = await this.control.probe(probe.queue);
+    this.probing.delete(probe.queue);
+    if (state !== 'unknown' && this.host.tenure?.node === node) node.recordProbe(probe, state !== 'alive');
   }
 
   private async lookAtLock(node: SecondaryNode): Promise<void> {

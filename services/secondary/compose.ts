@@ -21,6 +21,7 @@ import type { SecondarySettings } from './config';
 import { secondaryParts } from './core/parts';
 import { SecondaryMachine } from './core/secondary';
 import type { SecondaryView } from './core/view';
+import type { QueueProbe } from './core/voting/election-timer';
 import type { Standing } from './core/voting/standing';
 import { SecondaryDriver } from './driver';
 import { FaultInjector } from './faults/injector';
@@ -38,7 +39,7 @@ export type SecondaryNode = SecondaryPort &
     standing(): Standing | null;
     /** Asks the voters for pre-votes; `standing` shows the result. */
     askForPreVotes(onAnswer: () => void): void;
-    recordProbe(queue: string, isGone: boolean): void;
+    recordProbe(probe: QueueProbe, isGone: boolean): void;
   };
 
 /** Creates a node that is not started. */
@@ -121,7 +122,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
       onPreVoteAnswer = onAnswer;
       driver.dispatch({ type: 'preVote', random: Math.random() });
     },
-    recordProbe: (queue, isGone) => driver.dispatch({ type: 'queueProbed', queue, isGone }),
+    recordProbe: (probe, isGone) => driver.dispatch({ type: 'queueProbed', probe, isGone }),
     faults: () => injector.settings,
     setFaults: (change) => driver.setFaults(change),
   };

@@ -27,6 +27,10 @@ test('a master stays, on slow and full disks, among members with other timers', 
   ).toBeNull();
 });
 
+test('a busy master stays when probes are refused after a partition has healed', () => {
+  expect(failureOf('--seeds', 772_000_054, '--promotable', '--timers', 'mixed')).toBeNull();
+});
+
 test('the lock keeps one holder in 6 seeds of the schedule "fallback lock"', () => {
   expect(failureOf('--seed', FIRST_SEED, '--runs', 6, '--schedule', 'fallback lock')).toBeNull();
 });

@@ -62,10 +62,10 @@ export class Promotion {
   }
 
   private probeMaster(process: SecondaryProcess): void {
-    const queue = process.machine.standing?.probe?.queue;
-    if (queue === undefined) return;
-    this.control.probe(queue, (isGone) => {
-      if (process.isAlive) process.dispatch({ type: 'queueProbed', queue, isGone });
+    const probe = process.machine.standing?.probe ?? null;
+    if (probe === null) return;
+    this.control.probe(probe.queue, (isGone) => {
+      if (process.isAlive) process.dispatch({ type: 'queueProbed', probe, isGone });
     });
   }
 

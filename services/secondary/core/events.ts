@@ -7,6 +7,7 @@ import type { OutlineView } from '#protocol/log/outline';
 import type { FetchEffect, LogEffect } from '#protocol/log/replica-log';
 import type { Promised } from '#protocol/promised';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
+import type { QueueProbe } from './voting/election-timer';
 
 /**
  * The driver's number for a broker delivery; null for a batch in answer to a fetch, which needs no
@@ -25,7 +26,7 @@ export type SecondaryEvent =
   /** Ask the voters for pre-votes, or ask again. */
   | { readonly type: 'preVote'; readonly random: number }
   /** The broker has answered a probe of the master's reply queue. */
-  | { readonly type: 'queueProbed'; readonly queue: string; readonly isGone: boolean }
+  | { readonly type: 'queueProbed'; readonly probe: QueueProbe; readonly isGone: boolean }
   /** Another process runs under this node id. */
   | { readonly type: 'locked' }
   /** The entries queue does not exist, or was deleted while it was consumed. */

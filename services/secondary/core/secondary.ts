@@ -99,7 +99,7 @@ export class SecondaryMachine {
       case 'preVote':
         return this.askForPreVotes(now, event.random, out);
       case 'queueProbed':
-        return this.parts.timer.recordProbe(now, event.queue, event.isGone);
+        return this.parts.timer.recordProbe(now, event.probe, event.isGone);
       case 'locked':
         session.becomeLockedOut();
         out.push(trace('error', 'node.duplicate-id', { node: self.node }));

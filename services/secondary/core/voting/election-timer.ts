@@ -24,6 +24,12 @@ interface ReplyQueue {
   isGone: boolean;
 }
 
+/** A probe of the reply queue. Each message of the master postpones it, so `dueAt` identifies one silence. */
+export interface QueueProbe {
+  readonly queue: string;
+  readonly dueAt: number;
+}
+
 /** Times are milliseconds of the monotonic clock. The fields change by the methods only. */
 export class ElectionTimer {
   /** Start of the present silence. The grace for a busy master can put it in the future. */
@@ -79,14 +85,15 @@ export class ElectionTimer {
   }
 
   /** The queue to probe, and from when; null: there is none. */
-  get probe(): { readonly queue: string; readonly dueAt: number } | null {
+  get probe(): QueueProbe | null {
     const { replyQueue } = this;
     if (replyQueue === null || replyQueue.isGone) return null;
     return { queue: replyQueue.name, dueAt: replyQueue.heardAt + this.timeoutMs / 4 };
   }
 
-  recordProbe(now: number, queue: string, isGone: boolean): void {
-    if (this.replyQueue?.name !== queue) return;
+  /** A broker can refuse a probe seconds after a partition has healed, so a later message voids the answer. */
+  recordProbe(now: number, { queue, dueAt }: QueueProbe, isGone: boolean): void {
+    if (this.replyQueue?.name !== queue || this.probe?.dueAt !== dueAt) return;
     if (isGone) this.replyQueue.isGone = true;
     else this.replyQueue.aliveAt = now;
   }

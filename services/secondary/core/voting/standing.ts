@@ -4,6 +4,7 @@
  */
 import { includesVoter } from '#protocol/voters';
 import type { SecondaryParts } from '../parts';
+import type { QueueProbe } from './election-timer';
 
 /** The facts about one secondary. Times are milliseconds of the monotonic clock. */
 export interface Standing {
@@ -22,7 +23,7 @@ export interface Standing {
   /** When its election timeout ends. */
   readonly expiresAt: number;
   /** As `ElectionTimer.probe`. */
-  readonly probe: { readonly queue: string; readonly dueAt: number } | null;
+  readonly probe: QueueProbe | null;
   /** A master has announced itself in the epoch that it follows. */
   readonly hasMaster: boolean;
   /** A majority of the voters has granted its pre-vote. */

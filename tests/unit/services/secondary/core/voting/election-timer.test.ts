@@ -63,7 +63,7 @@ describe("once the master's reply queue is gone", () => {
     made.advance(0);
     made.recordReplyQueue(0, 'q');
     made.hear(0, message);
-    made.recordProbe(electionTimeoutMs / 4, 'q', true);
+    made.recordProbe(electionTimeoutMs / 4, made.probe, true);
     return made;
   }
 
@@ -84,11 +84,14 @@ describe("once the master's reply queue is gone", () => {
     expect([disconnected().isMasterLost(250), disconnected().probe]).toEqual([true, null]);
   });
 
-  test('a reconnected master has its whole timeout, despite a late probe of its former queue', () => {
+  test.each([
+    ['has reconnected', 'next'],
+    ['is heard again after a partition', 'q'],
+  ])('a master that %s has its whole timeout, despite the late refusal of a probe', (_, queue) => {
     const made = disconnected();
-    made.recordReplyQueue(300, 'next');
+    made.recordReplyQueue(300, queue);
     made.hear(300, healthy);
-    made.recordProbe(310, 'q', true);
+    made.recordProbe(310, { queue: 'q', dueAt: 250 }, true);
     expect([made.expiresAt, made.isMasterLost(400)]).toEqual([1_300, false]);
   });
 
