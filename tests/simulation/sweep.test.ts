@@ -31,6 +31,10 @@ test('a busy master stays when probes are refused after a partition has healed',
   expect(failureOf('--seeds', 772_000_054, '--promotable', '--timers', 'mixed')).toBeNull();
 });
 
+test('read rounds to members that cannot receive do not block a master with short timers', () => {
+  expect(failureOf('--seeds', 780_100_070, '--promotable', '--timers', 'fast')).toBeNull();
+});
+
 test('the lock keeps one holder in 6 seeds of the schedule "fallback lock"', () => {
   expect(failureOf('--seed', FIRST_SEED, '--runs', 6, '--schedule', 'fallback lock')).toBeNull();
 });

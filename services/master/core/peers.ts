@@ -84,7 +84,7 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
   const { replyTo, mayBeOvertaken = false } = received;
   const isReport = message.type === 'heartbeat' || message.type === 'join';
   table.recordHeard(now, message, out);
-  if (replyTo !== null) state.inboxes.record(message.node, replyTo, !isReport);
+  if (replyTo !== null) state.inboxes.record(now, message.node, replyTo, !isReport);
   if (!isReport) return;
   const { node, store } = message;
   if (message.type === 'join') {

@@ -30,7 +30,7 @@ export class MasterState {
   readonly force = new ForceOrder();
   readonly membership: Membership;
   /** A candidate learns them from the votes. */
-  readonly inboxes = new Inboxes();
+  readonly inboxes: Inboxes;
   readonly readmission: Readmission;
   readonly sizeLimit = new SizeLimit();
   readonly counters = noCounts();
@@ -75,6 +75,7 @@ export class MasterState {
     });
     this.hardState = new HardState(this.log, settings.logId, promised);
     this.listening = new Listening(unhealthyAfterMs);
+    this.inboxes = new Inboxes(settings);
     this.membership = new Membership(settings, this.log.outline);
     this.readmission = new Readmission(settings, this.broker, this.membership);
   }

@@ -50,7 +50,7 @@ export class Announcer {
   constructor(
     private readonly parts: AnnouncerParts,
     private readonly timers: Timers,
-    readonly inboxes: Inboxes = new Inboxes(),
+    readonly inboxes: Inboxes = new Inboxes(timers),
   ) {}
 
   /** Sends the announcement that is due, if any. */

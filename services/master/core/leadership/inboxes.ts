@@ -4,20 +4,23 @@
  * RabbitMQ keeps the exclusive queues of a broker that has lost power. After about 800 messages to
  * such a queue, credit flow blocks the sender's whole connection for seconds.
  */
+import { announceMs, type Timers } from '#protocol/election-timeout';
 
 /** A live member sends an ack long before it has received so many. */
 const UNANSWERED_MAX = 100;
-/** A member that cannot receive goes on sending heartbeats, so each allows only what an idle master sends. */
-const HEARTBEAT_CREDIT = 10;
 
 export class Inboxes {
-  private readonly known = new Map<string, { readonly queue: string; unanswered: number }>();
+  private readonly known = new Map<string, { readonly queue: string; readonly heardAt: number; unanswered: number }>();
+
+  constructor(private readonly timers: Timers) {}
 
   /** A member has sent a message, and wants answers in `queue`. `isAnswer`: it shows that the member receives. */
-  record(node: string, queue: string, isAnswer: boolean): void {
+  record(now: number, node: string, queue: string, isAnswer: boolean): void {
     const former = this.known.get(node);
-    const unanswered = isAnswer || former?.queue !== queue ? 0 : Math.max(0, former.unanswered - HEARTBEAT_CREDIT);
-    this.known.set(node, { queue, unanswered });
+    // A member that cannot receive goes on sending heartbeats, so they allow only what an idle master sends.
+    const credit = (now - (former?.heardAt ?? now)) / announceMs(this.timers);
+    const unanswered = isAnswer || former?.queue !== queue ? 0 : Math.max(0, former.unanswered - credit);
+    this.known.set(node, { queue, heardAt: now, unanswered });
   }
 
   /** Returns the queues that may get one more message, and counts it. Forgets former members. */

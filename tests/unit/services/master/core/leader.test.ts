@@ -5,7 +5,7 @@ test.each([
   ['with the lock leaves stored records to the queues', true, []],
 ])('a leader %s', (_, hasLock, queues) => {
   const { state, leader } = openMaster({ settings: { promotable: true } });
-  state.inboxes.record('s1', 'q1', true);
+  state.inboxes.record(0, 's1', 'q1', true);
   state.broker.setControl(true);
   if (!hasLock) state.broker.becomeDown();
   const entries = [{ message: 'm', id: null }];

@@ -18,8 +18,8 @@ function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: ob
     { self: SELF, log: harness.log, members, stalls, edge },
     { heartbeatIntervalMs: INTERVAL_MS },
   );
-  announcer.inboxes.record('s1', 'q1', true);
-  announcer.inboxes.record('s2', 'q2', true);
+  announcer.inboxes.record(0, 's1', 'q1', true);
+  announcer.inboxes.record(0, 's2', 'q2', true);
   const announce = (now = 0): MasterEffect[] => {
     const out: MasterEffect[] = [];
     announcer.announceToAll(now, harness.reign, out);
@@ -108,11 +108,11 @@ test('a silent member is sent 100 announcements, and more once it is heard again
   const out: MasterEffect[] = [];
   const countOf = (queue: string) => out.filter((effect) => effect.do === 'send' && effect.to === queue).length;
   for (let round = 0; round < 1_000; round += 1) {
-    announcer.inboxes.record('s1', 'q1', true);
+    announcer.inboxes.record(0, 's1', 'q1', true);
     announcer.announceToMembers(round, harness.reign, out);
   }
   expect([countOf('q1'), countOf('q2')]).toEqual([1_000, 100]);
-  announcer.inboxes.record('s2', 'q2', true);
+  announcer.inboxes.record(0, 's2', 'q2', true);
   announcer.announceToMembers(1_000, harness.reign, out);
   expect(countOf('q2')).toBe(101);
 });
