@@ -34,9 +34,17 @@ export class Outbox {
   private lane: { readonly session: AmqpSession; readonly channel: AmqpChannel } | null = null;
   private full = false;
 
-  /** Opens the outbox's channel, an essential one of the session. Rejects with an `AmqpError`. */
-  async attach(session: AmqpSession, purpose: string): Promise<void> {
+  /**
+   * Opens the outbox's channel, an essential one of the session. Rejects with an `AmqpError`.
+   * @param prepare runs while the channel is open and the outbox is still detached
+   */
+  async attach(
+    session: AmqpSession,
+    purpose: string,
+    prepare?: (channel: AmqpChannel) => Promise<void>,
+  ): Promise<void> {
     const channel = await session.openEssential('publish', purpose, { highWaterMark: FRAMES_MAX });
+    await prepare?.(channel);
     channel.onDrain(() => {
       if (this.lane?.channel === channel) this.full = false;
     });

@@ -16,6 +16,12 @@ for (const host of HOSTS) {
   }
 }
 
+// Until it is home, the node of host1 uses the broker of host2.
+for (const host of ['host2', 'host3'] as const)
+  testOnHosts(`the log survives a power loss of ${host} with the master while host1 returns`, (hosts) =>
+    expectSurvived(hosts, { fault: 'power loss', host, master: host, restarted: 'host1' }),
+  );
+
 testOnHosts("appends and linearizable reads continue without a secondary's host", async (hosts) => {
   const outage = { fault: 'power loss', host: 'host3', master: 'host1' } as const;
   const { reads, acked } = await expectSurvived(hosts, { ...outage, readsPerSecond: 250 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { ROOT } from '#tools/build';
 import { eventually } from '../support/eventually';
 import { deploy, logNameOf } from '../support/hosts/deployment';
-import { HOST_FAULTS, type HostFault } from '../support/hosts/faults';
+import { type Fault, HOST_FAULTS, type HostFault } from '../support/hosts/faults';
 import { type AlarmResult, FIXED_ROLES, playLockAlarm } from '../support/hosts/lock-alarm';
 import type { Host } from '../support/hosts/network';
 import { type Deployment, Nodes, type Settings } from '../support/hosts/nodes';
@@ -14,6 +14,8 @@ import type { Folders } from '../support/hosts/sandbox/sandbox';
 export interface Scenario extends Omit<Outage, 'fault'> {
   readonly fault: HostFault;
   readonly settings?: Settings;
+  /** This host is restarted right before the fault, so its node has yet to return to its home broker. */
+  readonly restarted?: Host;
 }
 
 let deployment: Deployment;
@@ -25,11 +27,15 @@ export async function start(folders: Folders): Promise<void> {
 }
 
 /** Replaces the log of the previous scenario. */
-export async function play({ fault, settings, ...outage }: Scenario): Promise<OutageResult> {
+export async function play({ fault, settings, restarted, ...outage }: Scenario): Promise<OutageResult> {
   await nodes?.remove();
   played += 1;
   nodes = new Nodes(deployment, logNameOf(played, fault, outage.host, 'master', outage.master), settings);
-  return playOutage(nodes, deployment.brokers, { ...outage, fault: HOST_FAULTS[fault] });
+  const inject: Fault = async (target) => {
+    if (restarted !== undefined) await HOST_FAULTS['kill -9']({ ...target, host: restarted }).then((heal) => heal());
+    return HOST_FAULTS[fault](target);
+  };
+  return playOutage(nodes, deployment.brokers, { ...outage, fault: inject });
 }
 
 /** Replaces the log of the previous scenario. */

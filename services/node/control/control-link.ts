@@ -14,7 +14,7 @@
  * nobody tells the queues, so an inbox that gets no broadcast is bound again every few seconds.
  */
 import type { ConsumeMessage } from 'amqplib/callback_api';
-import type { QueueOptions } from '#amqp/channel';
+import type { AmqpChannel, QueueOptions } from '#amqp/channel';
 import { AmqpError } from '#amqp/error';
 import { LockedError, probeExclusive, takeExclusive } from '#amqp/exclusive';
 import { type AmqpLink, type Anchor, type Mooring, QUICK_RETRIES } from '#amqp/link';
@@ -178,8 +178,14 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
   }
 
   protected override async setUp(session: AmqpSession): Promise<void> {
-    const { topology, node } = this.options;
     await this.rest(session);
+    await this.outbox.attach(session, 'replies', (outgoing) => this.takeInbox(session, outgoing));
+    await this.consumeOwnQueue(session, 'control');
+  }
+
+  /** Declares and binds the inbox. `_outgoing` is the channel of the outbox. */
+  protected async takeInbox(session: AmqpSession, _outgoing: AmqpChannel): Promise<void> {
+    const { topology, node } = this.options;
     const retriable = ({ code }: AmqpError): boolean => code === 'locked' || code === 'missing';
     const options = { policy: LOCK_RETRY, retriable, onFailure: (error: AmqpError) => this.becomeWaiting(error) };
     this.ownQueue = await session.persist('control queue', options, () =>
@@ -189,8 +195,6 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
     await session.persist('control binding', options, (channel) =>
       channel.bindQueue(this.ownQueue, topology.controlExchange),
     );
-    await this.outbox.attach(session, 'replies');
-    await this.consumeOwnQueue(session, 'control');
   }
 
   /** Declares what the node needs beside its inbox. With fixed roles the master declares the exchange. */

@@ -7,7 +7,7 @@
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib/callback_api';
-import type { QueueOptions } from '#amqp/channel';
+import type { AmqpChannel, QueueOptions } from '#amqp/channel';
 import { AmqpError, describeUrl } from '#amqp/error';
 import { PROBE_TYPE, probeQueue } from '#amqp/probe';
 import { AmqpSession, pause } from '#amqp/session';
@@ -110,6 +110,19 @@ export class PromotableLink extends ControlLink {
 
   protected override get replyTo(): string {
     return this.role?.leads === undefined ? this.ownQueue : this.replyQueue;
+  }
+
+  /**
+   * A channel's first message to a lost broker's queue stalls it for up to 7 s. After a reconnection, a
+   * probe takes that stall while the inbox waits for the broker anyway, so that it delays no vote.
+   */
+  protected override async takeInbox(session: AmqpSession, outgoing: AmqpChannel): Promise<void> {
+    const { controlExchange } = this.options.topology;
+    if (this.disconnectedAtMs > 0) {
+      await outgoing.declareFanout(controlExchange);
+      outgoing.publish(controlExchange, '', Buffer.alloc(0), { type: PROBE_TYPE, expiration: '0' });
+    }
+    await super.takeInbox(session, outgoing);
   }
 
   /** This node may have to become the master before there is one, so it declares the exchange too. */

@@ -76,11 +76,26 @@ test.each([
   link.slot.role = { down: jest.fn(), ...(leads && { leads: { headersOf: jest.fn() } }) };
   const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
   const publish = jest.fn();
-  const session = { onThrowAwayChannel: (_name, step) => step({ publish }), persist: () => Promise.reject(lost) };
+  const session = { onThrowAwayChannel: (_name, step) => step({ publish }), openEssential: () => Promise.reject(lost) };
   link.sendTo('b', sample('announce'));
   link.becomeDown(lost);
   jest.advanceTimersByTime(breakMs);
   await expect(link.setUp(session)).rejects.toBe(lost);
   await expect(link.setUp(session)).rejects.toBe(lost);
   expect(publish.mock.calls.map(([, , body]) => body)).toEqual(Array(count).fill(bodyOf(sample('announce'))));
+});
+
+test("after a reconnection, the outbox's channel sends a probe before the inbox is taken", async () => {
+  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
+  const link = new PromotableLink(controlOptionsOf(edge, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
+  const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
+  const channel = { declareFanout: jest.fn(), publish: jest.fn() };
+  const session = { openEssential: async () => channel, persist: () => Promise.reject(lost) };
+  await expect(link.setUp(session)).rejects.toBe(lost);
+  expect(channel.publish).not.toHaveBeenCalled();
+  jest.advanceTimersByTime(1);
+  link.becomeDown(lost);
+  await expect(link.setUp(session)).rejects.toBe(lost);
+  expect(link.sendTo('b', sample('heartbeat'))).toBe(false);
+  expect(channel.publish.mock.calls).toMatchObject([[edge.topology.controlExchange, '', {}, { type: 'probe' }]]);
 });
