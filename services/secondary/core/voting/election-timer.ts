@@ -91,7 +91,7 @@ export class ElectionTimer {
     return { queue: replyQueue.name, dueAt: replyQueue.heardAt + this.timeoutMs / 4 };
   }
 
-  /** A broker can refuse a probe seconds after a partition has healed, so a later message voids the answer. */
+  /** A broker can refuse a probe after a partition has healed, so a later message voids the answer. */
   recordProbe(now: number, { queue, dueAt }: QueueProbe, isGone: boolean): void {
     if (this.replyQueue?.name !== queue || this.probe?.dueAt !== dueAt) return;
     if (isGone) this.replyQueue.isGone = true;
