@@ -2,8 +2,9 @@
 
 import { cutOffError, RefusedError, RlogError } from '#client/errors';
 import { basesOf } from '#client/transport/address';
+import type { Ask } from '#client/transport/ask';
 import { Attempt } from '#client/transport/attempt';
-import { type Ask, Nodes } from '#client/transport/nodes';
+import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
 import type { Context } from '../command';

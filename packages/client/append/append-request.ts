@@ -1,9 +1,10 @@
 /** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
 import type { BulkReceipt, Receipt } from '../answers';
 import { cutOffError, errorOf, isRefusal, type Problem, RlogError } from '../errors';
+import { type Ask, withTimeout } from '../transport/ask';
 import { Attempt } from '../transport/attempt';
 import { ATTEMPT_MS_MIN } from '../transport/call';
-import { type Ask, type Nodes, withTimeout } from '../transport/nodes';
+import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import { type Held, heldOf } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';

@@ -6,7 +6,8 @@
  */
 import type { Entry } from '../answers';
 import { cutOffError, RlogError, TimeoutError, UnreachableError } from '../errors';
-import type { Ask, Exchange, Nodes } from '../transport/nodes';
+import type { Ask } from '../transport/ask';
+import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { Iteration } from './abandon';
 import { type Filter, filterQuery, ignoredError } from './filter';

@@ -8,10 +8,11 @@
  * one answers.
  */
 import { isRefusal, TimeoutError } from '../errors';
+import type { Ask } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import { isMaster, type NodeState, type Search, stateIn } from '../transport/cluster';
 import type { Write } from '../transport/last-write';
-import type { Ask, Exchange, Nodes } from '../transport/nodes';
+import type { Exchange, Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 
 /** How long a read waits for the write, by what the nodes say. */

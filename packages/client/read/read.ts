@@ -7,9 +7,9 @@ import type { Entry } from '../answers';
 import { cutOffError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
+import type { Ask } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
-import type { Ask } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { Iteration } from './abandon';
 import {

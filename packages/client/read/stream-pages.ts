@@ -1,6 +1,6 @@
 /** Forms one request to `GET /stream-pages`, and checks its answer. */
 import type { Entry } from '../answers';
-import type { Ask } from '../transport/nodes';
+import type { Ask } from '../transport/ask';
 
 /** Of the streams, and of the tokens, in a request: the limits of a node. */
 const NAMES_MAX = 32;

@@ -10,7 +10,7 @@ import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import type { Entry } from '../answers';
 import { cutOffError, errorOf, type Problem, RlogError } from '../errors';
 import { checked, type Names } from '../options';
-import type { Ask } from '../transport/nodes';
+import type { Ask } from '../transport/ask';
 import type { Reply } from '../transport/reply';
 import { Iteration } from './abandon';
 import { checkFromVersion, explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';

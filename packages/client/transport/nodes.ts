@@ -6,6 +6,7 @@
 
 import { isOutdatedNode, isRefusal, lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import { urlOf } from './address';
+import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { builtin } from './builtin';
 import { Call, type CallKind, type CallOptions } from './call';
@@ -28,23 +29,6 @@ interface NodesOptions {
   readonly token: string | TokenSource | null;
   readonly retryMs: number;
   readonly fetch: Transport;
-}
-
-/** One HTTP request. */
-export interface Ask {
-  readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  readonly path: string;
-  /** Undefined values are left out; a list repeats the parameter. */
-  readonly query?: Readonly<Record<string, number | boolean | string | readonly string[] | undefined>>;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string;
-  readonly isForMaster?: boolean;
-  /** It may be sent twice. The default is true for PUT. */
-  readonly isIdempotent?: boolean;
-  /** Address of the node to ask. Left out: the cluster picks it. */
-  readonly base?: string;
-  /** A status that counts as an answer, as 2xx does. */
-  readonly expectedStatus?: number;
 }
 
 /** One attempt, as `Nodes.exchange` makes it. */
@@ -323,11 +307,6 @@ export class Nodes {
   }
 }
 
-/** The request with the remaining time of its call, for a node that waits. */
-export function withTimeout(ask: Ask, leftMs: number): Ask {
-  return leftMs > Number.MAX_SAFE_INTEGER ? ask : { ...ask, query: { ...ask.query, timeoutMs: Math.ceil(leftMs) } };
-}
-
 /** Some gateways keep only one value of a repeated parameter. Releases up to 0.5.0 do not count them. */
 function checkFilters({ query }: Ask, { base, headers }: Reply): void {
   if (query?.type === undefined && query?.header === undefined) return;
@@ -339,15 +318,6 @@ function checkFilters({ query }: Ask, { base, headers }: Reply): void {
     );
 }
 
-function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): CallKind['effect'] {
-  if (method === 'GET') return 'read';
-  return isIdempotent ? 'idempotent' : 'once';
-}
-
-function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: Ask): boolean {
-  return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
-}
-
 function mobilityOf(ask: Ask): Mobility {
   if (ask.base !== undefined || effectOf(ask) === 'once') return null;
   return ask.isForMaster ? 'master' : 'current';
@@ -357,19 +327,6 @@ function mobilityOf(ask: Ask): Mobility {
 function isWaitCutShort(error: RlogError, call: Call, { wait }: RequestOptions): boolean {
   if (!(error instanceof TimeoutError) || wait === undefined) return false;
   return Number.isFinite(call.leftMs) ? call.hasTimeAfter(0) : wait === 'unbounded';
-}
-
-function queryOf({ query = {} }: Ask): string {
-  let text = '';
-  for (const name in query) {
-    const given = query[name];
-    if (given === undefined) continue;
-    for (const value of Array.isArray(given) ? given : [given]) {
-      const pair = typeof value === 'string' ? new URLSearchParams([[name, value]]).toString() : `${name}=${value}`;
-      text += `${text === '' ? '?' : '&'}${pair}`;
-    }
-  }
-  return text;
 }
 
 /** The address of the node in a URL that ends with `path`; null when it does not. */

@@ -1,0 +1,46 @@
+/** A request as the client describes it, and what follows from that description. */
+import type { CallKind } from './call';
+
+/** One HTTP request. */
+export interface Ask {
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  /** Undefined values are left out; a list repeats the parameter. */
+  readonly query?: Readonly<Record<string, number | boolean | string | readonly string[] | undefined>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+  readonly isForMaster?: boolean;
+  /** It may be sent twice. The default is true for PUT. */
+  readonly isIdempotent?: boolean;
+  /** Address of the node to ask. Left out: the cluster picks it. */
+  readonly base?: string;
+  /** A status that counts as an answer, as 2xx does. */
+  readonly expectedStatus?: number;
+}
+
+/** The request with the remaining time of its call, for a node that waits. */
+export function withTimeout(ask: Ask, leftMs: number): Ask {
+  return leftMs > Number.MAX_SAFE_INTEGER ? ask : { ...ask, query: { ...ask.query, timeoutMs: Math.ceil(leftMs) } };
+}
+
+export function effectOf({ method = 'GET', isIdempotent = method === 'PUT' }: Ask): CallKind['effect'] {
+  if (method === 'GET') return 'read';
+  return isIdempotent ? 'idempotent' : 'once';
+}
+
+export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, headers }: Ask): boolean {
+  return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
+}
+
+export function queryOf({ query = {} }: Ask): string {
+  let text = '';
+  for (const name in query) {
+    const given = query[name];
+    if (given === undefined) continue;
+    for (const value of Array.isArray(given) ? given : [given]) {
+      const pair = typeof value === 'string' ? new URLSearchParams([[name, value]]).toString() : `${name}=${value}`;
+      text += `${text === '' ? '?' : '&'}${pair}`;
+    }
+  }
+  return text;
+}
