@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { signalProcess } from '../signal-process';
 
-const STEP_MS_MAX = 120_000;
+const STEP_MS_MAX = 240_000;
 const LOOK_MS = 50;
 
 /** Where commands run, and how what they print is shown. */

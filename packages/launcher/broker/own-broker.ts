@@ -59,8 +59,11 @@ export interface BrokerSpec extends Omit<Leash, 'folder' | 'orphaned'> {
 
 /** RabbitMQ listens seconds after its ports were chosen, and another launcher may have chosen the same. */
 const LAUNCHES_MAX = 3;
-/** A cold start takes 3–4 s on a laptop. More frequent questions are noise in the broker's log. */
-const READY_WAIT = { boundMs: 60_000, everyMs: 200 };
+/**
+ * A cold start takes 3–4 s on a laptop, and over a minute on two busy cores. A broker that exits is noticed
+ * at once. More frequent questions are noise in its log.
+ */
+const READY_WAIT = { boundMs: 180_000, everyMs: 200 };
 /** A full disk of queues takes a second. */
 const WIPE_MS = 20_000;
 /** Of each log, shown when a start fails. */

@@ -17,7 +17,7 @@ import { descendants } from './processes';
 const ROOT = resolve(__dirname, '../../..');
 
 /** A build, a broker and three nodes, while other work keeps the machine busy. */
-const READY_MS = 120_000;
+const READY_MS = 240_000;
 
 /** Where a launcher works: starts in one place find each other's data, and each other. */
 export interface Place {

@@ -9,7 +9,7 @@ import { freePorts } from '#launcher/broker/ports';
 import { PrivateNode } from '#tests/integration/amqp/private-node';
 
 const LOGIN = { user: 'root', password: 'root' };
-const READY_MS = 120_000;
+const READY_MS = 240_000;
 const [AMQP, MANAGEMENT] = [5672, 15672];
 
 export interface StrictBroker {

@@ -24,7 +24,7 @@ export interface TestBroker {
 const PRIVATE_WAYS = WAYS.filter((way) => way !== 'container');
 /** User and password. */
 const LOGIN = 'test';
-const READY_MS = 120_000;
+const READY_MS = 240_000;
 const AMQP = 5672;
 const MANAGEMENT = 15672;
 
