@@ -11,7 +11,7 @@ import { TcpProxy } from '#tests/support/real/tcp-proxy';
 /** Outlasts the test's timeout. */
 const HUNG_SYNC_MS = 3_600_000;
 const ANSWER_MS = 60_000;
-const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority' };
+const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', ELECTION_TIMEOUT_MS: undefined };
 
 const paceFileOf = (cluster: RealCluster, id: string) => join(RUN_DIR, `${cluster.log}-${id}.pace`);
 

@@ -11,7 +11,9 @@ import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/
 import { needing } from '#tests/support/requirements';
 
 /** As `npm start -- --equal` sets them. */
-const EQUAL = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
+const EQUAL = {
+  env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2', ELECTION_TIMEOUT_MS: undefined },
+};
 
 /** Appends as a client does that knows any node: follows redirects, and repeats with its id. */
 async function appendAnywhere(nodes: readonly RealNode[], message: string): Promise<Entry> {

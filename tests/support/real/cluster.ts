@@ -17,6 +17,8 @@ import { HttpNode } from '../http/http-node';
 import { type Environment, type Exit, type LogLine, RealProcess, RUN_DIR, TEST_QUEUE_TYPE } from './process';
 
 const LINES_SHOWN = 120;
+/** A busy machine stalls a process for longer than the default of 1 s, and tests expect their master to stay. */
+const ELECTION_TIMEOUT_MS = '3000';
 
 interface ClusterSettings {
   /** The master's SECONDARIES, started or not. */
@@ -264,6 +266,7 @@ export class RealCluster {
       AMQP_URL: this.brokerUrl,
       QUEUE_TYPE: TEST_QUEUE_TYPE,
       DATA_DIR: this.dataDirOf(id),
+      ...(env.PROMOTABLE === 'true' && env.HEARTBEAT_INTERVAL_MS === undefined && { ELECTION_TIMEOUT_MS }),
     };
     mkdirSync(RUN_DIR, { recursive: true });
     const process = RealProcess.start({
