@@ -34,8 +34,8 @@ const PURE_SYSTEM = [
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
-/** Each starts and breaks clusters of three brokers many times. */
-const RELEASE = ['hosts/every-fault', 'hosts/lock', 'acceptance/compose-profiles'];
+/** Each starts and breaks clusters of three brokers. */
+const RELEASE = ['hosts/every-fault', 'hosts/lock', 'acceptance/compose-(profiles|append-order)'];
 const PURE = ['unit', 'scenario', 'simulation', 'model', 'contract'];
 const QUICK = [`(?!${PURE_SYSTEM.join('|')})(${PURE.join('|')})`, ...INTEGRATION_QUICK];
 

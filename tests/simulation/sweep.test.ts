@@ -2,14 +2,17 @@
 import { beyondCiSample } from '#tests/support/ci-sample';
 import { FIRST_SEED, failureOf } from './run-seeds';
 
-test(`80 seeds from ${FIRST_SEED + 20} keep every guarantee, and the same seed is the same run`, () => {
-  expect(failureOf('--seed', FIRST_SEED + 20, '--runs', 80, '--twice')).toBeNull();
-});
-
-test.each([100, ...beyondCiSample(200, 300)].map((offset) => FIRST_SEED + offset))(
-  '100 seeds from %i keep every guarantee',
+test.each([20, ...beyondCiSample(60)].map((offset) => FIRST_SEED + offset))(
+  '40 seeds from %i keep every guarantee, and the same seed is the same run',
   (seed) => {
-    expect(failureOf('--seed', seed, '--runs', 100)).toBeNull();
+    expect(failureOf('--seed', seed, '--runs', 40, '--twice')).toBeNull();
+  },
+);
+
+test.each([100, ...beyondCiSample(150, 200, 250, 300, 350)].map((offset) => FIRST_SEED + offset))(
+  '50 seeds from %i keep every guarantee',
+  (seed) => {
+    expect(failureOf('--seed', seed, '--runs', 50)).toBeNull();
   },
 );
 
@@ -39,9 +42,11 @@ test('the lock keeps one holder in 6 seeds of the schedule "fallback lock"', () 
   expect(failureOf('--seed', FIRST_SEED, '--runs', 6, '--schedule', 'fallback lock')).toBeNull();
 });
 
-test.each(['restarts', 'restarts after failover', 'bit rot'])(
-  '40 seeds of the schedule "%s" keep every guarantee',
-  (schedule) => {
-    expect(failureOf('--seed', FIRST_SEED, '--runs', 40, '--schedule', schedule)).toBeNull();
-  },
-);
+describe.each([0, ...beyondCiSample(20)].map((offset) => FIRST_SEED + offset))('20 seeds from %i', (seed) => {
+  test.each(['restarts', 'restarts after failover', 'bit rot'])(
+    'keep every guarantee in the schedule "%s"',
+    (schedule) => {
+      expect(failureOf('--seed', seed, '--runs', 20, '--schedule', schedule)).toBeNull();
+    },
+  );
+});

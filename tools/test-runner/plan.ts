@@ -42,8 +42,8 @@ type Tier = 'quick' | 'system' | 'release' | 'all';
 
 /** One more than the cores uses the time in which a test waits. */
 const WORKERS = availableParallelism() + 1;
-/** Tests on real processes wait about half of their time. They share one broker, which bounds their number. */
-const REAL_WORKERS = Math.min(2 * availableParallelism(), 6);
+/** Tests on real processes share one broker, which bounds their number. */
+const REAL_WORKERS = Math.min(WORKERS, 6);
 /** Chaos draws its faults from this seed, except in the long tier. */
 const CHAOS_SEED = 1;
 

@@ -1,5 +1,6 @@
 /** Damage costs only what is damaged. `RLOG_TEST_DAMAGE_SEEDS=FIRST-LAST` replays or widens the search. */
 import { Filling } from '#storage/disk/repair/filling';
+import { beyondCiSample } from '#tests/support/ci-sample';
 import { runHistory } from './history';
 import { PLANTED } from './planted';
 
@@ -14,7 +15,9 @@ const FILES = [
 
 const metBySeed = new Map<number, ReadonlySet<string>>();
 
-test.each(range ? seedsOf(...range.split('-').map(Number)) : DEFAULT_SEEDS)(
+test.each(
+  range ? seedsOf(...range.split('-').map(Number)) : [...seedsOf(1, 75), ...beyondCiSample(...DEFAULT_SEEDS.slice(75))],
+)(
   'seed %i loses no intact record, gives no false answer, and heals',
   async (seed) => void metBySeed.set(seed, await runHistory(seed)),
 );

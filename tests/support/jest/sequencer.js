@@ -4,10 +4,12 @@ const { default: Sequencer } = require('@jest/test-sequencer');
 
 /** In this order, before all other files. The runner lists the slowest files of each run. */
 const FIRST = [
-  /\b(compose|launcher|package|rolling-upgrade)\.test/,
-  /\b(compose-append-order|rabbitmq.provide|faults.broker|broker-outages|odd-input|demo|tutorial|shared-machine|walkthroughs-failures)\.test/,
-  /tests.integration/,
-  /tests.(simulation|model|contract)|disk-crash/,
+  // Containers compete for one share of the CPU, so files that compute run between those that boot brokers.
+  /\b(compose|sweep|planted-bugs|package)\.test/,
+  /\b(launcher|rolling-upgrade|damage.damage)\.test/,
+  /\b(rabbitmq.provide|disk-crash|model.border)\.test/,
+  /tests.(integration|acceptance)/,
+  /tests.(simulation|model|contract)/,
 ];
 
 function rankOf({ path }) {
