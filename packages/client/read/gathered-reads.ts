@@ -9,7 +9,7 @@ import { RefusedError, RlogError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import { nextTurn } from '../transport/next-turn';
-import { isPassing, TIMER_MS_MAX } from '../transport/retries';
+import { isLocal, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
@@ -135,7 +135,7 @@ export class GatheredReads {
     } catch (error) {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status))
         this.noRouteUntil = performance.now() + REMEMBERED_MS;
-      else if (callers.size > 0 && error instanceof RlogError && isPassing(error)) nodes.recordFailure(attempt);
+      else if (callers.size > 0 && error instanceof RlogError && isLocal(error)) nodes.recordFailure(attempt);
       tellAll(shared, null);
     } finally {
       clearTimeout(timer);

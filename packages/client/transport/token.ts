@@ -1,34 +1,10 @@
 /** Authenticates requests with a token that may be rotated while the client runs. */
-import { RefusedError, RlogError, UnreachableError } from '../errors';
-import { pause } from './retries';
+import { RlogError, UnreachableError } from '../errors';
 
 /** Returns the current bearer token. Called before every request. */
 export type TokenSource = () => string | Promise<string>;
 
-/** Client and node do not see a new token at the same instant: a node polls its file every second. */
-const ROTATION_MS_MAX = 5_000;
-const PAUSE_MS = 250;
-
-/**
- * Calls `send` with the current token, and retries for a short time after a 401, which stores nothing.
- * @throws RlogError
- */
-export async function withCurrentToken<Result>(
-  source: TokenSource,
-  send: (token: string) => Promise<Result>,
-  { retryMs, signal }: { readonly retryMs: number; readonly signal: AbortSignal },
-): Promise<Result> {
-  for (let leftMs = Math.min(retryMs, ROTATION_MS_MAX); ; leftMs -= PAUSE_MS) {
-    try {
-      return await send(await tokenFrom(source, signal));
-    } catch (error) {
-      if (!(error instanceof RefusedError) || error.status !== 401 || leftMs < PAUSE_MS) throw error;
-      await pause(PAUSE_MS, signal);
-    }
-  }
-}
-
-/** Stops waiting when the signal aborts; `send` then fails as any aborted request does. */
+/** Stops waiting when the signal aborts; the request then fails as any aborted one does. */
 export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
   if (signal.aborted) return '';
   let stop = (): void => undefined;
