@@ -33,8 +33,8 @@ export interface Seeking extends Search {
 
 export interface Decision {
   readonly probes?: readonly ProbeOrder[];
-  /** The address for a copy. */
-  readonly hedge?: string;
+  /** The address for a new copy; null: a copy at the request's own address is withdrawn. */
+  readonly hedge?: string | null | undefined;
   /** Ends the wait: a request's with an error, a search's with null. */
   readonly end?: RlogError | null;
   /** When to decide again, at the latest. */
@@ -64,8 +64,8 @@ export function decide(
       return { end: lostError(base, new Error(`it has not answered a probe for ${PROBE_MS_MAX} ms`)) };
     const end = moveOf(cluster, each, now);
     if (end !== null) return { end };
-    const hedge = remedy === 'hedge' && 2 * waiting.length < connectionsMax ? hedgeOf(cluster, each, now) : null;
-    return { probes: probesOf(cluster, each, now), nextAt: now + DOUBT_MS / 2, ...(hedge !== null && { hedge }) };
+    const hedge = remedy === 'hedge' && 2 * waiting.length < connectionsMax ? hedgeOf(cluster, each, now) : undefined;
+    return { probes: probesOf(cluster, each, now), nextAt: now + DOUBT_MS / 2, hedge };
   });
 }
 
@@ -119,17 +119,20 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
 }
 
 /** Copies go to the addresses in turn. Those for the master stay at their address while it answers. */
-function hedgeOf(cluster: Cluster, { base, since, needs, patienceMs, copies }: Waiting, now: number): string | null {
+function hedgeOf(cluster: Cluster, request: Waiting, now: number): Decision['hedge'] {
+  const { base, since, needs, patienceMs, copies } = request;
   const { count = 0, lastAt = since, uploadMs = 0 } = copies ?? {};
   const sentAt = Math.max(since, lastAt);
   // A balancer may keep a stale node for long, and only a copy after that reaches another.
   const maxMs = isUnfit(cluster.stateOf(base, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
   const backoffMs = Math.min(patienceMs * 2 ** Math.max(0, count - 1), maxMs);
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
-  if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return null;
+  // Copies may have taken the last connections of a bounded pool, which the probes need.
+  const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? null : undefined;
+  if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
   const answers = cluster.silentMs(base, now) < DOUBT_MS;
   const others = needs === 'any' || (needs === 'master' && !answers) ? cluster.besides(base) : [];
   // A silent address gets one copy, for its new connection. More would only add to an overload.
   const targets = answers || count === 0 ? [...others, base] : others;
-  return targets[count % targets.length] ?? null;
+  return targets[count % targets.length] ?? otherwise;
 }

@@ -78,9 +78,10 @@ export class Hedge<Result> implements Waiting {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }
 
-  hedge(base: string): void {
+  hedge(base: string | null): void {
     const { ask, attempt, sender } = this.request;
-    this.copy?.abort();
+    if (base !== null || this.copy?.route.at(-1) === this.base) this.copy?.abort();
+    if (base === null) return;
     const copy = attempt.branch();
     this.copy = copy;
     this.copies.count += 1;

@@ -10,7 +10,7 @@ import { PROMPT_MS, type Prober } from './prober';
 /** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
 const CONNECTIONS_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY : 6;
 
-type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(base: string): void };
+type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(base: string | null): void };
 
 export class Liveness {
   private readonly watched = new Set<Watched>();

@@ -78,6 +78,12 @@ describe('a silent read', () => {
     expect(await endWithin(2_100, call)).toEqual({});
   });
 
+  test('gives up its copy when a pool of two connections has none left for probes', async () => {
+    const probe = () => (sent.filter(({ signal }) => !signal.aborted).length < 2 ? new Response() : never());
+    const { log, sent } = connect((n) => delayed(12_000, Response.json({ n })), { probe });
+    expect(await endWithin(12_010, log.health())).toEqual({ n: 1 });
+  });
+
   test('fails after retryMs if no probe is answered', async () => {
     const call = connect(never, { probe: never, retryMs: 10_000 }).log.health();
     expect(await endWithin(10_000, call)).toBe('open');
