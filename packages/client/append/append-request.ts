@@ -4,7 +4,7 @@ import { cutOffError, errorOf, isRefusal, MovedError, type Problem, RlogError } 
 import { type Ask, withTimeout } from '../transport/ask';
 import type { Attempt } from '../transport/attempt';
 import { ATTEMPT_MS_MIN } from '../transport/call';
-import { type CopyAnswer, refusedCopy } from '../transport/hedge';
+import { type CopyAnswer, GRACE_MS, refusedCopy } from '../transport/hedge';
 import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import { isPassing } from '../transport/retries';
@@ -93,7 +93,7 @@ export class AppendRequest {
           else await reply.eachLine(takeLine);
           return reply.base;
         },
-        copy: (ask, copy) => this.copy(ask, copy, nodes, producer).catch(failedCopy),
+        copy: (ask, copy) => this.copy(ask, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
       });
       return this.answered < this.appends.length ? cutOffError(base, new Error('the answer lacks lines')) : null;
     } catch (error) {
@@ -122,12 +122,14 @@ export class AppendRequest {
     };
   }
 
-  /** Only new entries are decisive: a repeated one may be the original's, whose receipt is then on its way. */
+  /** Only new entries win at once: a repeated one may be the original's, whose receipt is then on its way. */
   private async copy(ask: Ask, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
+    // Only the end of the original's answer is missing.
+    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => ask.base ?? '' };
     const sentAt = performance.now();
     // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
-    const mayAppend = this.linesRead === 0 && !(hasSeveral && this.appends.some((each) => each.mayHaveCondition));
+    const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
     for (const { call } of this.appends) call.hedged();
     const reply = await nodes.send({ ...ask, headers: { ...ask.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
     const lines: Outcome[] = [];
@@ -136,8 +138,10 @@ export class AppendRequest {
     const open = lines.slice(this.linesRead);
     const [first = cutOffError(reply.base, new Error('the answer lacks lines'))] = open;
     if (isTransient(first)) throw first;
+    const isNew = open.every((line) => !(line instanceof RlogError || line.repeated));
+    const doubtMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
     return {
-      isDecisive: open.every((line) => !(line instanceof RlogError || line.repeated)),
+      graceMs: isNew ? GRACE_MS.none : doubtMs,
       take: () => {
         const take = this.takerOf(reply, nodes, producer.tell);
         this.replacedAt = sentAt;
@@ -146,6 +150,20 @@ export class AppendRequest {
         return Promise.reject(new MovedError('the master has only a part of the request'));
       },
     };
+  }
+
+  /**
+   * After `out-of-order`, the master lacks the entry and no copy can store it, so the calls are sent anew. But it
+   * also lacks one whose condition it has refused.
+   */
+  private failedCopy(error: unknown): CopyAnswer<never> | null {
+    if (!isRefusal(error, 'out-of-order')) return refusedCopy(error);
+    const graceMs = this.mayHaveCondition ? GRACE_MS.long : GRACE_MS.none;
+    return { graceMs, take: () => Promise.reject(new MovedError('the master does not know the request')) };
+  }
+
+  private get mayHaveCondition(): boolean {
+    return this.appends.some((append) => append.mayHaveCondition);
   }
 
   /** An import skips what an earlier one has stored, also if it was erased since. */
@@ -199,12 +217,6 @@ export class AppendRequest {
 
 function isTransient(line: Outcome): line is RlogError {
   return line instanceof RlogError && isPassing(line);
-}
-
-/** After `out-of-order`, the master lacks the entries and no copy can store them, so the calls are sent anew. */
-function failedCopy(error: unknown): CopyAnswer<never> | null {
-  if (!isRefusal(error, 'out-of-order')) return refusedCopy(error);
-  return { isDecisive: true, take: () => Promise.reject(new MovedError('the master does not know the request')) };
 }
 
 /** In the form of a line's answer. */

@@ -115,7 +115,7 @@ async function betterNode({ cluster, liveness }: Nodes, miss: Miss, signal: Abor
     return Math.max(beganAt + WAIT_MS.secondaries, since + waitMsFor(seen(), urls.length));
   };
   const endsAt = (): number => Math.min(patientUntil(), since + withinMs);
-  const better = await liveness.seek({ among: urls, since: beganAt, rank, polls: true, endsAt }, signal);
+  const better = await liveness.seek({ among: urls, since: beganAt, rank, endsAt }, signal);
   if (write.state === 'lost' || seen().some(({ hasLost }) => hasLost)) write.state = 'lost';
   else if (!seen().some(decides) && performance.now() >= patientUntil()) write.state = 'overdue';
   return better;

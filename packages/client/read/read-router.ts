@@ -82,7 +82,7 @@ export class ReadRouter {
       search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
     const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs);
     const endsAt = (): number => (unheard().length === 0 ? since : since + waitMs());
-    const better = await liveness.seek({ ...search, polls: false, endsAt }, signal);
+    const better = await liveness.seek({ ...search, endsAt }, signal);
     if (performance.now() >= endsAt())
       for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
     if (better !== null) cluster.prefer(better);

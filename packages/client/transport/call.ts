@@ -3,7 +3,7 @@
  * is known about whether it stored anything. Appends, reads and all other requests share these rules.
  */
 import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError, UnreachableError } from '../errors';
-import { isLocal, type Retries, TIMER_MS_MAX } from './retries';
+import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
 export interface CallOptions {
@@ -135,8 +135,8 @@ export class Call {
   private causeOf(error: RlogError): RlogError {
     const { refusal } = this;
     const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < this.retries.nodes;
-    if (!(error instanceof UnreachableError)) return error;
-    return this.retries.denial?.error ?? (isOfThisRound ? refusal.error : error);
+    const denied = isPassing(error) ? this.retries.denial?.error : undefined;
+    return denied ?? (isOfThisRound && error instanceof UnreachableError ? refusal.error : error);
   }
 
   private storedAfter(error: RlogError): Stored {

@@ -26,8 +26,6 @@ export interface Waiting {
 
 /** A read that waits for a node of infinite rank, until `endsAt`. */
 export interface Seeking extends Search {
-  /** A node's answer may change soon, so it is probed repeatedly. */
-  readonly polls: boolean;
   endsAt(): number;
 }
 
@@ -56,7 +54,8 @@ export function decide(
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
     const { base, since, needs, remedy, patienceMs } = each;
-    const overdueAt = since + (needs === 'master' && remedy !== 'resume' ? PROMPT_MS : patienceMs);
+    const probeMs = needs === 'master' ? PROMPT_MS : Math.min(patienceMs, CALM_MS);
+    const overdueAt = since + (remedy === 'resume' ? patienceMs : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
     if (remedy === 'resume') return { end: new MovedError(`${base} has stopped sending`) };
     const isSilent = now - since >= SILENT_MS && cluster.silentMs(base, now) >= PROBE_MS_MAX;
@@ -70,11 +69,11 @@ export function decide(
 }
 
 function seek(cluster: Cluster, search: Seeking, now: number): Decision {
-  const { among, since, polls } = search;
+  const { among, since } = search;
   const endsAt = search.endsAt();
   if (now >= endsAt || among.some((url) => cluster.rankOf(url, search, now) === Number.POSITIVE_INFINITY))
     return { end: null };
-  const everyMs = polls ? Math.min(2 + (now - since) / 2, DOUBT_MS) : PROBE_MS_MAX;
+  const everyMs = Math.min(2 + (now - since) / 2, DOUBT_MS);
   const probes = among.map((url): ProbeOrder => ({ url, subject: 'positions', since, everyMs }));
   return { probes, nextAt: Math.min(endsAt, now + 2 * everyMs) };
 }

@@ -8,15 +8,20 @@ import type { Attempt } from './attempt';
 import type { Waiting } from './failover';
 import { isLocal } from './retries';
 
-/** Copies that wait for the same event are answered within this time of each other. */
-const GRACE_MS = 1_000;
+/** How much longer the original must stay silent before a copy's answer wins. */
+export const GRACE_MS = {
+  none: 0,
+  /** The original's answer would say more, and is on its way if both have waited for the same event. */
+  short: 1_000,
+  /** The original's answer may differ. */
+  long: 2_000,
+} as const;
 /** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
 const UPLOAD_RATE = 100;
 
 /** The final answer to a copy. */
 export interface CopyAnswer<Result> {
-  /** False: the original's answer may say more, so this one wins only after a further silence. */
-  readonly isDecisive: boolean;
+  readonly graceMs: number;
   /** Called if it wins, once the original is aborted. Never throws. */
   readonly take: () => Result | Promise<Result>;
 }
@@ -25,7 +30,7 @@ export interface CopyAnswer<Result> {
 export function refusedCopy(error: unknown): CopyAnswer<never> | null {
   const isFinal =
     error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isLocal(error));
-  return isFinal ? { isDecisive: false, take: () => Promise.reject(error) } : null;
+  return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
 }
 
 /** How a request and its copies are sent. `ask` has the token, and for a copy the address. */
@@ -90,8 +95,8 @@ export class Hedge<Result> implements Waiting {
     void sender.copy({ ...ask, base, isFresh: base === this.base }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
       const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
-      if (answer.isDecisive) win();
-      else this.grace = setTimeout(win, GRACE_MS);
+      if (answer.graceMs === GRACE_MS.none) win();
+      else this.grace = setTimeout(win, answer.graceMs);
     });
   }
 

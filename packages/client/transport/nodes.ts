@@ -11,13 +11,13 @@ import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn } from './cluster';
 import { SILENT_MS, type Waiting } from './failover';
-import { type CopyAnswer, Hedge, refusedCopy, type Sender } from './hedge';
+import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import { PROMPT_MS, Prober } from './prober';
 import { Reply } from './reply';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
-import { type TokenSource, tokenFrom } from './token';
+import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
 
 const REDIRECTS_MAX = 5;
@@ -165,14 +165,16 @@ export class Nodes {
           if (!(thrown instanceof RlogError)) throw thrown;
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
-          if (isSent && hangUp.isHedged) call.hedged();
+          if (effect === 'idempotent' && hangUp.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           outdated += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !ask.isForMaster && outdated < this.options.urls.length;
           if (isLocal(error) || triesNext) this.recordFailure(hangUp);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          moves += Number(error instanceof MovedError && tailingSince === null);
+          // A tail that has outlived its patience got keep-alives, which are progress too.
+          if (tailingSince !== null && performance.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
+          else moves += Number(error instanceof MovedError);
           hangUp = new Attempt(moves);
           await pause(pauseMs, hangUp.signal);
         }
@@ -193,9 +195,10 @@ export class Nodes {
   }
 
   /** One attempt under the failover policy. @throws RlogError */
-  async hedged<Result>(given: Ask, hangUp: Attempt, sender: Sender<Result>): Promise<Result> {
+  async hedged<Result>(given: Ask, hangUp: Attempt, plain: Sender<Result>): Promise<Result> {
     const { cluster, usualMs } = this;
     const ask = this.token?.mayRotate ? await this.authorized(given, hangUp) : given;
+    const sender = ask === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
     const [kind, wasAborted] = [mayWait(ask) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
     const leastMs = effectOf(ask) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
     const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** hangUp.moves;
@@ -203,6 +206,8 @@ export class Nodes {
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
       const result = await hedge.result;
+      // Its node had no reason to be silent, so the search for a current node need not wait for it.
+      if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
       if (hedge.hasCopyWon) cluster.prefer(hangUp.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(performance.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
       return result;
@@ -227,10 +232,12 @@ export class Nodes {
    * probes cannot tell whether the original is lost.
    */
   private async copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
+    // No other node can vouch for this one's life.
+    if (ask.path === '/livez' && !ask.isFresh) return null;
     try {
       const reply = await this.send(ask, copy);
-      const isDecisive = !reply.headers.has('Rlog-Stale');
-      return isDecisive || ask.isFresh ? { isDecisive, take: () => reply } : null;
+      if (!reply.headers.has('Rlog-Stale')) return { graceMs: GRACE_MS.none, take: () => reply };
+      return ask.isFresh ? { graceMs: GRACE_MS.short, take: () => reply } : null;
     } catch (error) {
       return ask.isFresh ? refusedCopy(error) : null;
     }

@@ -75,7 +75,8 @@ export class Retries {
     if (error instanceof MovedError) return 0;
     const now = performance.now();
     // A token that has never worked is probably wrong, so the call does not wait for a node that is down.
-    const isUnproven = error instanceof UnreachableError && !this.token?.wasAccepted;
+    const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
+    const isUnproven = isDown && !this.token?.wasAccepted;
     const denied = isDenial(error) ? error : isUnproven && this.denial?.error;
     if (denied) return this.afterDenial(denied, now);
     this.denial = null;
@@ -101,7 +102,8 @@ export class Retries {
     if (this.token === null) return null;
     if (tries + 1 < (this.nodes > 1 ? this.nodes : SOLE_ADDRESS_TRIES)) return 0;
     const endsAt = since + Math.min(this.budgetMs, ROTATION.lastsMs);
-    return this.token.mayRotate && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
+    const isRotating = this.token.mayRotate || (this.token.wasAccepted && this.nodes === 1);
+    return isRotating && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
   }
 
   private roundPauseMs(): number {

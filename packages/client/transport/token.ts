@@ -1,8 +1,36 @@
 /** Authenticates requests with a token that may be rotated while the client runs. */
 import { RlogError, UnreachableError } from '../errors';
+import type { Ask } from './ask';
+import type { Attempt } from './attempt';
+import { builtin } from './builtin';
+import type { Sender } from './hedge';
 
 /** Returns the current bearer token. Called before every request. */
 export type TokenSource = () => string | Promise<string>;
+
+interface AsyncHooks {
+  readonly AsyncResource: new (type: string) => { runInAsyncScope<Result>(run: () => Result): Result };
+}
+
+/**
+ * Gives each copy the current token. A token function may depend on its caller's async context, which the timer
+ * that sends copies lacks. Where that cannot be restored, copies keep the original's token.
+ */
+export function reauthorizing<Result>(
+  sender: Sender<Result>,
+  authorize: (copy: Attempt) => Promise<Ask>,
+): Sender<Result> {
+  const hooks = builtin('async_hooks') as AsyncHooks | undefined;
+  if (hooks === undefined) return sender;
+  const context = new hooks.AsyncResource('RlogHedge');
+  const copy: Sender<Result>['copy'] = async (ask, attempt) => {
+    const current = await context.runInAsyncScope(() => authorize(attempt)).catch(() => null);
+    return current === null || attempt.signal.aborted
+      ? null
+      : sender.copy({ ...ask, headers: { ...current.headers } }, attempt);
+  };
+  return { mayCopy: () => sender.mayCopy(), send: (ask, original) => sender.send(ask, original), copy };
+}
 
 /** Stops waiting when the signal aborts; the request then fails as any aborted one does. */
 export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {

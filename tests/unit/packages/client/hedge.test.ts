@@ -1,4 +1,5 @@
 /** Hedged requests, overlap and 401s, in simulated time. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { RlogClient } from '#client/client';
 
 beforeEach(() => jest.useFakeTimers());
@@ -19,7 +20,7 @@ function connect(answer, { probe = (): unknown => new Response(), ...options }: 
       const { host, pathname } = new URL(url);
       init.signal.addEventListener('abort', () => reject(new Error('aborted')));
       const request = { ...init, host, at: Math.round((performance.now() - since) / 100) * 100 };
-      Promise.resolve(pathname === '/livez' ? probe() : answer(sent.push(request), host)).then(resolve, reject);
+      Promise.resolve(pathname === '/livez' ? probe(host) : answer(sent.push(request), host)).then(resolve, reject);
     });
   return { log: new RlogClient({ urls: ['a'], retryMs: 0, fetch, ...options }), sent };
 }
@@ -38,6 +39,13 @@ describe('a silent read', () => {
     expect(await endWithin(310, log.health())).toEqual({ node: 'b' });
     expect(await endWithin(10, log.health())).toEqual({ node: 'b' });
     expect([sent[0].signal.aborted, jest.getTimerCount()]).toEqual([true, 0]);
+  });
+
+  test('does not wait for its frozen master again when the other node turns stale', async () => {
+    const answer = (n) => Response.json({ n }, { headers: n > 2 ? { 'Rlog-Stale': 'no-master' } : {} });
+    const { log } = connect((n, host) => (host === 'a' ? never() : answer(n)), { urls: ['a', 'b'] });
+    expect(await endWithin(310, log.streamInfo('s'))).toEqual({ n: 2 });
+    expect(await endWithin(100, log.streamInfo('s'))).toEqual({ n: 3 });
   });
 
   test('gets copies that back off, and each replaces the last', async () => {
@@ -90,6 +98,28 @@ describe('a silent read', () => {
     expect(await endWithin(7_000, call)).toMatchObject({ name: 'UnreachableError' });
   });
 
+  test('fails after retryMs also when slow answers have raised the patience', async () => {
+    const { log } = connect((n) => (n < 40 ? delayed(1_000, Response.json({})) : never()), {
+      probe: never,
+      retryMs: 60_000,
+    });
+    for (let count = 0; count < 30; count += 1) await endWithin(1_000, log.health());
+    const calls = Promise.all(Array.from({ length: 12 }, () => log.health()));
+    expect(await endWithin(70_000, calls)).toMatchObject({ name: 'UnreachableError' });
+  });
+
+  test("gets a copy with its own caller's current token", async () => {
+    const caller = new AsyncLocalStorage();
+    const { log, sent } = connect(never, { token: () => `${caller.getStore()}-${sent.length < 2 ? 'old' : 'new'}` });
+    await endWithin(400, Promise.all(['ann', 'bob'].map((name) => caller.run(name, () => log.health()))));
+    expect(sent.map(({ headers }) => headers.Authorization.slice(7))).toEqual([
+      'ann-old',
+      'bob-old',
+      'ann-new',
+      'bob-new',
+    ]);
+  });
+
   test('is rarely hedged on a link that is always slow', async () => {
     const { log, sent } = connect(() => delayed(500, Response.json({})));
     for (let count = 0; count < 200; count += 1) await endWithin(500, log.health());
@@ -102,12 +132,36 @@ test('a silent tail resumes on a new connection, at no cost to its retries', asy
   const { log } = connect(
     (n) => new Response(n < 3 ? new ReadableStream() : event, { headers: { 'Rlog-First': '1' } }),
   );
-  expect(await endWithin(7_000, log.tail().next())).toMatchObject({ value: { entry: { seq: 1 } } });
+  expect(await endWithin(10_000, log.tail().next())).toMatchObject({ value: { entry: { seq: 1 } } });
+});
+
+test('a tail whose first bytes always take 4 s gets them', async () => {
+  const event = Buffer.from('id: 1\ndata: {"seq":1}\n\n');
+  const body = () => new ReadableStream({ start: async (stream) => stream.enqueue(await delayed(4_000, event)) });
+  const { log } = connect(() => new Response(body(), { headers: { 'Rlog-First': '1' } }));
+  expect(await endWithin(8_000, log.tail().next())).toMatchObject({ value: { entry: { seq: 1 } } });
+});
+
+test('an answer that has all its receipts but no end is closed, without a copy', async () => {
+  const body = new ReadableStream({ start: (stream) => stream.enqueue(Buffer.from('{"seq":1,"status":201}\n')) });
+  const { log, sent } = connect(() => new Response(body));
+  expect(await endWithin(5_000, log.append('m'))).toMatchObject({ seq: 1 });
+  expect(sent.map(({ signal }) => signal.aborted)).toEqual([true]);
 });
 
 test('a call that may be sent only once is never hedged', async () => {
   const { log, sent } = connect(never);
   expect([await endWithin(30_000, log.transfer('b')), sent.length]).toEqual(['open', 1]);
+});
+
+test('a call that may be sent only once waits for the successor of a frozen master', async () => {
+  const headers = { 'Rlog-Role': 'secondary', 'Rlog-Epoch': '1' };
+  const probe = (host) => (host === 'a' ? never() : new Response('', { headers }));
+  const { log, sent } = connect(() => refusal('conflict', 409), { urls: ['a', 'b'], probe });
+  const call = log.transfer('c');
+  expect([await endWithin(1_500, call), sent]).toEqual(['open', []]);
+  Object.assign(headers, { 'Rlog-Role': 'master', 'Rlog-Epoch': '2' });
+  expect(await endWithin(1_000, call)).toMatchObject({ status: 409, stored: false });
 });
 
 test('appends with signals shorter than a hedge leave a frozen node', async () => {
@@ -135,6 +189,17 @@ describe("an append's copy", () => {
   ])('with status 200, beside an original that takes %i ms, gives repeated: %s', async (ms, repeated) => {
     const { log } = connect((n) => (n === 1 ? delayed(ms, receipt(201)) : receipt(200)));
     expect(await endWithin(2_500, log.append('m'))).toMatchObject({ repeated });
+  });
+
+  test('that finds no entry does not replace a slow refusal of its condition', async () => {
+    const line = (name, status) => JSON.stringify({ type: `/problems/${name}`, status });
+    const { log, sent } = connect((n) =>
+      n === 1
+        ? delayed(2_500, new Response(`${line('wrong-expected-seq', 409)}\n{"seq":1,"status":201}`))
+        : new Response(`${line('out-of-order', 503)}\n{"seq":1,"status":200}`),
+    );
+    const ends = await endWithin(3_000, Promise.allSettled([log.append('b', { expectedSeq: 1 }), log.append('c')]));
+    expect([ends, sent.length]).toMatchObject([[{ reason: { status: 409 } }, { value: { repeated: false } }], 2]);
   });
 
   test("makes the original's refusal say stored: unknown", async () => {
@@ -181,6 +246,18 @@ describe.each([
   test.each(['none', 'a', 'c'])('fails promptly with a wrong token; down: %s', async (dead) => {
     const { log } = connect((_, host) => (host === dead ? down() : denied()), three);
     expect(await endWithin(1_000, run(log))).toMatchObject({ name: 'RefusedError', status: 401, stored: false });
+  });
+
+  test('fails promptly with a wrong token when a proxy answers for a node that is down', async () => {
+    const { log } = connect((_, host) => (host === 'c' ? new Response('', { status: 502 }) : denied()), three);
+    expect(await endWithin(1_000, run(log))).toMatchObject({ name: 'RefusedError', status: 401 });
+  });
+
+  test('outlasts a rotation behind a balancer, but not a revocation', async () => {
+    const { log } = connect((n) => (n === 1 || n === 12 ? receipt(201) : denied()), { ...three, urls: ['a'] });
+    await endWithin(100, run(log));
+    expect(await endWithin(4_000, run(log))).toMatchObject({ seq: 1 });
+    expect(await endWithin(6_000, run(log))).toMatchObject({ name: 'RefusedError', status: 401 });
   });
 
   test('waits for a restarting node that has accepted the token', async () => {
