@@ -26,8 +26,9 @@ const CALLS: Readonly<Record<string, Call>> = {
   append: (log) => log.append('m', { w: 'majority' }),
 };
 const CALLERS = 64;
-const ROUND_MS = 1_000;
-const WARM_UP_ROUNDS = 4;
+/** Short, so that both builds meet the same changes in the speed of the machine. */
+const ROUND_MS = 250;
+const WARM_UP_ROUNDS = 16;
 
 export const clientPolicy: Row = {
   id: 'client-policy',
@@ -66,7 +67,7 @@ async function rates(context: BenchContext, urls: readonly string[], name: strin
     all: 0,
     extra: 0,
   }));
-  for (let round = 0; round < WARM_UP_ROUNDS + (context.isQuick ? 2 : 16); round += 1)
+  for (let round = 0; round < WARM_UP_ROUNDS + (context.isQuick ? 8 : 64); round += 1)
     for (const build of inOrderOf(round, builds)) {
       // Of a request and its copy, the loser is aborted.
       const count = (request: ClientRequest): void => {
