@@ -84,11 +84,15 @@ export class GatheredReads {
       const caller: Caller = { starts: starts.slice(0, count), sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
-      const enter = (token?: string): unknown => isTold || join(this.sharedFor(caller, { ...terms, token }), caller);
+      const enter = (given: PageTerms): unknown => isTold || join(this.sharedFor(caller, given), caller);
       // Here, because the token may depend on the caller's context.
       const token = this.router.nodes.currentToken();
-      if (token === null) enter();
-      else token.then(enter, () => tell(null));
+      if (token === null) enter(terms);
+      else
+        token.then(
+          (current) => enter({ ...terms, token: current }),
+          () => tell(null),
+        );
       iteration?.watch(() => tell(null));
     });
   }
