@@ -1,9 +1,6 @@
 /** A client reads its own appends, whichever of its `urls` leads; at a lagging secondary alone it sees the lag. */
 import { RlogClient } from '#client/client';
-import { withoutFailoverPolicy } from '#tests/support/without-failover';
 import { onShared, RealCluster } from '../support/real/cluster';
-
-withoutFailoverPolicy();
 
 let cluster: RealCluster;
 const shared = (play) => onShared(() => cluster, play);
@@ -61,11 +58,6 @@ async function missedBy(urls: string[]) {
     for (const [read, finds] of [reads[at], reads[(at + 3) % reads.length]]) {
       const [log, stream] = [new RlogClient({ urls }), newStream()];
       await append(log, stream);
-      // Without the master, a read waits only 250 ms, which a busy machine can exceed.
-      if (urls.at(-1) === urlOf(FOLLOWER)) {
-        const { head } = await cluster.node(LEADER).health();
-        await clientOf(FOLLOWER).streamInfo(stream, { minSeq: head });
-      }
       if (!(await finds(log, stream))) missed.push(`${written}, then ${read}`);
     }
   return missed;
