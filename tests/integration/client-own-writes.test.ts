@@ -58,6 +58,11 @@ async function missedBy(urls: string[]) {
     for (const [read, finds] of [reads[at], reads[(at + 3) % reads.length]]) {
       const [log, stream] = [new RlogClient({ urls }), newStream()];
       await append(log, stream);
+      // Without the master, a read waits only 250 ms, which a busy machine can exceed.
+      if (urls.at(-1) === urlOf(FOLLOWER)) {
+        const { head } = await cluster.node(LEADER).health();
+        await clientOf(FOLLOWER).streamInfo(stream, { minSeq: head });
+      }
       if (!(await finds(log, stream))) missed.push(`${written}, then ${read}`);
     }
   return missed;

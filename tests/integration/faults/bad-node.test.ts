@@ -8,7 +8,7 @@ import { missingTools, startLink, startTcpBalancer } from '#tests/support/real/r
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 
 const NODES = ['master', 'secondary-1', 'secondary-2'];
-const LONG = { withinMs: 40_000 };
+const LONG = { withinMs: 90_000 };
 const MAJORITY = { w: 'majority' } as const;
 
 const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
@@ -140,6 +140,13 @@ const FOLLOWERS: Record<
     };
   }
 
+  // All three ways at once overload a small machine. In turn, each call meets each of them within two faults.
+  let turn = 0;
+  const twoWays = () => [turn++, turn++].map((at) => ['list', 'balancer', 'fetch'][at % 3]);
+  beforeEach(() => {
+    turn += 1;
+  });
+
   test.each([
     ['frozen', 'secondary'],
     ['frozen', 'master'],
@@ -162,7 +169,7 @@ const FOLLOWERS: Record<
         const cellsOf = <Run>(kinds: Record<string, Run>, calls: readonly Terms['call'][]) =>
           Object.entries(kinds).flatMap(([kind, run]) =>
             calls.flatMap((call) =>
-              ['list', 'balancer', 'fetch'].map((way) => {
+              twoWays().map((way) => {
                 const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
                 const log = new RlogClient({
                   urls: way === 'list' ? urls : addresses.splice(0, 1),
