@@ -17,7 +17,7 @@ import { HttpNode } from '../http/http-node';
 import { type Environment, type Exit, type LogLine, RealProcess, RUN_DIR, TEST_QUEUE_TYPE } from './process';
 
 const LINES_SHOWN = 120;
-/** A busy machine stalls a process for longer than the default of 1 s, and tests expect their master to stay. */
+/** A busy machine can stall a master beyond the default of 1 s, and tests expect it to stay. */
 const ELECTION_TIMEOUT_MS = '3000';
 
 interface ClusterSettings {
