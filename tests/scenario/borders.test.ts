@@ -302,6 +302,17 @@ describe('force', () => {
     expect(cluster.force('best', 'master', 'plan' in shown ? shown.plan : '').state).toBe('ready');
   });
 
+  test('has no plan before a reachable node could answer a late claim', () => {
+    const cluster = settled({ secondaries: ['s1', 's2'] });
+    cluster.kill('master', 's2');
+    cluster.wipe('master');
+    cluster.world.diskOf('master').promiseMs = 4_000;
+    cluster.start('master');
+    const plan = () => cluster.masterMachine.view.forcePlan(cluster.now, 'best');
+    cluster.runUntil('it has listened', () => plan().state !== 'listening');
+    expect(plan()).toMatchObject({ state: 'fetching', from: 's1', lastSeq: 3 });
+  });
+
   test('in the middle of a fetch cuts nothing that a living secondary has', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     const texts = Array.from({ length: 12_000 }, (_, at) => `m${at}`);

@@ -35,6 +35,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
   const { heard, foreigners } = listening;
   const configuration = log.outline.newestConfiguration().members;
   const isLeader = raft.phase.name === 'leader';
+  const awaitsLogReport = raft.phase.name === 'candidate' && raft.phase.awaitsLogReport(now);
   const all = heard.all(now);
   const best = heard.best(now, identity);
   const isFetching = !isLeader && best !== null && isAhead(best.end, log.outline.last);
@@ -46,7 +47,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     contradictedBy: raft.contradictedBy(now),
     isLockedOut: raft.isLockedOut,
     isReigning: isLeader,
-    hasListened: listening.isComplete(now),
+    hasListened: listening.isComplete(now) && !awaitsLogReport,
     isBlocked: broker.blocked,
     identity,
     continued: heard.toForce(now, identity),

@@ -65,13 +65,13 @@ const SETTLING_INTERVALS = 0.5;
 export class Candidacy {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
+  /** Time of the first claim. */
+  claimedAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;
   /** Last index of this node's log at the time of the claim. */
   private readonly claimedIndex: number;
   private isPromised = false;
-  /** Time of the first claim. */
-  private claimedAt = Number.POSITIVE_INFINITY;
   private nextClaimAt = 0;
   private catchUp: CatchUp | null = null;
   private isOver = false;

@@ -104,6 +104,18 @@ export class Candidate implements Phase {
   }
 
   /**
+   * Has a reachable node yet to describe its log? Only a vote does that. A node that cannot vote is awaited for
+   * the longest time that a live node may be silent.
+   */
+  awaitsLogReport(now: number): boolean {
+    const { listening, settings } = this.raft.state;
+    if (now >= this.candidacy.claimedAt + settings.unhealthyAfterMs) return false;
+    return listening.heard
+      .all(now)
+      .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.candidacy.hasHeard(node));
+  }
+
+  /**
    * Would it win only because no other node was heard? A process that was paused or cut off has heard none
    * either, so the broker must confirm its lock. A force counts too, because its campaign may take long.
    */

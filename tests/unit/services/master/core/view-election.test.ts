@@ -148,6 +148,11 @@ describe('a force', () => {
     expect([plan(master, LISTENED - 1).state, plan(master).state]).toEqual(['listening', 'ready']);
   });
 
+  test('waits as long for the vote of a node that holds a log, counted from the claim', () => {
+    const master = new ViewHarness().up().claim(500).report('s1');
+    expect([499, 500].map((ms) => plan(master, LISTENED + ms).state)).toEqual(['listening', 'ready']);
+  });
+
   test.each<[problem: string, create: () => ViewHarness]>([
     ['not-recovering', openMaster],
     ['standby', () => lockedOut()],
