@@ -66,17 +66,18 @@ export function badEntries(target: Target) {
   ])(
     'that returns under the prefix is parked a bounded number of times by a park that %s',
     async (name, next, ...ends) => {
-      const [prefix, onWarning, seen] = [`again-${name}`, jest.fn(), []];
+      const [prefix, onWarning] = [`again-${name}`, jest.fn()];
       await fill(prefix, '!');
       const park = ([{ message }]) => next(message).map((line) => ({ ...line, stream: `${prefix}-retry` }));
       const consumer = running(
-        target.log.consume(`of-${prefix}`, { prefix, onWarning, retry: { attempts: 1, park } }, ([entry]) => {
-          seen.push(entry);
+        target.log.consume(`of-${prefix}`, { prefix, onWarning, retry: { attempts: 1, park } }, () => {
           throw new Error('poison');
         }),
       );
-      for (let count = -1; count < seen.length; await consumer.caughtUp()) count = seen.length;
-      expect([(await stored(`${prefix}-retry`)).length, onWarning.mock.calls.length]).toEqual(ends);
+      const parked = async () => (await stored(`${prefix}-retry`)).length;
+      // It has ended when handling all stored entries adds none.
+      for (let count = -1; count < (await parked()); await consumer.caughtUp()) count = await parked();
+      expect([await parked(), onWarning.mock.calls.length]).toEqual(ends);
     },
   );
 
