@@ -104,8 +104,8 @@ export class Candidate implements Phase {
   }
 
   /**
-   * Has a reachable node yet to describe its log? Only a vote does that. A node that cannot vote is awaited for
-   * the longest time that a live node may be silent.
+   * Has a reachable node yet to describe its log? Only a vote does that. A node that cannot vote is awaited
+   * for the longest time that a live node may be silent.
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
