@@ -22,6 +22,7 @@ import {
 import { backup } from './rows/backup';
 import { badNode } from './rows/bad-node';
 import { budget } from './rows/budget';
+import { clientPolicy } from './rows/client-policy';
 import { consolePage } from './rows/console';
 import { consoleMessages } from './rows/console-messages';
 import { failover } from './rows/failover';
@@ -65,6 +66,7 @@ const NAMED_ROWS: readonly Row[] = [
   slowElections,
   failoverBreak,
   badNode,
+  clientPolicy,
   budget,
   curves,
   blockedClients,

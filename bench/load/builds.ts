@@ -20,14 +20,14 @@ export function inOrderOf<Side>(round: number, sides: readonly Side[]): readonly
   return round % 2 === 0 ? sides : sides.toReversed();
 }
 
-/** Takes one value for each of `distsOf`. There is no ratio to zero. */
+/** Takes one value for each of `distsOf`. There is no ratio with zero. */
 export function compared(
   { otherDist }: Builds,
   [value = Number.NaN, other]: readonly number[],
 ): Pick<RowResult, 'value' | 'limit' | 'ratio'> {
   if (otherDist === null || other === undefined) return { value };
   const limit = { what: buildNameOf(otherDist), value: other };
-  return { value, limit, ...(other > 0 && { ratio: digits(value / other) }) };
+  return { value, limit, ...(value > 0 && other > 0 && { ratio: digits(value / other) }) };
 }
 
 export function median(values: readonly number[]): number {

@@ -32,6 +32,7 @@ const OWN_BLOCKS = {
   lists: /^lists-/,
   backup: /^(backup|restore)/,
   'bad-node': /^bad-node/,
+  'client-policy': /^client-policy/,
   'failover-…': /^failover-(pause|elections|break)-/,
 };
 const PAUSES_PLACE = [

@@ -1,13 +1,20 @@
-/** How soon reads succeed again after their node has frozen. The balancer's own detection is included. */
-import { RlogClient } from '#client/client';
-import { freePortRow } from '#testing/free-port-row';
-import { startTcpBalancer } from '#tests/support/real/reverse-proxies';
+/** How soon reads succeed again after their node has frozen. A balancer's own detection is included. */
 import type { BenchCluster } from '../cluster';
+import { digits } from '../digits';
+import { type Way, withAddresses } from '../load/balancers';
+import { compared, distsOf } from '../load/builds';
+import { libraryClient } from '../load/library';
 import type { Row, RowResult } from '../row';
-import { EQUAL, row, untilWell } from './failover';
+import { EQUAL, untilWell } from './failover';
 
-/** Floor and goal, in seconds. */
-const TARGETS = [5, 5] as const;
+const CASES: readonly (readonly [Way, string, number?])[] = [
+  ['list', 'three URLs'],
+  ['list', 'three URLs, deadline of 1 s', 1_000],
+  ['roundrobin', 'round robin'],
+  ['leastconn', 'least connections'],
+  ['tcp', 'active-passive TCP balancer'],
+  ['tcp', 'active-passive TCP balancer, deadline of 1 s', 1_000],
+];
 const OUTAGE_MS_MAX = 30_000;
 
 export const badNode: Row = {
@@ -16,41 +23,57 @@ export const badNode: Row = {
   async measure(context) {
     const cluster = await context.newCluster(2, EQUAL, { isCold: true });
     const rows: RowResult[] = [];
-    for (const way of ['list', 'balancer'] as const)
-      for (const timeoutMs of [1_000, undefined]) {
-        const timesMs: number[] = [];
-        while (timesMs.length < (context.isQuick ? 2 : 5))
-          timesMs.push(await sample(cluster, way === 'list' ? null : context.directory('balancer'), timeoutMs));
-        const title = `frozen node, slowest next read: ${way === 'list' ? 'three URLs' : 'one TCP balancer'}, ${timeoutMs ? 'deadline of 1 s' : 'no deadline'}`;
-        rows.push(row(`bad-node-${way}-${timeoutMs ?? 'patient'}`, title, timesMs, 1, TARGETS));
-      }
+    for (const [way, title, timeoutMs] of CASES) {
+      const builds = distsOf(context).map((dist) => ({ dist, slowestMs: 0 }));
+      for (let round = 0; round < (context.isQuick ? 2 : 5); round += 1)
+        for (const build of builds) {
+          const ms = await sample(cluster, { way, folder: context.directory('balancer'), dist: build.dist, timeoutMs });
+          build.slowestMs = Math.max(build.slowestMs, ms);
+        }
+      const seconds = builds.map(({ slowestMs }) => digits(slowestMs / 1000));
+      rows.push({
+        id: `bad-node-${way}-${timeoutMs ?? 'patient'}`,
+        title: `frozen node, slowest read: ${title}`,
+        ...compared(context, seconds),
+        ...{ unit: 's', floor: 5, goal: 0.5, lessIsBetter: true },
+      });
+    }
     await cluster.stop();
     return { rows };
   },
 };
 
-/** @param folder of the balancer; null: the client has the nodes' URLs */
-async function sample(cluster: BenchCluster, folder: string | null, timeoutMs: number | undefined): Promise<number> {
+interface Terms {
+  readonly way: Way;
+  readonly folder: string;
+  /** Of the client. */
+  readonly dist: string;
+  readonly timeoutMs: number | undefined;
+}
+
+/** The slowest of three reads, of which a balancer gives at least one to the frozen node. */
+async function sample(cluster: BenchCluster, { way, folder, dist, timeoutMs }: Terms): Promise<number> {
   const master = await untilWell(cluster);
   const nodes = [...cluster.nodes.filter((node) => node !== master), master];
-  const [urls, balancer] = [nodes.map(({ url }) => url), [`http://127.0.0.1:${await freePortRow(1)}`]];
-  const stop = folder === null ? null : startTcpBalancer(folder, balancer, urls);
-  try {
-    const log = new RlogClient({ urls: stop === null ? urls : balancer });
-    const { node } = await log.health();
-    if (node !== (await new RlogClient({ urls }).health()).node) throw new Error('the client is not on the first node');
-    const [frozenAt, signal] = [performance.now(), AbortSignal.timeout(OUTAGE_MS_MAX)];
+  return withAddresses(way, nodes, folder, async (urls) => {
+    const [log, signal] = [libraryClient(dist, ...urls), AbortSignal.timeout(OUTAGE_MS_MAX)];
+    const timedRead = async (): Promise<number> => {
+      const since = performance.now();
+      while (
+        (await log
+          .read({ stream: 's', timeoutMs, signal })
+          .next()
+          .catch(() => null)) === null
+      )
+        signal.throwIfAborted();
+      return performance.now() - since;
+    };
+    await log.health();
     nodes[0]?.signal('SIGSTOP');
-    while (
-      (await log
-        .read({ stream: 's', timeoutMs, signal })
-        .next()
-        .catch(() => null)) === null
-    )
-      signal.throwIfAborted();
-    return performance.now() - frozenAt;
-  } finally {
-    nodes[0]?.signal('SIGCONT');
-    await stop?.();
-  }
+    try {
+      return Math.max(await timedRead(), await timedRead(), await timedRead());
+    } finally {
+      nodes[0]?.signal('SIGCONT');
+    }
+  });
 }

@@ -126,6 +126,17 @@ export class TimeoutError extends RlogError {
 /** No node answered, or the connection was lost. */
 export class UnreachableError extends RlogError {}
 
+/** Internal: the client has ended an attempt for a better way. It costs no retry, so no caller sees it. */
+export class MovedError extends UnreachableError {
+  /** @param to the better node, if one is known */
+  constructor(
+    message: string,
+    readonly to: string | null = null,
+  ) {
+    super(message, 'unknown');
+  }
+}
+
 /** The caller's signal aborted; `cause` is its reason. */
 export class AbortedError extends RlogError {}
 

@@ -3,6 +3,7 @@
  * (`unit/packages/client/suite.test.ts`), the system tests against a cluster (`integration/client-streams.test.ts`).
  */
 import type { Target } from '../support/client/target';
+import { withoutFailoverPolicy } from '../support/without-failover';
 import { badEntries } from './bad-entries';
 import { checks } from './checks';
 import { consumers } from './consumers';
@@ -18,6 +19,7 @@ import { values } from './values';
 import { writers } from './writers';
 
 export function clientSuite(target: Target) {
+  withoutFailoverPolicy();
   describe('streams', () => streams(target));
   describe('a check', () => checks(target));
   describe('filters', () => filters(target));

@@ -1,6 +1,9 @@
 /** A client reads its own appends, whichever of its `urls` leads; at a lagging secondary alone it sees the lag. */
 import { RlogClient } from '#client/client';
+import { withoutFailoverPolicy } from '#tests/support/without-failover';
 import { onShared, RealCluster } from '../support/real/cluster';
+
+withoutFailoverPolicy();
 
 let cluster: RealCluster;
 const shared = (play) => onShared(() => cluster, play);

@@ -32,7 +32,7 @@ function leader() {
   });
 }
 
-clientSuite(target);
+describe('the client suite', () => clientSuite(target));
 
 it('the accounts example conserves money and projects each transfer once, while its parts and the master are killed', async () => {
   const accounts = ['shop', 'supplier', 'ann', 'ann-savings', 'bob', 'bob-savings'].map((name) => `bank:${name}`);

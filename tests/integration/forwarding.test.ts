@@ -78,7 +78,7 @@ needing('the full Git history')('a master of 0.3.0 serves forwarded clients of b
     };
     const client = new RlogClient({ urls: [forwarder.url, master.url], fetch: spy });
     for (const text of ['forwarded', 'direct']) await client.append(text, { w: 1 });
-    expect(asked).toEqual([forwarder.url, master.url]);
+    expect([...new Set(asked)]).toEqual([forwarder.url, master.url]);
 
     const standby = await cluster.startMaster({ NODE_ID: 'standby' });
     await eventually('the standby forwards', async () =>

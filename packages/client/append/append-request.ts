@@ -1,11 +1,13 @@
 /** One `POST /messages` in flight: gathered appends, each in a line, or one bulk append. */
 import type { BulkReceipt, Receipt } from '../answers';
-import { cutOffError, errorOf, isRefusal, type Problem, RlogError } from '../errors';
+import { cutOffError, errorOf, isRefusal, MovedError, type Problem, RlogError } from '../errors';
 import { type Ask, withTimeout } from '../transport/ask';
-import { Attempt } from '../transport/attempt';
+import type { Attempt } from '../transport/attempt';
 import { ATTEMPT_MS_MIN } from '../transport/call';
+import { type CopyAnswer, GRACE_MS, refusedCopy } from '../transport/hedge';
 import type { Nodes } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
+import { isPassing } from '../transport/retries';
 import { type Held, heldOf } from './holds';
 import type { Outcome, PendingAppend } from './pending-append';
 
@@ -17,21 +19,40 @@ export type Form = 'true' | 'false' | 'lines';
 
 export type OrderHeaders = Readonly<Record<string, string>>;
 
+/** What a request needs from its appender. */
+export interface Producer {
+  /** The headers `Rlog-Order` and `Rlog-Holds`. */
+  readonly order: OrderHeaders;
+  /** Gets the answer to each append, in order. */
+  readonly tell: (append: PendingAppend, outcome: Outcome) => void;
+  readonly mayCopy: () => boolean;
+  /** @param mayAppend no line of this request forbids the copy to store what the original has not */
+  readonly orderOfCopy: (mayAppend: boolean) => OrderHeaders;
+}
+
 export class AppendRequest {
   readonly sentAt: number = performance.now();
   /** Of the body, in UTF-16 units. */
   readonly length: number;
-  readonly hangUp: Attempt = new Attempt();
   /** Number of appends that have their answer. */
   answered = 0;
   /** Of the master's head, from the answer to a fail-stop request; null: it has none. */
   head: Held | null = null;
+  /** A node has forwarded it to the master. */
+  isForwarded = false;
+  /** It has waited behind another request, and is not hedged before this time. */
+  excusedUntil = 0;
+  /** When the copy was sent whose answer has won; null: none has. */
+  replacedAt: number | null = null;
+  /** Of the original's answer. */
+  private linesRead = 0;
 
   constructor(
     /** Position among the requests of its client, from 1. */
     readonly number: number,
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
     readonly form: Form,
+    readonly hangUp: Attempt,
     private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { length }) => sum + length + 1, 0);
@@ -53,35 +74,28 @@ export class AppendRequest {
     return this.appends.some(({ content: { holds } }) => holds !== undefined && holds.text !== content.holds?.text);
   }
 
-  /**
-   * Calls `tell` with the answer to each append, in order.
-   * @param order the headers `Rlog-Order` and `Rlog-Holds`
-   * @returns the failure of the request, which applies to the unanswered appends; null: there are none
-   */
-  async send(
-    nodes: Nodes,
-    order: OrderHeaders,
-    tell: (append: PendingAppend, outcome: Outcome) => void,
-  ): Promise<RlogError | null> {
+  /** @returns the failure of the request, which applies to the unanswered appends; null: there are none */
+  async send(nodes: Nodes, producer: Producer): Promise<RlogError | null> {
+    const { order, tell, mayCopy } = producer;
     for (const append of this.appends) append.sent();
     try {
-      const reply = await nodes.exchange(this.ask(order), this.hangUp);
-      this.head = heldOf(reply.headers.get('Rlog-Token') ?? '');
-      const take = (answer: unknown): boolean => {
-        const append = this.appends[this.answered];
-        if (append === undefined || this.hangUp.signal.aborted) return false;
-        const answered = outcomeOf(Object(answer) as Problem, reply.base);
-        if (!(answered instanceof RlogError)) nodes.lastWrite.record(reply.base, answered);
-        const outcome = append.take(this.receiptIfErased(append, answered) ?? answered);
-        if (outcome === 'more') return true;
-        this.answered += 1;
-        if (outcome === 'unfinished') append.call.advanced();
-        else tell(append, outcome);
-        return true;
-      };
-      if (this.form === 'true') take(await bulkAnswerOf(reply));
-      else await reply.eachLine((line) => this.skims(line) || take(reply.parse(line)));
-      return this.answered < this.appends.length ? cutOffError(reply.base, new Error('the answer lacks lines')) : null;
+      const base = await nodes.hedged(this.ask(order), this.hangUp, {
+        mayCopy,
+        send: async (ask, original) => {
+          const reply = await nodes.send(ask, original);
+          const take = this.takerOf(reply, nodes, tell);
+          const takeLine = (line: string): boolean => {
+            if (original.signal.aborted) return false;
+            this.linesRead += 1;
+            return this.skims(line) || take(outcomeOf(reply.parse(line), reply.base));
+          };
+          if (this.form === 'true') take(outcomeOf(await bulkAnswerOf(reply), reply.base));
+          else await reply.eachLine(takeLine);
+          return reply.base;
+        },
+        copy: (ask, copy) => this.copy(ask, copy, nodes, producer).catch((error: unknown) => this.failedCopy(error)),
+      });
+      return this.answered < this.appends.length ? cutOffError(base, new Error('the answer lacks lines')) : null;
     } catch (error) {
       this.hangUp.abort();
       const receipt = this.form === 'true' ? this.receiptIfErased(this.first, error) : null;
@@ -89,6 +103,67 @@ export class AppendRequest {
       tell(this.first, receipt);
       return null;
     }
+  }
+
+  /** The function takes the outcome of the next line, and returns whether it was wanted. */
+  private takerOf({ base, headers }: Reply, { lastWrite }: Nodes, tell: Producer['tell']): (line: Outcome) => boolean {
+    this.head = heldOf(headers.get('Rlog-Token') ?? '') ?? this.head;
+    this.isForwarded = headers.has('Rlog-Master');
+    return (line) => {
+      const append = this.appends[this.answered];
+      if (append === undefined || this.hangUp.signal.aborted) return false;
+      if (!(line instanceof RlogError)) lastWrite.record(base, line);
+      const outcome = append.take(this.receiptIfErased(append, line) ?? line);
+      if (outcome === 'more') return true;
+      this.answered += 1;
+      if (outcome === 'unfinished') append.call.advanced();
+      else tell(append, outcome);
+      return true;
+    };
+  }
+
+  /** Only new entries win at once: a repeated one may be the original's, whose receipt is then on its way. */
+  private async copy(ask: Ask, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
+    // Only the end of the original's answer is missing.
+    if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => ask.base ?? '' };
+    const sentAt = performance.now();
+    // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
+    const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
+    const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);
+    for (const { call } of this.appends) call.hedged();
+    const reply = await nodes.send({ ...ask, headers: { ...ask.headers, ...producer.orderOfCopy(mayAppend) } }, copy);
+    const lines: Outcome[] = [];
+    if (this.form === 'true') lines.push(outcomeOf(await bulkAnswerOf(reply), reply.base));
+    else await reply.eachLine((line) => lines.push(outcomeOf(reply.parse(line), reply.base)) > 0);
+    const open = lines.slice(this.linesRead);
+    const [first = cutOffError(reply.base, new Error('the answer lacks lines'))] = open;
+    if (isTransient(first)) throw first;
+    const isNew = open.every((line) => !(line instanceof RlogError || line.repeated));
+    const doubtMs = open.some(isTransient) ? GRACE_MS.long : GRACE_MS.short;
+    return {
+      graceMs: isNew ? GRACE_MS.none : doubtMs,
+      take: () => {
+        const take = this.takerOf(reply, nodes, producer.tell);
+        this.replacedAt = sentAt;
+        for (const line of lines.slice(this.linesRead)) if (isTransient(line) || !take(line)) break;
+        if (this.answered === this.appends.length) return reply.base;
+        return Promise.reject(new MovedError('the master has only a part of the request'));
+      },
+    };
+  }
+
+  /**
+   * After `out-of-order`, the master lacks the entry and no copy can store it, so the calls are sent anew. But it
+   * also lacks one whose condition it has refused.
+   */
+  private failedCopy(error: unknown): CopyAnswer<never> | null {
+    if (!isRefusal(error, 'out-of-order')) return refusedCopy(error);
+    const graceMs = this.mayHaveCondition ? GRACE_MS.long : GRACE_MS.none;
+    return { graceMs, take: () => Promise.reject(new MovedError('the master does not know the request')) };
+  }
+
+  private get mayHaveCondition(): boolean {
+    return this.appends.some((append) => append.mayHaveCondition);
   }
 
   /** An import skips what an earlier one has stored, also if it was erased since. */
@@ -140,14 +215,19 @@ export class AppendRequest {
   }
 }
 
+function isTransient(line: Outcome): line is RlogError {
+  return line instanceof RlogError && isPassing(line);
+}
+
 /** In the form of a line's answer. */
 async function bulkAnswerOf(reply: Reply): Promise<Problem> {
   const epoch = Number(reply.headers.get('Rlog-Position')?.split(':')[1]);
   return { ...(await reply.json<BulkReceipt>()), ...(epoch > 0 && { epoch }), status: reply.status };
 }
 
-/** Turns `answer` itself into the receipt: a copy would cost more than its parsing. */
-function outcomeOf(answer: Problem, base: string): Outcome {
+/** Turns `parsed` itself into the receipt: a copy would cost more than its parsing. */
+function outcomeOf(parsed: unknown, base: string): Outcome {
+  const answer = Object(parsed) as Problem;
   const { status } = answer;
   if (status >= 300) return errorOf(answer, status === 503 ? REFUSED_PAUSE_MS : null);
   if (typeof (answer.seq ?? answer.last) !== 'number')

@@ -10,13 +10,24 @@
  * Requests overlap so that an append that waits for an absent node blocks no other. To keep the order,
  * they are numbered, and each names the last one that is still in flight (`Rlog-Order`). A master that
  * has not accepted that one refuses with `out-of-order` (Kafka: the idempotent producer).
+ *
+ * A silent request is hedged. Its copy has a new number, so the master refuses an original that arrives later.
  */
 import type { BulkReceipt, Receipt } from '../answers';
-import { AbortedError, abortedError, RefusedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import {
+  AbortedError,
+  abortedError,
+  MovedError,
+  RefusedError,
+  RlogError,
+  TimeoutError,
+  UnreachableError,
+} from '../errors';
 import type { Position } from '../position';
+import { Attempt } from '../transport/attempt';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
-import { isPassing } from '../transport/retries';
+import { isLocal } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
 import { type BulkLine, isCheck, lacksChecks, withUpgradeAdvice } from './check-lines';
@@ -48,7 +59,7 @@ export class Appender {
   /** Both in call order. */
   private queue: PendingAppend[] = [];
   private inFlight: AppendRequest[] = [];
-  private readonly counts = { ids: 0, calls: 0, requests: 0, overdue: 0, atFailure: 0 };
+  private readonly counts = { ids: 0, calls: 0, requests: 0, lastOriginal: 0, overdue: 0, atFailure: 0 };
   private lastResult: 'none' | 'delivered' | 'failed' = 'none';
   private failedAt = Number.NEGATIVE_INFINITY;
   /** All calls from number `since` on have this `w`. */
@@ -224,11 +235,11 @@ export class Appender {
     return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
   }
 
-  /** A call is held once, not once for each blocked request before it, unless requests have just failed. */
+  /** A call is held once, not once for each blocked request before it, unless requests may overtake. */
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
-    const hasJustFailed = last.sentAt - this.failedAt < HOLD_MS;
-    const since = hasJustFailed ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, next.calledAt));
+    const mayOvertake = last.sentAt - this.failedAt < HOLD_MS || this.gathering.window <= 1;
+    const since = mayOvertake ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, next.calledAt));
     return Math.max(since + HOLD_MS, last.sentAt + GAP_MS);
   }
 
@@ -244,13 +255,18 @@ export class Appender {
   /** Takes the appends of the next request from the queue. */
   private gather(): AppendRequest {
     const { gathering, queue, predecessor: last } = this;
-    const count = gathering.countOf(queue, last === undefined ? this.isEager : this.mayOverlap(last));
+    const count = gathering.countOf(
+      queue,
+      last === undefined ? this.isEager && gathering.window > 1 : this.mayOverlap(last),
+    );
     const appends = queue.splice(0, count) as [PendingAppend, ...PendingAppend[]];
     this.counts.requests += 1;
+    this.counts.lastOriginal = this.counts.requests;
     return new AppendRequest(
       this.counts.requests,
       appends,
       gathering.formOf(appends, last !== undefined),
+      new Attempt(this.counts.overdue),
       this.isImport,
     );
   }
@@ -264,8 +280,15 @@ export class Appender {
     }
   }
 
+  /** No request is acknowledged before an earlier one with its `w`, so only the oldest of them is hedged. */
+  private oldestLike({ first: { content } }: AppendRequest): AppendRequest | undefined {
+    return this.inFlight.find(({ first }) => first.waitsLike(content.options));
+  }
+
   private retire(request: AppendRequest): void {
     this.inFlight = this.inFlight.filter((other) => other !== request);
+    const next = this.oldestLike(request);
+    if (next !== undefined && next.number > request.number) next.excusedUntil = performance.now() + OVERDUE_MS;
     const open = request.appends.filter(({ isSettled }) => !isSettled);
     if (open.length > 0) this.queue = [...open, ...this.queue].sort((a, b) => a.order - b.order);
   }
@@ -281,13 +304,18 @@ export class Appender {
         append.isSuspect = true;
         return;
       }
-      if (isPassing(outcome)) failures.push(outcome);
+      if (isLocal(outcome)) failures.push(outcome);
       // The refusal is due to another line, so it costs no retry.
       if (!isOutOfOrder(outcome) || (after === undefined && append === request.first && !append.hasAdvanced))
         this.retryOrFail(append, outcome, request);
     };
     this.inFlight.push(request);
-    const failure = await request.send(this.nodes, this.orderOf(request, after), tell);
+    const failure = await request.send(this.nodes, {
+      order: this.orderOf(request.appends, request.number, after?.number),
+      tell,
+      mayCopy: () => this.oldestLike(request) === request && performance.now() >= request.excusedUntil,
+      orderOfCopy: (mayAppend) => this.orderOfCopy(request, after, mayAppend),
+    });
     for (const { newest } of request.appends) this.follow(newest, request);
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
@@ -295,16 +323,31 @@ export class Appender {
       this.failedAt = performance.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
+    this.gathering.recordWay(request.isForwarded, failures.some(isOutOfOrder));
     if (failures[0] === undefined) this.recordDelivered();
     else this.recordFailure(failures[0], request, after);
     this.retire(request);
+    // Those that were as silent have probably taken the same way.
+    const { replacedAt } = request;
+    if (replacedAt !== null) this.recall(({ number, sentAt }) => number > request.number && sentAt < replacedAt);
     this.wake();
   }
 
-  private orderOf({ number, appends }: AppendRequest, after: AppendRequest | undefined): OrderHeaders {
+  /**
+   * Only the newest request's copy may append: the master would take another's higher number as proof of the
+   * requests in between. Any other follows a number that is never sent, so it only waits for what is stored.
+   */
+  private orderOfCopy(request: AppendRequest, after: AppendRequest | undefined, mayAppend: boolean): OrderHeaders {
+    this.counts.requests += 2;
+    const { requests: number, lastOriginal } = this.counts;
+    if (mayAppend && request.number === lastOriginal) return this.orderOf(request.appends, number, after?.number);
+    return this.orderOf(request.appends, number, number - 1);
+  }
+
+  private orderOf(appends: readonly PendingAppend[], number: number, after: number | undefined): OrderHeaders {
     const parts = [`producer=${this.name}`, `request=${number}`];
-    if (after !== undefined) parts.push(`after=${after.number}`);
-    if (this.isFailStop) parts.push('failStop=true');
+    if (after !== undefined) parts.push(`after=${after}`);
+    else if (this.isFailStop) parts.push('failStop=true');
     const holds = new Holds();
     holds.add(this.held);
     for (const { content } of appends) holds.add(content.holds);
@@ -355,6 +398,7 @@ export class Appender {
   private recordFailure(error: RlogError, request: AppendRequest, after: AppendRequest | undefined): void {
     this.lastResult = 'failed';
     this.failedAt = performance.now();
+    if (error instanceof MovedError && error.to === null) this.counts.overdue += 1;
     if (isOutOfOrder(error)) return after && this.recallOverdue(after);
     if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);
     // Requests that fail together count once.

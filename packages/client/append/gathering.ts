@@ -23,11 +23,15 @@ const WINDOW_CALLS = 6;
 const OVERLAPPING_MAX = 64;
 /** So many overlapping requests, or units, fit into the bytes of one request. A larger one would be overtaken. */
 const OVERLAPPING_MIN = 16;
+/** After a forwarded request, so many must reach the master directly before requests overlap again. */
+const DIRECT_MIN = 16;
 /** An upgrade of the master is noticed after this time. */
 const OLD_MASTER_MS = 10_000;
 
 export class Gathering {
   readonly size: RequestSize = new RequestSize();
+  /** So many requests may be in flight in close succession. It grows with each answer, as in TCP's slow start. */
+  window: number = WINDOW_CALLS;
   private oldMasterUntil = 0;
 
   /** Whether the master is not known to refuse `atomic=lines`. */
@@ -67,11 +71,18 @@ export class Gathering {
 
   /** Whether the next request should leave while `last` is in flight: waiting would add little to it. */
   mayOverlap(queue: readonly PendingAppend[], inFlight: readonly AppendRequest[], last: AppendRequest): boolean {
+    if (inFlight.length >= this.window) return false;
     const next = queue[0] as PendingAppend;
     const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
     if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
     const open = inFlight.reduce((sum, { appends }) => sum + appends.length, queue.length);
     return open <= WINDOW_CALLS || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+  }
+
+  /** Forwarded requests take different paths and overtake each other, and each overtaking resends all later ones. */
+  recordWay(isForwarded: boolean, isOvertaken: boolean): void {
+    if (isForwarded) this.window = -DIRECT_MIN;
+    else this.window = isOvertaken ? Math.min(this.window, 1) : this.window + 1;
   }
 
   /** @returns true when the refusal is due to the size or form of the request, and its appends fit another */

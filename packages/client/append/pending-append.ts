@@ -115,6 +115,11 @@ export class PendingAppend {
     return this.offered.length;
   }
 
+  /** Also true of a header with such a name. */
+  get mayHaveCondition(): boolean {
+    return /"expected(Seq|Version)":/.test(this.line);
+  }
+
   /** Of separate appends: the receipt with the highest seq so far. */
   get newest(): Receipt | null {
     if (typeof this.highest === 'string') this.highest = JSON.parse(this.highest) as Receipt;

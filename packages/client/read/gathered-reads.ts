@@ -9,7 +9,7 @@ import { RefusedError, RlogError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import { nextTurn } from '../transport/next-turn';
-import { isPassing, TIMER_MS_MAX } from '../transport/retries';
+import { isLocal, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
@@ -84,11 +84,15 @@ export class GatheredReads {
       const caller: Caller = { starts: starts.slice(0, count), sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
-      const enter = (token?: string): unknown => isTold || join(this.sharedFor(caller, { ...terms, token }), caller);
+      const enter = (given: PageTerms): unknown => isTold || join(this.sharedFor(caller, given), caller);
       // Here, because the token may depend on the caller's context.
       const token = this.router.nodes.currentToken();
-      if (token === null) enter();
-      else token.then(enter, () => tell(null));
+      if (token === null) enter(terms);
+      else
+        token.then(
+          (current) => enter({ ...terms, token: current }),
+          () => tell(null),
+        );
       iteration?.watch(() => tell(null));
     });
   }
@@ -135,7 +139,7 @@ export class GatheredReads {
     } catch (error) {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status))
         this.noRouteUntil = performance.now() + REMEMBERED_MS;
-      else if (callers.size > 0 && error instanceof RlogError && isPassing(error)) nodes.recordFailure(attempt);
+      else if (callers.size > 0 && error instanceof RlogError && isLocal(error)) nodes.recordFailure(attempt);
       tellAll(shared, null);
     } finally {
       clearTimeout(timer);

@@ -24,7 +24,6 @@ const WAIT_MS = {
   /** The master is gone, and an election would commit the entry. One takes about a second. */
   failover: 4_000,
 } as const;
-const PAUSE_MS = { first: 5, max: 100 };
 
 /** The ways to send the attempt of a read. */
 interface Ways {
@@ -95,7 +94,7 @@ interface Miss {
 }
 
 /** A node that would answer better than `served` did, if any. Updates the state of the write. */
-async function betterNode({ cluster, prober }: Nodes, miss: Miss, signal: AbortSignal): Promise<string | null> {
+async function betterNode({ cluster, liveness }: Nodes, miss: Miss, signal: AbortSignal): Promise<string | null> {
   const { write, judge, served, since, withinMs } = miss;
   const { urls } = cluster;
   const beganAt = performance.now();
@@ -106,23 +105,20 @@ async function betterNode({ cluster, prober }: Nodes, miss: Miss, signal: AbortS
     if (decides(node)) return Number.POSITIVE_INFINITY;
     return node.end > served.end && (node.shows || node.stale === null || served.stale !== null) ? node.end : null;
   };
-  await prober.until((now) => {
-    const seen = urls.flatMap((url) => {
+  const seen = (): Coverage[] =>
+    urls.flatMap((url) => {
       const state = cluster.stateOf(url, 'positions', beganAt);
       return state ? [judge(state, url)] : [];
     });
-    if (seen.some(({ hasLost }) => hasLost)) write.state = 'lost';
-    if (seen.some(decides) || (write.state === 'overdue' && seen.length === urls.length)) return null;
-    const waitMs = write.state === 'overdue' ? 0 : waitMsFor(seen, urls.length);
-    const patientUntil = Math.max(beganAt + WAIT_MS.secondaries, since + waitMs);
-    if (now >= patientUntil && write.state !== 'lost') write.state = 'overdue';
-    const leftMs = Math.min(patientUntil, since + withinMs) - now;
-    if (leftMs <= 0) return null;
-    const everyMs = Math.min(PAUSE_MS.first + now - beganAt, PAUSE_MS.max);
-    for (const url of urls) prober.ask(url, 'positions', { since: beganAt, everyMs: everyMs / 2 });
-    return Math.min(everyMs, leftMs);
-  }, signal);
-  return cluster.pick({ among: urls, since: beganAt, rank }, performance.now());
+  const patientUntil = (): number => {
+    if (write.state === 'overdue') return beganAt + (seen().length === urls.length ? 0 : WAIT_MS.secondaries);
+    return Math.max(beganAt + WAIT_MS.secondaries, since + waitMsFor(seen(), urls.length));
+  };
+  const endsAt = (): number => Math.min(patientUntil(), since + withinMs);
+  const better = await liveness.seek({ among: urls, since: beganAt, rank, endsAt }, signal);
+  if (write.state === 'lost' || seen().some(({ hasLost }) => hasLost)) write.state = 'lost';
+  else if (!seen().some(decides) && performance.now() >= patientUntil()) write.state = 'overdue';
+  return better;
 }
 
 function waitMsFor(seen: readonly Coverage[], listed: number): number {

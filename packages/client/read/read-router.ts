@@ -74,21 +74,17 @@ export class ReadRouter {
 
   /** Moves reads from a stale node to a better one. Resolves with false when there is none. */
   async leave(base: string, stale: string, { signal, withinMs = PROBE_MS_MAX, served }: Leaving): Promise<boolean> {
-    const { cluster, prober } = this.nodes;
+    const { cluster, liveness } = this.nodes;
     const since = performance.now();
     const search = currentNode(cluster, { base, stale, served }, since);
     const hasFailed = (url: string): boolean => cluster.stateOf(url, 'positions', since - FAILED_MS) === null;
-    await prober.until((now) => {
-      const open = search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
-      if (open.length === 0 || search.among.some((url) => cluster.stateOf(url, 'positions', since)?.stale === null))
-        return null;
-      const leftMs = since + (open.every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs) - now;
-      for (const url of open)
-        if (leftMs > 0) prober.ask(url, 'positions', { since, everyMs: withinMs });
-        else if (!hasFailed(url)) cluster.record(url, null, since);
-      return leftMs > 0 ? leftMs : null;
-    }, signal);
-    const better = cluster.pick(search, performance.now());
+    const unheard = (): string[] =>
+      search.among.filter((url) => cluster.stateOf(url, 'positions', since) === undefined);
+    const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs);
+    const endsAt = (): number => (unheard().length === 0 ? since : since + waitMs());
+    const better = await liveness.seek({ ...search, endsAt }, signal);
+    if (performance.now() >= endsAt())
+      for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
     if (better !== null) cluster.prefer(better);
     if (better !== null || signal?.aborted || performance.now() < this.reconnectsAt) return better !== null;
     this.reconnecting ??= this.reconnect(base, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(

@@ -14,6 +14,8 @@ export interface Ask {
   readonly isIdempotent?: boolean;
   /** Address of the node to ask. Left out: the cluster picks it. */
   readonly base?: string;
+  /** It is a copy to the original's address, and so needs a new connection. */
+  readonly isFresh?: boolean;
   /** A status that counts as an answer, as 2xx does. */
   readonly expectedStatus?: number;
 }

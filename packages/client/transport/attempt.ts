@@ -1,9 +1,30 @@
-/** One attempt of a call. Aborting it closes its connection. */
+/** One attempt of a call, or one copy of its request. Aborting it closes its connections. */
 export class Attempt extends AbortController {
   /** The nodes that its last request went to: the first, and those that it was redirected to. */
   route: string[] = [];
-  /** Of that request, for a roll call. */
-  name = '';
+  /** When that request was sent, or last got bytes. */
+  heardAt = 0;
   /** The node has refused it for its load, to which new connections would only add. */
   isShed = false;
+  /** A copy was sent, which may take effect whatever the answer says. */
+  isHedged = false;
+  private branches: readonly Attempt[] = [];
+
+  /** @param moves of the call since its last progress. Each doubles its patience, as the way may just be slow. */
+  constructor(readonly moves: number = 0) {
+    super();
+  }
+
+  /** An attempt that is aborted with this one, or alone. */
+  branch(): Attempt {
+    const branch = new Attempt(this.moves);
+    if (this.signal.aborted) branch.abort(this.signal.reason);
+    this.branches = [...this.branches.filter(({ signal }) => !signal.aborted), branch];
+    return branch;
+  }
+
+  override abort(reason?: unknown): void {
+    super.abort(reason);
+    for (const branch of this.branches) branch.abort(reason);
+  }
 }

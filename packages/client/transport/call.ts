@@ -3,7 +3,7 @@
  * is known about whether it stored anything. Appends, reads and all other requests share these rules.
  */
 import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError, UnreachableError } from '../errors';
-import { isPassing, type Retries, TIMER_MS_MAX } from './retries';
+import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
 export interface CallOptions {
@@ -79,8 +79,13 @@ export class Call {
     if (this.isInFlight && error !== null && this.endsWait(error)) this.retries.recordServed(this.sentAt);
     this.isInFlight = false;
     this.mayBeStored ||= error === null || mayHaveStored(error);
-    if (error instanceof RefusedError && isPassing(error)) this.refusal = { error, later: 0 };
+    if (error instanceof RefusedError && isLocal(error)) this.refusal = { error, later: 0 };
     else if (this.refusal !== null) this.refusal.later += 1;
+  }
+
+  /** A copy of the attempt may take effect, whatever the answer says. */
+  hedged(): void {
+    this.mayBeStored = true;
   }
 
   /** The attempt in flight has done a part of the call. */
@@ -93,7 +98,7 @@ export class Call {
     if (this.kind.effect === 'once' && this.mayBeStored) return null;
     // A node may have a shorter time limit than the caller.
     const isEarly = error instanceof TimeoutError && this.kind.effect === 'idempotent';
-    const pauseMs = isPassing(error) || isEarly ? this.retries.afterFailure(error) : null;
+    const pauseMs = isLocal(error) || isEarly ? this.retries.afterFailure(error) : null;
     if (pauseMs === null || (pauseMs === 0 && !isEarly)) return pauseMs;
     return this.hasTimeAfter(pauseMs) ? pauseMs : null;
   }
@@ -130,7 +135,8 @@ export class Call {
   private causeOf(error: RlogError): RlogError {
     const { refusal } = this;
     const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < this.retries.nodes;
-    return isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
+    const denied = isPassing(error) ? this.retries.denial?.error : undefined;
+    return denied ?? (isOfThisRound && error instanceof UnreachableError ? refusal.error : error);
   }
 
   private storedAfter(error: RlogError): Stored {

@@ -55,12 +55,17 @@ export function isMaster({ role, stale }: NodeState): boolean {
 export class Cluster {
   /** `urls`, and at most one other: a master that a node has named. */
   private line: readonly string[];
-  private readonly rows = new Map<string, Partial<Record<Subject, Answer>>>();
+  private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
   /** When the first of the probes was sent that a node has left unanswered. */
   private readonly silentSince = new Map<string, number>();
 
   /** The addresses whose open connections may lead to a bad node. */
   private readonly suspect = new Set<string>();
+  /** The addresses that have answered nothing since a caller gave up on them. */
+  private readonly owing = new Set<string>();
+  private epoch = UNTOLD;
+  /** When a current node first showed the latest epoch, if an earlier one was known. */
+  electedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(readonly urls: readonly string[]) {
     this.line = urls;
@@ -68,6 +73,11 @@ export class Cluster {
 
   get known(): readonly string[] {
     return this.line;
+  }
+
+  /** The other listed addresses, in the order of the line. */
+  besides(url: string): string[] {
+    return this.line.filter((each) => each !== url && this.urls.includes(each));
   }
 
   /**
@@ -78,12 +88,31 @@ export class Cluster {
     const row = this.rows.get(url) ?? {};
     const state = said?.role === null ? { ...said, role: row.life?.state?.role ?? null } : said;
     this.rows.set(url, row);
-    if (state !== null) this.silentSince.delete(url);
+    if (state !== null) this.recordAlive(url, state, askedAt);
     else if (this.line[0] === url && askedAt >= (row.life?.askedAt ?? askedAt))
       this.line = [...this.line.slice(1), url];
+    if (state?.stale) row.stale = { state, askedAt };
     const subjects: readonly Subject[] = state?.commit === UNTOLD ? ['life'] : ['life', 'positions'];
     for (const subject of subjects)
       if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
+  }
+
+  private recordAlive(url: string, { stale, epoch }: NodeState, askedAt: number): void {
+    this.silentSince.delete(url);
+    this.owing.delete(url);
+    if (stale !== null || epoch === UNTOLD) return;
+    if (epoch > this.epoch) this.electedAt = askedAt;
+    if (epoch > this.epoch || this.epoch === UNTOLD) this.epoch = epoch;
+  }
+
+  /** A caller has given up. @param isOverdue the node had no reason to take so long */
+  recordUnanswered(url: string, now: number, isOverdue: boolean): void {
+    if (isOverdue || this.silentMs(url, now) >= DOUBT_MS) this.recordFailure(url);
+    else this.owing.add(url);
+  }
+
+  owesAnswer(url: string): boolean {
+    return this.owing.has(url);
   }
 
   recordProbe(url: string, sentAt: number): void {
@@ -125,9 +154,13 @@ export class Cluster {
 
   /**
    * What the node has answered to a request sent at `since` or later; null: it failed; undefined:
-   * nothing.
+   * nothing. `stale` asks for its last stale answer.
    */
-  stateOf(url: string, subject: Subject, since: number = Number.NEGATIVE_INFINITY): NodeState | null | undefined {
+  stateOf(
+    url: string,
+    subject: Subject | 'stale',
+    since: number = Number.NEGATIVE_INFINITY,
+  ): NodeState | null | undefined {
     const answer = this.rows.get(url)?.[subject];
     return answer !== undefined && answer.askedAt >= since ? answer.state : undefined;
   }
@@ -167,7 +200,7 @@ export class Cluster {
     return best;
   }
 
-  private rankOf(url: string, need: Need, now: number): number | null {
+  rankOf(url: string, need: Need, now: number): number | null {
     if (need === 'any') return 0;
     if (need === 'master') return this.leadership(url, now) ?? 0;
     const state = need.among.includes(url) && this.stateOf(url, 'positions', need.since);

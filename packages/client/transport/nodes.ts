@@ -4,24 +4,29 @@
  * attempt, and `stream` repeats attempts by the rules of call.ts.
  */
 
-import { isOutdatedNode, isRefusal, lostError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import { isOutdatedNode, isRefusal, lostError, MovedError, RlogError, TimeoutError, UnreachableError } from '../errors';
 import { urlOf } from './address';
 import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
-import { builtin } from './builtin';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn } from './cluster';
+import { SILENT_MS, type Waiting } from './failover';
+import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
-import { Liveness, type Mobility } from './liveness';
-import { Prober } from './prober';
+import { Liveness } from './liveness';
+import { PROMPT_MS, Prober } from './prober';
 import { Reply } from './reply';
-import { isPassing, pause, Retries } from './retries';
-import { type TokenSource, tokenFrom, withCurrentToken } from './token';
+import { isLocal, pause, Retries, type TokenFacts } from './retries';
+import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
 
 const REDIRECTS_MAX = 5;
 /** A read without entries, for its headers. */
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
+/** Before the first copy of a write, which costs more than that of a read. */
+const WRITE_PATIENCE_MS = 1_000;
+/** No request is hedged before so many usual response times have passed. */
+const USUAL_TIMES = 3;
 
 interface NodesOptions {
   /** Without a slash at the end. */
@@ -49,28 +54,19 @@ export interface RequestOptions extends CallOptions {
 export class Nodes {
   readonly lastWrite: LastWrite = new LastWrite();
   readonly cluster: Cluster;
-  readonly prober: Prober;
-  private readonly liveness: Liveness;
-  /** Of the names of requests. Null in a browser, where a header needs the consent of every release. */
-  private readonly prefix =
-    builtin('timers') === undefined || ('location' in globalThis && 'origin' in globalThis)
-      ? null
-      : Math.random().toString(36).slice(2);
-  private requests = 0;
+  readonly liveness: Liveness;
+  private readonly token: TokenFacts | null;
+  /** Moving averages of the response time, so that a slow link or a busy cluster gets no copy of each request. */
+  private readonly usualMs = { prompt: 0, waiting: 0 };
 
   constructor(private readonly options: NodesOptions) {
     this.cluster = new Cluster(options.urls);
-    this.prober = new Prober(this.cluster, (...probe) => this.probe(...probe));
-    this.liveness = new Liveness(
-      this.cluster,
-      this.prober,
-      (base) => (names, isFresh, signal) =>
-        this.askLife(base, { headers: { 'Rlog-Roll-Call': names }, isFresh, signal }),
-    );
+    this.liveness = new Liveness(this.cluster, new Prober(this.cluster, (...probe) => this.probe(...probe)));
+    this.token = options.token === null ? null : { mayRotate: typeof options.token === 'function', wasAccepted: false };
   }
 
   newCall(kind: CallKind, options: CallOptions): Call {
-    return new Call(kind, options, new Retries(this.options.retryMs, this.options.urls.length));
+    return new Call(kind, options, new Retries(this.options.retryMs, this.options.urls.length, this.token));
   }
 
   /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
@@ -124,6 +120,7 @@ export class Nodes {
     const effect = effectOf(ask);
     const call = this.newCall({ effect, isTimedByNode: options.wait !== undefined }, options);
     let outdated = 0;
+    let moves = 0;
     let interruption: RlogError | undefined;
     const throwIfInterrupted = (): void => {
       if (interruption !== undefined) throw interruption;
@@ -158,6 +155,7 @@ export class Nodes {
             throwIfInterrupted();
             call.liftDeadline();
             call.retries.reset();
+            moves = 0;
             yield item;
           }
           return;
@@ -167,13 +165,17 @@ export class Nodes {
           if (!(thrown instanceof RlogError)) throw thrown;
           const error = isSent ? thrown : thrown.withStored(false);
           call.returned(error);
+          if (effect === 'idempotent' && hangUp.isHedged) call.hedged();
           if (tailingSince !== null) call.retries.recordServed(tailingSince);
           outdated += Number(isOutdatedNode(error));
           const triesNext = isOutdatedNode(error) && !ask.isForMaster && outdated < this.options.urls.length;
-          if (isPassing(error) || triesNext) this.recordFailure(hangUp);
+          if (isLocal(error) || triesNext) this.recordFailure(hangUp);
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
-          hangUp = new Attempt();
+          // A tail that has outlived its patience got keep-alives, which are progress too.
+          if (tailingSince !== null && performance.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
+          else moves += Number(error instanceof MovedError);
+          hangUp = new Attempt(moves);
           await pause(pauseMs, hangUp.signal);
         }
       }
@@ -183,27 +185,77 @@ export class Nodes {
     }
   }
 
-  /**
-   * One attempt, redirects followed. Resolves with a 2xx answer.
-   * @param hangUp ends the attempt; it is also aborted here when the node stops answering probes
-   * @throws RlogError
-   */
+  /** One attempt, hedged unless it may be sent only once. Resolves with a 2xx answer. @throws RlogError */
   exchange(ask: Ask, hangUp: Attempt): Promise<Reply> {
-    const { token, retryMs } = this.options;
-    if (typeof token !== 'function' || ask.headers?.Authorization !== undefined) return this.attempt(ask, hangUp);
-    const send = (current: string): Promise<Reply> =>
-      this.attempt({ ...ask, headers: { ...ask.headers, Authorization: `Bearer ${current}` } }, hangUp);
-    return withCurrentToken(token, send, { retryMs, signal: hangUp.signal });
+    return this.hedged(ask, hangUp, {
+      mayCopy: () => effectOf(ask) !== 'once',
+      send: (each, original) => this.send(each, original),
+      copy: (...copy) => this.copy(...copy),
+    });
   }
 
-  private async attempt(ask: Ask, hangUp: Attempt): Promise<Reply> {
+  /** One attempt under the failover policy. @throws RlogError */
+  async hedged<Result>(given: Ask, hangUp: Attempt, plain: Sender<Result>): Promise<Result> {
+    const { cluster, usualMs } = this;
+    const ask = this.token?.mayRotate ? await this.authorized(given, hangUp) : given;
+    const sender = ask === given ? plain : reauthorizing(plain, (copy) => this.authorized(given, copy));
+    const [kind, wasAborted] = [mayWait(ask) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
+    const leastMs = effectOf(ask) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
+    const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** hangUp.moves;
+    const hedge = new Hedge({ ask, attempt: hangUp, sender }, needsOf(ask), patienceMs);
+    const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
+    try {
+      const result = await hedge.result;
+      // Its node had no reason to be silent, so the search for a current node need not wait for it.
+      if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
+      if (hedge.hasCopyWon) cluster.prefer(hangUp.route.at(-1) ?? '');
+      else usualMs[kind] += (Math.min(performance.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
+      return result;
+    } catch (error) {
+      const now = performance.now();
+      if (hangUp.signal.aborted && !wasAborted && ask.base === undefined)
+        cluster.recordUnanswered(hedge.base, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
+      throw error;
+    } finally {
+      unwatch();
+    }
+  }
+
+  private async authorized(ask: Ask, { signal }: Attempt): Promise<Ask> {
+    const { token } = this.options;
+    if (typeof token !== 'function' || ask.headers?.Authorization !== undefined) return ask;
+    return { ...ask, headers: { ...ask.headers, Authorization: `Bearer ${await tokenFrom(token, signal)}` } };
+  }
+
+  /**
+   * A refusal or a stale answer may be true of that node alone. It counts only at the original's address, where
+   * probes cannot tell whether the original is lost.
+   */
+  private async copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
+    // No other node can vouch for this one's life.
+    if (ask.path === '/livez' && !ask.isFresh) return null;
+    try {
+      const reply = await this.send(ask, copy);
+      if (!reply.headers.has('Rlog-Stale')) return { graceMs: GRACE_MS.none, take: () => reply };
+      return ask.isFresh ? { graceMs: GRACE_MS.short, take: () => reply } : null;
+    } catch (error) {
+      return ask.isFresh ? refusedCopy(error) : null;
+    }
+  }
+
+  /** One request, redirects followed. Resolves with a 2xx answer. @throws RlogError */
+  async send(ask: Ask, hangUp: Attempt): Promise<Reply> {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
     // It may have been replaced without knowing, so the next call looks for the master anew.
     if (ask.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
-    // A read that has begun is served whole by its node.
-    const mobility = ask.isForMaster ? mobilityOf(ask) : null;
-    const sent = { name: hangUp.name, bytes: 0 };
-    const reply = new Reply(base, response, (onLost) => this.liveness.watch(base, onLost, mobility, sent));
+    const reply = new Reply(base, response, (end) => {
+      const since = performance.now();
+      hangUp.heardAt = since;
+      // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent for long, lack the header.
+      const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
+      const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
+      return this.liveness.watch({ base, since, needs: null, remedy, patienceMs, end });
+    });
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
@@ -221,6 +273,7 @@ export class Nodes {
     hangUp.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       hangUp.route.push(base);
+      hangUp.heardAt = performance.now();
       let response = await this.fetchFrom(base, ask, 'manual', hangUp);
       let next = baseOf(response.headers.get('Location'), ask.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
@@ -230,6 +283,7 @@ export class Nodes {
         next = baseOf(response.url, ask.path);
       }
       const isRedirected = isHidden || response.status === 307;
+      if (this.token !== null && response.status < 400) this.token.wasAccepted ||= ask.path !== '/livez';
       if (!isRedirected) this.record(base, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.cluster.recordMaster(next, askedAt);
@@ -242,7 +296,8 @@ export class Nodes {
   }
 
   private async probe(base: string, subject: Subject, hangUp: Attempt): Promise<unknown> {
-    if (subject === 'positions') return (await this.exchange({ ...EMPTY_READ, base }, hangUp)).json();
+    if (subject === 'positions')
+      return (await this.send(await this.authorized({ ...EMPTY_READ, base }, hangUp), hangUp)).json();
     return this.askLife(base, { signal: hangUp.signal });
   }
 
@@ -282,11 +337,6 @@ export class Nodes {
       ...ask.headers,
       ...(typeof token === 'string' && { Authorization: `Bearer ${token}` }),
     };
-    this.requests += 1;
-    if (this.prefix !== null) headers['Rlog-Call'] = hangUp.name = `${this.prefix}.${this.requests}`;
-    const sent = { name: hangUp.name, bytes: body?.length ?? 0 };
-    const unwatch = this.liveness.watch(base, (error) => hangUp.abort(error), mobilityOf(ask), sent);
-    const sentAt = signal.aborted ? null : performance.now();
     try {
       return await fetch(`${base}${path}`, {
         method,
@@ -294,15 +344,10 @@ export class Nodes {
         redirect,
         body,
         signal,
-        isFresh: this.cluster.takeSuspicion(base),
+        isFresh: this.cluster.takeSuspicion(base) || ask.isFresh === true,
       });
     } catch (error) {
-      // A lost attempt is recorded by its call, and a probe by the prober.
-      if (sentAt !== null && signal.aborted && !(signal.reason instanceof UnreachableError) && ask.base === undefined)
-        this.liveness.recordUnanswered(base, !mayWait(ask) && performance.now() - sentAt >= DOUBT_MS);
       throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
-    } finally {
-      unwatch();
     }
   }
 }
@@ -318,9 +363,9 @@ function checkFilters({ query }: Ask, { base, headers }: Reply): void {
     );
 }
 
-function mobilityOf(ask: Ask): Mobility {
+function needsOf(ask: Ask): Waiting['needs'] {
   if (ask.base !== undefined || effectOf(ask) === 'once') return null;
-  return ask.isForMaster ? 'master' : 'current';
+  return ask.isForMaster ? 'master' : 'any';
 }
 
 /** The node's own limit (MAX_WAIT_MS) ended a wait for which the caller has more time. */

@@ -1,5 +1,5 @@
 /** Decides when a failed call is tried again, and when it is given up. */
-import { RefusedError, type RlogError, UnreachableError } from '../errors';
+import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
 import { nextTurn } from './next-turn';
 
 /** A longer timer would fire at once. */
@@ -14,6 +14,18 @@ const SOUND_MS = 6_000;
 /** A tail or a wait that a node has kept open so long was a success. Less for a short budget, down to `min`. */
 const SERVED_MS = { min: 250, max: 1_000 };
 
+/** Client and node do not see a new token at the same instant: a node polls its file every second. */
+const ROTATION = { lastsMs: 5_000, pauseMs: 250 };
+/** A sole address may be a balancer, so a token is tried on so many new connections. */
+const SOLE_ADDRESS_TRIES = 5;
+
+/** What is known of the client's token. */
+export interface TokenFacts {
+  /** A function gives it, so it may change. */
+  readonly mayRotate: boolean;
+  wasAccepted: boolean;
+}
+
 /** These may be true of one node only, so the others are tried before `Retry-After` is honoured. */
 const LOCAL_REFUSALS = ['no-master', 'no-quorum', 'recovering', 'not-ready', 'standby', 'deposed', 'shutting-down'];
 
@@ -24,12 +36,23 @@ export function isPassing(error: RlogError): boolean {
   return [408, 429, 502, 503].includes(error.status) || isProxyTimeout(error);
 }
 
+/** Whether another node may answer differently. During a rotation, nodes disagree about the token. */
+export function isLocal(error: RlogError): boolean {
+  return isPassing(error) || isDenial(error);
+}
+
+function isDenial(error: RlogError): boolean {
+  return error instanceof RefusedError && error.status === 401;
+}
+
 function isProxyTimeout(error: RlogError): boolean {
   return error instanceof RefusedError && error.status === 504 && error.kind === '';
 }
 
 /** The retries of one call. */
 export class Retries {
+  /** The last 401, unless a node has accepted the token since, and the attempts from the first one on. */
+  denial: { readonly error: RlogError; readonly tries: number; readonly since: number } | null = null;
   private failures = 0;
   /** Those of the failures that came after a failover would have ended. */
   private lateFailures = 0;
@@ -41,6 +64,7 @@ export class Retries {
     private readonly budgetMs: number,
     /** Number of nodes; each is asked once, whatever the budget. */
     readonly nodes: number,
+    private readonly token: TokenFacts | null = null,
   ) {}
 
   /**
@@ -48,7 +72,14 @@ export class Retries {
    * ms; null: the budget is spent.
    */
   afterFailure(error: RlogError): number | null {
+    if (error instanceof MovedError) return 0;
     const now = performance.now();
+    // A token that has never worked is probably wrong, so the call does not wait for a node that is down.
+    const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
+    const isUnproven = isDown && !this.token?.wasAccepted;
+    const denied = isDenial(error) ? error : isUnproven && this.denial?.error;
+    if (denied) return this.afterDenial(denied, now);
+    this.denial = null;
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
     if (now - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
       this.failures = 0;
@@ -65,6 +96,16 @@ export class Retries {
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
   }
 
+  private afterDenial(error: RlogError, now: number): number | null {
+    const { tries = 0, since = now } = this.denial ?? {};
+    this.denial = { error, tries: tries + 1, since };
+    if (this.token === null) return null;
+    if (tries + 1 < (this.nodes > 1 ? this.nodes : SOLE_ADDRESS_TRIES)) return 0;
+    const endsAt = since + Math.min(this.budgetMs, ROTATION.lastsMs);
+    const isRotating = this.token.mayRotate || (this.token.wasAccepted && this.nodes === 1);
+    return isRotating && now + ROTATION.pauseMs <= endsAt ? ROTATION.pauseMs : null;
+  }
+
   private roundPauseMs(): number {
     return this.failures % this.nodes === 0 ? jittered(FAILOVER.pauseMs) : 0;
   }
@@ -76,7 +117,7 @@ export class Retries {
 
   /** As `afterFailure`, for a call that waits behind the failed one; true: the budget is spent. */
   isSpentAfter(error: RlogError): boolean {
-    return this.afterFailure(error) === null && this.failures > 1;
+    return this.afterFailure(error) === null && (this.failures > 1 || this.denial !== null);
   }
 
   /** A node has served a tail or a wait since then. One that it drops at once renews nothing, so it cannot loop. */
@@ -87,6 +128,7 @@ export class Retries {
 
   /** The call made progress, so its next failure begins a new series. */
   reset(): void {
+    this.denial = null;
     this.lastAt = Number.NEGATIVE_INFINITY;
   }
 }

@@ -1,34 +1,38 @@
 /** Authenticates requests with a token that may be rotated while the client runs. */
-import { RefusedError, RlogError, UnreachableError } from '../errors';
-import { pause } from './retries';
+import { RlogError, UnreachableError } from '../errors';
+import type { Ask } from './ask';
+import type { Attempt } from './attempt';
+import { builtin } from './builtin';
+import type { Sender } from './hedge';
 
 /** Returns the current bearer token. Called before every request. */
 export type TokenSource = () => string | Promise<string>;
 
-/** Client and node do not see a new token at the same instant: a node polls its file every second. */
-const ROTATION_MS_MAX = 5_000;
-const PAUSE_MS = 250;
-
-/**
- * Calls `send` with the current token, and retries for a short time after a 401, which stores nothing.
- * @throws RlogError
- */
-export async function withCurrentToken<Result>(
-  source: TokenSource,
-  send: (token: string) => Promise<Result>,
-  { retryMs, signal }: { readonly retryMs: number; readonly signal: AbortSignal },
-): Promise<Result> {
-  for (let leftMs = Math.min(retryMs, ROTATION_MS_MAX); ; leftMs -= PAUSE_MS) {
-    try {
-      return await send(await tokenFrom(source, signal));
-    } catch (error) {
-      if (!(error instanceof RefusedError) || error.status !== 401 || leftMs < PAUSE_MS) throw error;
-      await pause(PAUSE_MS, signal);
-    }
-  }
+interface AsyncHooks {
+  readonly AsyncResource: new (type: string) => { runInAsyncScope<Result>(run: () => Result): Result };
 }
 
-/** Stops waiting when the signal aborts; `send` then fails as any aborted request does. */
+/**
+ * Gives each copy the current token. A token function may depend on its caller's async context, which the timer
+ * that sends copies lacks. Where that cannot be restored, copies keep the original's token.
+ */
+export function reauthorizing<Result>(
+  sender: Sender<Result>,
+  authorize: (copy: Attempt) => Promise<Ask>,
+): Sender<Result> {
+  const hooks = builtin('async_hooks') as AsyncHooks | undefined;
+  if (hooks === undefined) return sender;
+  const context = new hooks.AsyncResource('RlogHedge');
+  const copy: Sender<Result>['copy'] = async (ask, attempt) => {
+    const current = await context.runInAsyncScope(() => authorize(attempt)).catch(() => null);
+    return current === null || attempt.signal.aborted
+      ? null
+      : sender.copy({ ...ask, headers: { ...current.headers } }, attempt);
+  };
+  return { mayCopy: () => sender.mayCopy(), send: (ask, original) => sender.send(ask, original), copy };
+}
+
+/** Stops waiting when the signal aborts; the request then fails as any aborted one does. */
 export async function tokenFrom(source: TokenSource, signal: AbortSignal): Promise<string> {
   if (signal.aborted) return '';
   let stop = (): void => undefined;

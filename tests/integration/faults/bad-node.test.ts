@@ -1,15 +1,17 @@
-/** Every kind of call leaves a bad node: with a list of URLs or one TCP balancer, with and without a deadline. */
+/** Every kind of call leaves a bad node: with a list of URLs or a balancer, with and without a deadline. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { RlogClient } from '#client/client';
+import { RefusedError, TimeoutError, UnreachableError } from '#client/errors';
 import { freePortRow } from '#testing/free-port-row';
 import { eventually } from '#tests/support/eventually';
 import { brokerUrl, onShared, RealCluster, type RealNode } from '#tests/support/real/cluster';
-import { missingTools, startLink, startTcpBalancer } from '#tests/support/real/reverse-proxies';
+import { missingTools, startHttpBalancer, startLink, startTcpBalancer } from '#tests/support/real/reverse-proxies';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 
 const NODES = ['master', 'secondary-1', 'secondary-2'];
 const LONG = { withinMs: 90_000 };
 const MAJORITY = { w: 'majority' } as const;
+const WAYS = ['list', 'tcp', 'roundrobin', 'fetch', 'leastconn'] as const;
 
 const missing = missingTools.includes('haproxy') ? 'there is no haproxy' : whyNoSmallDisk();
 if (missing !== null) process.stderr.write(`tests of bad nodes are skipped: ${missing}\n`);
@@ -28,6 +30,12 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) found.push(item);
   return found;
 }
+
+/** A call with a deadline ends with its timeout, or with the transient failure that left no time for a retry. */
+const isOutOfTime = (error: unknown) =>
+  error instanceof TimeoutError ||
+  (error instanceof UnreachableError && error.name === 'UnreachableError') ||
+  (error instanceof RefusedError && [502, 503].includes(error.status));
 
 /** Each resolves with the version of the stream that it has seen; one that sees none, with 2. */
 const CALLS: Record<string, (log: RlogClient, terms: Terms) => Promise<number | undefined>> = {
@@ -84,7 +92,9 @@ const FOLLOWERS: Record<
   let cluster: RealCluster;
 
   beforeAll(async () => {
-    cluster = new RealCluster({ env: { PROMOTABLE: 'true', FORWARD_TO_MASTER: 'true', DISK_FREE_MIN: '4MiB' } });
+    cluster = new RealCluster({
+      env: { PROMOTABLE: 'true', FORWARD_TO_MASTER: 'true', DISK_FREE_MIN: '4MiB', FAULT_INJECTION: 'true' },
+    });
     const port = await freePortRow(NODES.length);
     for (const [at, id] of NODES.entries()) {
       links.set(id, startLink(cluster.dataDirOf('links'), port + at, brokerUrl()));
@@ -103,7 +113,11 @@ const FOLLOWERS: Record<
   });
 
   /** Each returns what ends the fault. */
-  const FAULTS: Record<string, (node: RealNode) => () => void> = {
+  const FAULTS: Record<string, (node: RealNode) => () => unknown> = {
+    slow(node) {
+      const slowed = node.setFaults({ delayMs: 3_000 });
+      return () => slowed.then(() => node.setFaults({ delayMs: 0 }));
+    },
     frozen({ process }) {
       process.signal('SIGSTOP');
       return () => process.signal('SIGCONT');
@@ -118,7 +132,7 @@ const FOLLOWERS: Record<
     },
   };
 
-  /** The nodes, with one of this role first, and addresses of a balancer. Each address has its own connections. */
+  /** The nodes, with one of this role first, and a client for each way to them, with its own connections. */
   async function behindBalancer(role: string) {
     const nodes = await eventually(
       'all nodes are well',
@@ -130,22 +144,28 @@ const FOLLOWERS: Record<
       },
       LONG,
     );
-    const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(1)];
-    const addresses = Array.from({ length: 90 }, (_, at) => `http://127.0.0.${at + 2}:${port}`);
-    return {
-      bad: nodes[0] as RealNode,
-      urls,
-      addresses,
-      stop: startTcpBalancer(cluster.dataDirOf('balancer'), addresses, urls),
-    };
+    const [urls, port] = [nodes.map(({ url }) => url), await freePortRow(3)];
+    const [tcp, roundrobin, leastconn] = [0, 1, 2].map((offset) =>
+      Array.from({ length: 40 }, (_, at) => `http://127.0.0.${at + 2}:${port + offset}`),
+    );
+    const folder = cluster.dataDirOf('balancer');
+    const stops = [
+      startTcpBalancer(folder, tcp, urls),
+      startHttpBalancer(folder, roundrobin, urls, 'roundrobin'),
+      startHttpBalancer(folder, leastconn, urls, 'leastconn'),
+    ];
+    const connect = (way: (typeof WAYS)[number], options = {}) =>
+      new RlogClient({
+        urls: way === 'list' ? urls : { tcp, roundrobin, leastconn, fetch: tcp }[way].splice(0, 1),
+        ...(way === 'fetch' && { fetch }),
+        ...options,
+      });
+    return { bad: nodes[0] as RealNode, urls, connect, stop: () => Promise.all(stops.map((stop) => stop())) };
   }
 
-  // All three ways at once overload a small machine. In turn, each call meets each of them within two faults.
+  // All ways at once would overload a small machine. In turn, each call meets each of them within three faults.
   let turn = 0;
-  const twoWays = () => [turn++, turn++].map((at) => ['list', 'balancer', 'fetch'][at % 3]);
-  beforeEach(() => {
-    turn += 1;
-  });
+  const twoWays = () => [turn++, turn++].map((at) => WAYS[at % WAYS.length]);
 
   test.each([
     ['frozen', 'secondary'],
@@ -154,12 +174,13 @@ const FOLLOWERS: Record<
     ['full', 'master'],
     ['cut-off', 'secondary'],
     ['cut-off', 'master'],
+    ['slow', 'secondary'],
   ])(
-    'every call leaves a %s %s',
+    'every call succeeds despite a %s %s',
     onShared(
       () => cluster,
       async (fault: string, role: string) => {
-        const { bad, urls, addresses, stop } = await behindBalancer(role);
+        const { bad, urls, connect, stop } = await behindBalancer(role);
         const [stream, writer, ended] = [
           `${fault}-${role}`,
           new RlogClient({ urls: urls.slice(1) }),
@@ -171,10 +192,7 @@ const FOLLOWERS: Record<
             calls.flatMap((call) =>
               twoWays().map((way) => {
                 const name = `${kind} ${way} ${call.timeoutMs ?? 'patient'} ${stream}`.replaceAll(' ', '-');
-                const log = new RlogClient({
-                  urls: way === 'list' ? urls : addresses.splice(0, 1),
-                  ...(way === 'fetch' && { fetch }),
-                });
+                const log = connect(way);
                 return { run, log, seen: new Set<unknown>(), terms: { call, stream, name, seq: () => last.seq } };
               }),
             ),
@@ -190,7 +208,7 @@ const FOLLOWERS: Record<
         const running = followers.map(({ run, log, terms, seen }) =>
           run(log, terms, ended.signal, seen).catch(failing(terms)),
         );
-        let heal = (): void => undefined;
+        let heal = (): unknown => undefined;
         try {
           await eventually('the followers run', async () => expect(lacking(followers, 1)).toEqual([]), LONG);
           await Promise.all(callers.map(({ log }) => log.health()));
@@ -200,7 +218,9 @@ const FOLLOWERS: Record<
               // The pause is shorter than the life of an idle connection.
               for (; !seen.has(2) && !ended.signal.aborted; await pause(500)) {
                 const isAfter = last.version === 2;
-                const version = await run(log, terms).catch(terms.call.timeoutMs ? () => 0 : failing(terms));
+                const version = await run(log, terms).catch((error: unknown) =>
+                  terms.call.timeoutMs && isOutOfTime(error) ? 0 : failing(terms)(error),
+                );
                 if (isAfter) seen.add(version);
               }
             };
@@ -217,7 +237,7 @@ const FOLLOWERS: Record<
           expect(failures).toEqual([]);
         } finally {
           ended.abort();
-          heal();
+          await heal();
           await Promise.all(running);
           await stop();
         }
@@ -226,39 +246,36 @@ const FOLLOWERS: Record<
   );
 
   test(
-    'a node that waits for w or minSeq keeps its request, behind a balancer and through fetch',
+    'an append that waits for a slow member is hedged, and its receipt is that of a new entry',
     onShared(
       () => cluster,
       async () => {
-        const { urls, addresses, stop } = await behindBalancer('master');
-        const [sent, direct] = [[] as string[], new RlogClient({ urls })];
-        await new RlogClient({ urls: addresses.slice(0, 1) }).health();
-        const counting: typeof fetch = (url, request) => {
-          sent.push(
-            new Headers(request?.headers).has('Rlog-Roll-Call') ? 'roll call' : new URL(url as string).pathname,
-          );
-          return fetch(url, request);
-        };
-        const log = new RlogClient({ urls: addresses.slice(0, 1), fetch: counting });
-        const { seq } = await direct.append('m', { w: 'all' });
-        const thaw = FAULTS.frozen?.(cluster.nodes.find(({ url }) => url === urls[1]) as RealNode);
-        const calls = Promise.all([
-          log.append('m', { w: 'all' }),
-          log.streamInfo('s', { minSeq: seq + 2, timeoutMs: 60_000 }),
-        ]);
-        try {
-          await eventually('two roll calls', async () =>
-            expect(sent.filter((each) => each === 'roll call').length).toBeGreaterThan(1),
-          );
-        } finally {
-          thaw?.();
-          await direct.append('m');
-          await calls.finally(stop);
-        }
-        expect(sent.filter((each) => each !== 'roll call' && each !== '/livez').sort()).toEqual([
-          '/messages',
-          '/streams/s',
-        ]);
+        const { bad, connect, stop } = await behindBalancer('secondary');
+        const clients = (['list', 'roundrobin', 'leastconn'] as const).map((way) => {
+          const spy = jest.fn(fetch);
+          return { log: connect(way, { fetch: spy }), posts: () => spy.mock.calls.filter(([, init]) => init?.body) };
+        });
+        await Promise.all(clients.map(({ log }) => log.streamInfo('s')));
+        await bad.setFaults({ delayMs: 6_000 });
+        const receipts = await Promise.all(clients.map(({ log }) => log.append('m', { w: 'all' }))).finally(() =>
+          Promise.all([bad.setFaults({ delayMs: 0 }), stop()]),
+        );
+        expect(receipts).toMatchObject(clients.map(() => ({ repeated: false, w: 3 })));
+        for (const { posts } of clients) expect(posts().length).toBeGreaterThan(1);
+      },
+    ),
+  );
+
+  test(
+    'a node answers the roll call of a client of 0.6.0',
+    onShared(
+      () => cluster,
+      async () => {
+        const { url } = cluster.master;
+        const tail = await fetch(`${url}/messages`, { headers: { Accept: 'text/event-stream', 'Rlog-Call': 'a.1' } });
+        const { headers } = await fetch(`${url}/livez`, { headers: { 'Rlog-Roll-Call': 'a.1,a.2' } });
+        await tail.body?.cancel();
+        expect(headers.get('Rlog-Calls')).toBe('a.1');
       },
     ),
   );

@@ -146,9 +146,17 @@ it(
     const minSeq = await new RlogClient({ urls: [cluster.master.url] }).append('late');
     const read = (...urls) => all(new RlogClient({ urls, retryMs: 0 }).read({ minSeq })).then(messagesOf);
     const [pinned, moving] = [read(slow.url), read(slow.url, cluster.master.url)];
-    expect([await moving, await stateOf(slow)]).toEqual([['late'], ['lagging', 200]]);
-    const hasty = new RlogClient({ urls: [slow.url, cluster.master.url] });
+    expect(await moving).toEqual(['late']);
+    await eventually('it lags', async () => expect(await stateOf(slow)).toEqual(['lagging', 200]));
+    // A deadline can pass before a copy is answered.
+    let losesCopies = true;
+    const losing = (url, init) =>
+      losesCopies && !url.startsWith(slow.url) && url.includes('minSeq')
+        ? Promise.reject(new Error('lost'))
+        : fetch(url, init);
+    const hasty = new RlogClient({ urls: [slow.url, cluster.master.url], fetch: losing });
     await expect(all(hasty.read({ minSeq, timeoutMs: 400 }))).rejects.toMatchObject({ problem: { stale: 'lagging' } });
+    losesCopies = false;
     expect(await all(hasty.read({ minSeq, timeoutMs: 400 }))).toHaveLength(1);
     expect(await pinned).toEqual(['late']);
     await eventually('it is current', async () => expect(await stateOf(slow)).toEqual([null, 200]));

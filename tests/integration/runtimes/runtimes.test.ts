@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { startLog, type TestLog } from 'replicated-log/testing';
+import { behindLosingGateway } from '#tests/support/http/losing-gateway';
 import { brokerUrl } from '#tests/support/real/cluster';
 
 const TOUR = join(__dirname, 'tour.mjs');
@@ -49,6 +50,9 @@ async function run(program: string, args: string[], variables = {}) {
     .map((line) => JSON.parse(line));
 }
 
+const runHedged = (program: string, flags: string[] = []) =>
+  behindLosingGateway(log.urls[0], (url) => run(program, [...flags, join(__dirname, 'hedge.mjs'), url]));
+
 const runIn = (node: string, SURROUNDINGS: string) =>
   run(node, ['--require', join(__dirname, 'surroundings.cjs'), TOUR], { SURROUNDINGS });
 
@@ -58,6 +62,10 @@ describe.each([
   ['Node 24', installed('node-24/bin/node'), testInstalled],
   ['the newest Node', installed('node-newest/bin/node'), testInstalled],
 ])('on %s', (_, node, testHere) => {
+  testHere('silent requests are hedged', async () => {
+    expect(await runHedged(node)).toEqual([{ version: 1 }]);
+  });
+
   testHere.each([
     ['touched-fetch fake-timers', 'node:http'],
     ['dispatcher', 'undici'],
@@ -78,8 +86,9 @@ testInstalled.each([
 testInstalled.each([
   ['Bun', '@oven/bun-linux-x64/bin/bun', ['--no-install']],
   ['Deno', '@deno/linux-x64-glibc/deno', ['run', '--no-lock', '--allow-net', '--allow-read', '--allow-env']],
-])('the tour runs on %s', async (_, program, flags) => {
+])('the tour and hedged requests run on %s', async (_, program, flags) => {
   expect(await run(installed(program), [...flags, TOUR])).toEqual([SEEN]);
+  expect(await runHedged(installed(program), flags)).toEqual([{ version: 1 }]);
 });
 
 test('the tour runs bundled and minified', async () => {

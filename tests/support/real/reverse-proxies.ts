@@ -61,6 +61,24 @@ export function startTcpBalancer(
   return start('haproxy', ['-db', '-n', '450', '-f', join(folder, 'tcp.cfg')]);
 }
 
+/** Runs the balancer over all nodes from ops/haproxy/haproxy.cfg, with this algorithm and these addresses. */
+export function startHttpBalancer(
+  folder: string,
+  addresses: readonly string[],
+  nodes: readonly string[],
+  algorithm: 'roundrobin' | 'leastconn',
+): () => Promise<unknown> {
+  const text = readFileSync(join(OPS, 'haproxy/haproxy.cfg'), 'utf8')
+    .replace(/listen master[\s\S]*?\n\n/, '')
+    .replace('balance roundrobin', `balance ${algorithm}`)
+    .replace(/127\.0\.0\.1:800(\d)/g, (_, at: string) => new URL(nodes[Number(at)] ?? '').host)
+    .replace(/bind .*/, addresses.map((url) => `bind ${new URL(url).host}`).join('\n'));
+  const file = join(folder, `${algorithm}.cfg`);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(file, text);
+  return start('haproxy', ['-db', '-n', '450', '-f', file]);
+}
+
 /** A link to `url` in a process of its own, which a busy test does not slow. SIGSTOP partitions it. */
 export function startLink(folder: string, port: number, url: string) {
   const { hostname, port: target } = new URL(url);

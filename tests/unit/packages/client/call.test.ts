@@ -27,7 +27,7 @@ async function endWithin(ms, call) {
   return Promise.race([ended, Promise.resolve('open')]);
 }
 
-describe.each(CALLS)('%s', (_, run) => {
+describe.each(CALLS)('%s', (name, run) => {
   it('ends at its deadline when there is no master', async () => {
     const log = connect(async () => problem('no-master', 503, { stored: false }));
     expect(await endWithin(501, run(log, { timeoutMs: 500 }))).toMatchObject({ stored: false });
@@ -69,6 +69,8 @@ describe.each(CALLS)('%s', (_, run) => {
     ['stays with it while the others have no master', { 'Rlog-Epoch': '2', 'Rlog-Stale': 'no-master' }, 'open'],
   ])('%s', async (_, headers, end) => {
     const log = connect(async (url, init) => {
+      // A read's copy gets no answer either.
+      if (end === 'open' && !isProbe(url) && ['get', 'health'].includes(name)) return silent(init);
       if (url.startsWith('http://b')) return Response.json(RECEIPT, { headers });
       return isProbe(url)
         ? new Response('', { headers: { 'Rlog-Epoch': '1', 'Rlog-Stale': 'no-quorum' } })

@@ -47,7 +47,7 @@ it('an append that a frozen node got is sent to the next one, with its id', asyn
 
 it('a read goes on at the next node', async () => {
   expect(await client.health()).toMatchObject({ role: 'master' });
-  expect(heard).toContain('GET /livez');
+  expect(heard).toContain('GET /health');
 });
 
 it('what must not be sent twice is not sent to a frozen node, but to the next one', async () => {

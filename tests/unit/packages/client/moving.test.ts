@@ -14,14 +14,19 @@ const read = (log, signal) => log.read({ minSeq: 5, signal }).next();
 
 /**
  * Only probes are answered, and only by nodes with headers. `sent` has the nodes that got the request
- * itself.
+ * itself, without the copies that are sent beside it.
  */
 function waiting(nodes, { call = append, delayMs = 1, urls = ['a', 'b', 'c'] } = {}) {
   const [probed, sent] = [[], []];
+  let original = AbortSignal.abort();
   const fetch = (url, { signal }) => {
     const { host } = new URL(url);
     const isProbe = url.endsWith('/livez') || url.endsWith(`from=${Number.MAX_SAFE_INTEGER}`);
-    (isProbe ? probed : sent).push(host);
+    if (isProbe) probed.push(host);
+    else if (original.aborted) {
+      sent.push(host);
+      original = signal;
+    }
     return new Promise((resolve, reject) => {
       signal.addEventListener('abort', () => reject(new Error('aborted')));
       if (isProbe && nodes[host]) setTimeout(() => resolve(Response.json([], { headers: nodes[host] })), delayMs);

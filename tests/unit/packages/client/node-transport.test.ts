@@ -8,6 +8,9 @@ import { RlogClient } from '#client/index';
 import { transportOf } from '#client/transport/choice';
 import { Reply } from '#client/transport/reply';
 import type { TransportRequest } from '#client/transport/transport';
+import { withoutFailoverPolicy } from '#tests/support/without-failover';
+
+withoutFailoverPolicy();
 
 const DISPATCHER = Symbol.for('undici.globalDispatcher.1');
 const REASON = new Error('no longer needed');

@@ -140,6 +140,51 @@ describe('the appends of a client are stored in call order', () => {
   });
 });
 
+describe('a hedged append', () => {
+  const never = () => new Promise(() => undefined);
+
+  it('is not stored by a late original once its copy was refused', async () => {
+    let late: () => Promise<Response>;
+    const fetchLate = (url, init) => {
+      if (init.method !== 'POST' || late) return fetch(url, init);
+      late = () => fetch(url, { ...init, signal: null });
+      return never();
+    };
+    const log = new RlogClient({ urls: [master.url], fetch: fetchLate, retryMs: 0 });
+    await expect(log.append('a', { expectedSeq: 1 })).rejects.toMatchObject({ status: 409, stored: 'unknown' });
+    await connect().append('b');
+    expect(await (await late()).json()).toMatchObject({ type: '/problems/out-of-order' });
+    expect(await master.messages()).toEqual(['b']);
+  });
+
+  it('has the receipt of a new entry if its copy stores it', async () => {
+    const log = connect((send, number) => (number === 1 ? never() : send()));
+    expect(await log.append('a')).toMatchObject({ seq: 1, repeated: false });
+  });
+
+  it('does not store a refused line behind the later one that meets its condition', async () => {
+    let release: (value?: unknown) => void;
+    const copied = new Promise((resolve) => (release = resolve));
+    const log = connect((send, number) => send().finally(() => (number === 1 ? copied : release())));
+    const ends = await Promise.allSettled([log.append('a'), log.append('b', { expectedSeq: 2 }), log.append('c')]);
+    expect(ends[1]).toMatchObject({ reason: { kind: 'wrong-expected-seq', stored: 'unknown' } });
+    expect(await master.messages()).toEqual(['a', 'c']);
+  });
+
+  it('does not let a later request pass one that is lost', async () => {
+    let release: (value?: unknown) => void;
+    const copied = new Promise((resolve) => (release = resolve));
+    const log = connect((send, number) => {
+      if (number <= 2) return number === 1 ? send().then(never) : never();
+      return send().finally(release);
+    });
+    const calls = [log.append('a'), log.append('b', { timeoutMs: 60_000 })];
+    await copied;
+    await Promise.all([...calls, log.append('c')]);
+    expect(await master.messages()).toEqual(['a', 'b', 'c']);
+  });
+});
+
 describe('a writer', () => {
   it.each([
     ['too-large', 'x'.repeat(3_000), {}],

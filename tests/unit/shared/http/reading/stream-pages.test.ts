@@ -10,6 +10,9 @@ import { all } from '#tests/support/client/target';
 import { eventually } from '#tests/support/eventually';
 import { StreamLog } from '#tests/support/fakes/stream-log';
 import { HttpService, LogLines } from '#tests/support/http/http-service';
+import { withoutFailoverPolicy } from '#tests/support/without-failover';
+
+withoutFailoverPolicy();
 
 let log: StreamLog;
 let service: HttpService;

@@ -1,0 +1,119 @@
+/**
+ * A hedged request (Dean and Barroso, "The Tail at Scale"): the original stays open beside its latest copy,
+ * and the first final answer wins. A copy that fails changes nothing.
+ */
+import { RefusedError, type RlogError, TimeoutError } from '../errors';
+import type { Ask } from './ask';
+import type { Attempt } from './attempt';
+import type { Waiting } from './failover';
+import { isLocal } from './retries';
+
+/** How much longer the original must stay silent before a copy's answer wins. */
+export const GRACE_MS = {
+  none: 0,
+  /** The original's answer would say more, and is on its way if both have waited for the same event. */
+  short: 1_000,
+  /** The original's answer may differ. */
+  long: 2_000,
+} as const;
+/** Bytes per millisecond. A proxy may hold a request back until all of it has arrived. */
+const UPLOAD_RATE = 100;
+
+/** The final answer to a copy. */
+export interface CopyAnswer<Result> {
+  readonly graceMs: number;
+  /** Called if it wins, once the original is aborted. Never throws. */
+  readonly take: () => Result | Promise<Result>;
+}
+
+/** Null unless the error is a verdict on the request itself. */
+export function refusedCopy(error: unknown): CopyAnswer<never> | null {
+  const isFinal =
+    error instanceof TimeoutError || (error instanceof RefusedError && error.status < 500 && !isLocal(error));
+  return isFinal ? { graceMs: GRACE_MS.long, take: () => Promise.reject(error) } : null;
+}
+
+/** How a request and its copies are sent. `ask` has the token, and for a copy the address. */
+export interface Sender<Result> {
+  mayCopy(): boolean;
+  send(ask: Ask, original: Attempt): Promise<Result>;
+  /** Resolves with null if the copy gets no final answer. Never rejects. */
+  copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Result> | null>;
+}
+
+export class Hedge<Result> implements Waiting {
+  readonly copies: { count: number; lastAt: number; readonly uploadMs: number };
+  readonly result: Promise<Result>;
+  hasCopyWon = false;
+  private isOver = false;
+  private readonly original: Attempt;
+  private copy: Attempt | null = null;
+  private grace: ReturnType<typeof setTimeout> | undefined;
+  private resolve!: (result: Result | Promise<Result>) => void;
+  private reject!: (error: unknown) => void;
+
+  /** Sends the original. */
+  constructor(
+    private readonly request: { readonly ask: Ask; readonly attempt: Attempt; readonly sender: Sender<Result> },
+    readonly needs: Waiting['needs'],
+    readonly patienceMs: number,
+  ) {
+    const { ask, attempt, sender } = request;
+    this.copies = { count: 0, lastAt: 0, uploadMs: (ask.body?.length ?? 0) / UPLOAD_RATE };
+    this.original = attempt.branch();
+    this.result = new Promise((resolve, reject) => {
+      this.resolve = resolve;
+      this.reject = reject;
+    });
+    sender.send(ask, this.original).then(
+      (result) => this.wins(this.original) && this.resolve(result),
+      (error: unknown) => this.wins(this.original) && this.reject(error),
+    );
+  }
+
+  get base(): string {
+    return this.original.route.at(-1) ?? '';
+  }
+
+  get since(): number {
+    return this.original.heardAt;
+  }
+
+  get remedy(): Waiting['remedy'] {
+    return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
+  }
+
+  hedge(base: string | null): void {
+    const { ask, attempt, sender } = this.request;
+    if (base !== null || this.copy?.route.at(-1) === this.base) this.copy?.abort();
+    if (base === null) return;
+    const copy = attempt.branch();
+    this.copy = copy;
+    this.copies.count += 1;
+    this.copies.lastAt = performance.now();
+    attempt.isHedged = true;
+    void sender.copy({ ...ask, base, isFresh: base === this.base }, copy).then((answer) => {
+      if (answer === null || copy.signal.aborted) return copy.abort();
+      const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
+      if (answer.graceMs === GRACE_MS.none) win();
+      else this.grace = setTimeout(win, answer.graceMs);
+    });
+  }
+
+  end(error: RlogError): void {
+    if (!this.wins(this.original)) return;
+    this.original.abort(error);
+    this.reject(error);
+  }
+
+  private wins(winner: Attempt): boolean {
+    if (this.isOver) return false;
+    this.isOver = true;
+    this.hasCopyWon = winner !== this.original;
+    this.request.attempt.route = winner.route;
+    this.request.attempt.isShed = winner.isShed;
+    clearTimeout(this.grace);
+    (this.hasCopyWon ? this.original : this.copy)?.abort();
+    return true;
+  }
+}
