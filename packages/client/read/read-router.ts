@@ -4,9 +4,8 @@
  * may lead to one, behind a load balancer. Otherwise a stale node serves what it holds.
  */
 import { isRefusal, RefusedError, TimeoutError } from '../errors';
-import { currentNode, DOUBT_MS, type NodeState, stateIn } from '../transport/cluster';
+import { currentNode, DOUBT_MS, type NodeState, PROBE_MS_MAX, stateIn } from '../transport/cluster';
 import type { Exchange, Nodes } from '../transport/nodes';
-import { PROBE_MS_MAX } from '../transport/prober';
 import type { Reply } from '../transport/reply';
 import { pause } from '../transport/retries';
 import { readOwnWrites } from './own-writes';

@@ -36,8 +36,12 @@ interface Answer {
   readonly askedAt: number;
 }
 
-/** A node that works answers a probe sooner. */
+/** An idle node nearby answers a probe sooner. */
 export const DOUBT_MS = 50;
+/** Longer than a busy node or a garbage collection takes. */
+export const PROBE_MS_MAX = 2_000;
+/** Silence means nothing until so many usual response times have passed. */
+export const USUAL_TIMES = 3;
 const UNTOLD = Number.POSITIVE_INFINITY;
 const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };
 
@@ -58,7 +62,10 @@ export class Cluster {
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
   /** When the first of the probes was sent that a node has left unanswered. */
   private readonly silentSince = new Map<string, number>();
-
+  /** How long each address takes to answer. */
+  private readonly delays = new Map<string, number>();
+  /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
+  doubtMs: number = DOUBT_MS;
   /** The addresses whose open connections may lead to a bad node. */
   private readonly suspect = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
@@ -119,14 +126,28 @@ export class Cluster {
     if (!this.silentSince.has(url)) this.silentSince.set(url, sentAt);
   }
 
+  delayOf(url: string): number {
+    return this.delays.get(url) ?? 0;
+  }
+
+  /** Only probes raise a delay, since a request may wait for something. Any response that is quicker lowers it. */
+  recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
+    const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
+    if (ms === this.delayOf(url) || !this.line.includes(url)) return;
+    this.delays.set(url, ms);
+    this.doubtMs = Math.max(DOUBT_MS, USUAL_TIMES * Math.min(...this.urls.map((each) => this.delayOf(each))));
+  }
+
   /** No answer to an earlier probe is awaited any more. */
-  forgetProbes(): void {
+  forgetProbes(now: number): void {
+    for (const url of this.silentSince.keys()) this.recordDelay(url, now);
     this.silentSince.clear();
   }
 
   /** A node has redirected or forwarded a request to this one. */
   recordMaster(url: string, now: number): void {
     this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
+    for (const each of this.delays.keys()) if (!this.line.includes(each)) this.delays.delete(each);
     for (const [each, row] of this.rows)
       if (!this.line.includes(each)) this.rows.delete(each);
       else if (row.life?.state && isMaster(row.life.state)) delete row.life;
@@ -185,7 +206,7 @@ export class Cluster {
   leadership(url: string, now: number, since?: number): 1 | 2 | null {
     const state = this.stateOf(url, 'life', since);
     if (!state || !isMaster(state) || this.isReplaced(url, since)) return null;
-    return state.stale === null && this.silentMs(url, now) < DOUBT_MS ? 2 : 1;
+    return state.stale === null && this.silentMs(url, now) < this.doubtMs ? 2 : 1;
   }
 
   /** The best node for a need; of equal ones, the first in the line. Null if a search finds none. */

@@ -7,8 +7,8 @@
  * stays open and is hedged. It moves if a better node is known, and fails if its address answers no probe.
  */
 import { lostError, MovedError, type RlogError, UnreachableError } from '../errors';
-import { type Cluster, DOUBT_MS, type Search } from './cluster';
-import { PROBE_MS_MAX, PROMPT_MS, type ProbeOrder } from './prober';
+import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search, USUAL_TIMES } from './cluster';
+import { PROMPT_MS, type ProbeOrder } from './prober';
 
 /** A request whose answer, or its next bytes, are awaited. */
 export interface Waiting {
@@ -54,7 +54,7 @@ export function decide(
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
     const { base, since, needs, remedy, patienceMs } = each;
-    const probeMs = needs === 'master' ? PROMPT_MS : Math.min(patienceMs, CALM_MS);
+    const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : patienceMs, cluster.doubtMs), CALM_MS);
     const overdueAt = since + (remedy === 'resume' ? patienceMs : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
     if (remedy === 'resume') return { end: new MovedError(`${base} has stopped sending`) };
@@ -73,7 +73,7 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
   const endsAt = search.endsAt();
   if (now >= endsAt || among.some((url) => cluster.rankOf(url, search, now) === Number.POSITIVE_INFINITY))
     return { end: null };
-  const everyMs = Math.min(2 + (now - since) / 2, DOUBT_MS);
+  const everyMs = Math.min(2 + (now - since) / 2, cluster.doubtMs);
   const probes = among.map((url): ProbeOrder => ({ url, subject: 'positions', since, everyMs }));
   return { probes, nextAt: Math.min(endsAt, now + 2 * everyMs) };
 }
@@ -81,7 +81,7 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
 /** Since when the node has been silent, or stale; null: the request has no reason to leave it. */
 function doubtedSince(cluster: Cluster, { base, since, needs }: Waiting, now: number): number | null {
   const silentMs = cluster.silentMs(base, now);
-  if (needs === 'master' && silentMs >= DOUBT_MS) return Math.max(since, now - silentMs);
+  if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
   return isUnfit(cluster.stateOf(base, 'life', since)?.stale, needs) ? since : null;
 }
 
@@ -90,13 +90,18 @@ function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boo
   return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
 }
 
+/** The slower the answers, the rarer the probes. At a fixed rate, those of many clients would sustain an overload. */
 function probesOf(cluster: Cluster, request: Waiting, now: number): ProbeOrder[] {
   const { base, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);
   const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
   const othersMs = needs === 'master' && now - (doubted ?? 0) < SILENT_MS ? DOUBT_MS : ownMs;
-  const urls = doubted === null ? [base] : [base, ...cluster.besides(base)];
-  return urls.map((url) => ({ url, subject: 'life', since, everyMs: url === base ? ownMs : othersMs }));
+  return (doubted === null ? [base] : [base, ...cluster.besides(base)]).map((url) => {
+    const leastMs = Math.max(USUAL_TIMES * cluster.delayOf(url), cluster.delayOf(base) / 2);
+    // A balancer may have given the probe to a frozen node. Each repetition waits twice as long.
+    const repeatMs = url === base ? Math.max(PROMPT_MS, leastMs, cluster.silentMs(base, now) / 2) : PROBE_MS_MAX;
+    return { url, subject: 'life', since, everyMs: Math.max(url === base ? ownMs : othersMs, leastMs), repeatMs };
+  });
 }
 
 function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
@@ -124,12 +129,12 @@ function hedgeOf(cluster: Cluster, request: Waiting, now: number): Decision['hed
   const sentAt = Math.max(since, lastAt);
   // A balancer may keep a stale node for long, and only a copy after that reaches another.
   const maxMs = isUnfit(cluster.stateOf(base, 'stale', since)?.stale, needs) ? PROBE_MS_MAX : BACKOFF_MS_MAX;
-  const backoffMs = Math.min(patienceMs * 2 ** Math.max(0, count - 1), maxMs);
+  const backoffMs = Math.min(Math.max(patienceMs, cluster.doubtMs) * 2 ** Math.max(0, count - 1), maxMs);
   const isOutdated = needs === 'master' && cluster.electedAt > sentAt;
   // Copies may have taken the last connections of a bounded pool, which the probes need.
   const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? null : undefined;
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
-  const answers = cluster.silentMs(base, now) < DOUBT_MS;
+  const answers = cluster.silentMs(base, now) < cluster.doubtMs;
   const others = needs === 'any' || (needs === 'master' && !answers) ? cluster.besides(base) : [];
   // A silent address gets one copy, for its new connection. More would only add to an overload.
   const targets = answers || count === 0 ? [...others, base] : others;

@@ -9,7 +9,7 @@ import { urlOf } from './address';
 import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
-import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn } from './cluster';
+import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
 import { SILENT_MS, type Waiting } from './failover';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
@@ -25,8 +25,6 @@ const REDIRECTS_MAX = 5;
 const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 /** Before the first copy of a write, which costs more than that of a read. */
 const WRITE_PATIENCE_MS = 1_000;
-/** No request is hedged before so many usual response times have passed. */
-const USUAL_TIMES = 3;
 
 interface NodesOptions {
   /** Without a slash at the end. */
@@ -306,6 +304,8 @@ export class Nodes {
     const { fetch } = this.options;
     const askedAt = performance.now();
     const { headers, body } = await fetch(`${base}/livez`, request);
+    const now = performance.now();
+    this.cluster.recordDelay(base, now, now - askedAt);
     this.cluster.record(base, stateIn(headers), askedAt);
     await body?.cancel();
     return headers;
@@ -313,7 +313,8 @@ export class Nodes {
 
   /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
   private record(base: string, { headers, ok }: TransportResponse, askedAt: number): void {
-    const { cluster } = this;
+    const [{ cluster }, now] = [this, performance.now()];
+    cluster.recordDelay(base, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
     if (master !== undefined && cluster.urls.includes(master)) cluster.recordMaster(master, askedAt);
     else if (master === undefined && ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);

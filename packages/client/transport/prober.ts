@@ -1,11 +1,9 @@
 /** Sends probes. Concurrent waits share them. */
 import { Attempt } from './attempt';
-import type { Cluster, Subject } from './cluster';
+import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
 
 /** Most requests are answered sooner, and cost neither a probe nor a copy. */
 export const PROMPT_MS = 300;
-/** Longer than a busy node or a garbage collection takes. */
-export const PROBE_MS_MAX = 2_000;
 
 /** Sends a probe whose response feeds the cluster. Rejects without one. */
 export type SendProbe = (url: string, subject: Subject, hangUp: Attempt) => Promise<unknown>;
@@ -16,6 +14,8 @@ export interface ProbeOrder {
   readonly subject: Subject;
   readonly since: number;
   readonly everyMs: number;
+  /** After so long, an unanswered probe is repeated. Left out: only once it has ended. */
+  readonly repeatMs?: number;
 }
 
 export class Prober {
@@ -28,11 +28,10 @@ export class Prober {
     private readonly send: SendProbe,
   ) {}
 
-  /** An unanswered probe is repeated too, because a balancer may have given it to a frozen node. */
-  ask({ url, subject, since, everyMs }: ProbeOrder, onEnded?: () => void): void {
+  ask({ url, subject, since, everyMs, repeatMs = PROBE_MS_MAX }: ProbeOrder, onEnded?: () => void): void {
     const [key, now] = [`${subject} ${url}`, performance.now()];
     const { sentAt = Number.NEGATIVE_INFINITY, endedAt = null } = this.last.get(key) ?? {};
-    if (endedAt === null ? now - sentAt < PROMPT_MS : sentAt >= since && now - endedAt < everyMs) return;
+    if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
     const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
     this.last.set(key, probe);
     this.inFlight.add(hangUp);
@@ -40,7 +39,11 @@ export class Prober {
     const timer = setTimeout(() => hangUp.abort(), PROBE_MS_MAX);
     hangUp.signal.addEventListener('abort', () => clearTimeout(timer));
     void this.send(url, subject, hangUp)
-      .catch(() => this.inFlight.has(hangUp) && this.cluster.record(url, null, now))
+      .catch(() => {
+        if (!this.inFlight.has(hangUp)) return;
+        this.cluster.record(url, null, now);
+        this.cluster.recordDelay(url, performance.now());
+      })
       .then(() => {
         clearTimeout(timer);
         probe.endedAt = performance.now();
@@ -53,6 +56,6 @@ export class Prober {
     for (const hangUp of this.inFlight) hangUp.abort();
     this.inFlight.clear();
     this.last.clear();
-    this.cluster.forgetProbes();
+    this.cluster.forgetProbes(performance.now());
   }
 }
