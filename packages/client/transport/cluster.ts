@@ -228,24 +228,3 @@ export class Cluster {
     return state ? need.rank(state, url) : null;
   }
 }
-
-/** A node that has said that it is stale. */
-interface Stale {
-  readonly base: string;
-  readonly stale: string;
-  /** Its answer. Given: another stale node qualifies if it holds more. */
-  readonly served?: NodeState | undefined;
-}
-
-/** The search for a node to read from instead. */
-export function currentNode(cluster: Cluster, { base, stale, served }: Stale, since: number): Search {
-  // Entries beyond the commit count a half: the master may have committed them without announcing it.
-  const heldBy = ({ head, commit }: NodeState): number => (head > commit ? commit + 0.5 : commit);
-  // A client that lists only a lagging node has asked to see its lag.
-  const among = (stale === 'lagging' ? cluster.urls : cluster.known).filter((url) => url !== base);
-  const rank = (state: NodeState): number | null => {
-    if (state.stale === null) return Number.POSITIVE_INFINITY;
-    return served !== undefined && heldBy(state) > heldBy(served) ? heldBy(state) : null;
-  };
-  return { among, since, rank };
-}

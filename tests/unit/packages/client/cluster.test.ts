@@ -1,6 +1,7 @@
 /** The client's table of nodes, after random histories of responses, redirects, failures and probes. */
 import fc from 'fast-check';
-import { Cluster, currentNode } from '#client/transport/cluster';
+import { currentNode } from '#client/read/read-router';
+import { Cluster } from '#client/transport/cluster';
 
 const URLS = ['a', 'b', 'c'];
 const url = fc.constantFrom(...URLS, 'x', 'y');
