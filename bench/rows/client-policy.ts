@@ -37,8 +37,13 @@ export const clientPolicy: Row = {
     const cluster = await context.newCluster(2, { ...EQUAL, FORWARD_TO_MASTER: 'true' }, { isCold: true });
     await untilWell(cluster);
     const urls = cluster.nodes.map(({ url }) => url);
-    const entries = Array.from({ length: CALLERS }, (_, at) => ({ stream: `read-${at}`, message: 'm' }));
-    await libraryClient(context.dist, ...urls).appendMany(entries, { w: 'all' });
+    const entries = Array.from({ length: CALLERS }, (_, at) => ({
+      id: `id-${at}`,
+      stream: `read-${at}`,
+      message: 'm',
+    }));
+    // Through each build, so that both have run the same code before they are compared.
+    for (const dist of distsOf(context)) await libraryClient(dist, ...urls).appendMany(entries, { w: 'all' });
     const rows: RowResult[] = [];
     for (const [name, call] of Object.entries(CALLS)) rows.push(...(await rates(context, urls, name, call)));
     const most = await withAddresses('roundrobin', cluster.nodes, context.directory('balancer'), async (balancer) => {
