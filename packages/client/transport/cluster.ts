@@ -42,6 +42,8 @@ export const DOUBT_MS = 50;
 export const PROBE_MS_MAX = 2_000;
 /** Silence means nothing until so many usual response times have passed. */
 export const USUAL_TIMES = 3;
+/** After so long without traffic, the delays say nothing any more. */
+const DELAYS_MS = 10_000;
 const UNTOLD = Number.POSITIVE_INFINITY;
 const NAMED: NodeState = { role: 'master', stale: null, epoch: UNTOLD, head: UNTOLD, commit: UNTOLD };
 
@@ -64,6 +66,7 @@ export class Cluster {
   private readonly silentSince = new Map<string, number>();
   /** How long each address takes to answer. */
   private readonly delays = new Map<string, number>();
+  private delaysAt = 0;
   /** A shorter silence is normal. It follows the quickest address, so one frozen node does not raise it. */
   doubtMs: number = DOUBT_MS;
   /** The addresses whose open connections may lead to a bad node. */
@@ -133,9 +136,16 @@ export class Cluster {
   /** Only probes raise a delay, since a request may wait for something. Any response that is quicker lowers it. */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
+    this.delaysAt = now;
     if (ms === this.delayOf(url) || !this.line.includes(url)) return;
     this.delays.set(url, ms);
     this.doubtMs = Math.max(DOUBT_MS, USUAL_TIMES * Math.min(...this.urls.map((each) => this.delayOf(each))));
+  }
+
+  expireDelays(now: number): void {
+    if (now - this.delaysAt < DELAYS_MS) return;
+    this.delays.clear();
+    this.doubtMs = DOUBT_MS;
   }
 
   /** No answer to an earlier probe is awaited any more. */

@@ -98,8 +98,8 @@ function probesOf(cluster: Cluster, request: Waiting, now: number): ProbeOrder[]
   const othersMs = needs === 'master' && now - (doubted ?? 0) < SILENT_MS ? DOUBT_MS : ownMs;
   return (doubted === null ? [base] : [base, ...cluster.besides(base)]).map((url) => {
     const leastMs = Math.max(USUAL_TIMES * cluster.delayOf(url), cluster.delayOf(base) / 2);
-    // A balancer may have given the probe to a frozen node. Each repetition waits twice as long.
-    const repeatMs = url === base ? Math.max(PROMPT_MS, leastMs, cluster.silentMs(base, now) / 2) : PROBE_MS_MAX;
+    // A balancer may have given the probe to a frozen node.
+    const repeatMs = url === base ? Math.max(PROMPT_MS, cluster.delayOf(base)) : PROBE_MS_MAX;
     return { url, subject: 'life', since, everyMs: Math.max(url === base ? ownMs : othersMs, leastMs), repeatMs };
   });
 }
@@ -122,7 +122,7 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
   return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
 }
 
-/** Copies go to the addresses in turn. Those for the master stay at their address while it answers. */
+/** Copies go to the addresses in turn. Those for the master stay with it while it answers. */
 function hedgeOf(cluster: Cluster, request: Waiting, now: number): Decision['hedge'] {
   const { base, since, needs, patienceMs, copies } = request;
   const { count = 0, lastAt = since, uploadMs = 0 } = copies ?? {};
@@ -135,7 +135,8 @@ function hedgeOf(cluster: Cluster, request: Waiting, now: number): Decision['hed
   const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? null : undefined;
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
   const answers = cluster.silentMs(base, now) < cluster.doubtMs;
-  const others = needs === 'any' || (needs === 'master' && !answers) ? cluster.besides(base) : [];
+  const stays = needs === null || (needs === 'master' && cluster.leadership(base, now) === 2);
+  const others = stays ? [] : cluster.besides(base);
   // A silent address gets one copy, for its new connection. More would only add to an overload.
   const targets = answers || count === 0 ? [...others, base] : others;
   return targets[count % targets.length] ?? otherwise;

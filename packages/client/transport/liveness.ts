@@ -23,6 +23,7 @@ export class Liveness {
 
   /** Calls `end` at most once. @returns a function that ends the watch */
   watch(watched: Watched): () => void {
+    this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_MS);
     // Callers whose deadlines are shorter than the policy's patience would otherwise never leave a frozen node.
     if ('base' in watched && this.cluster.owesAnswer(watched.base))

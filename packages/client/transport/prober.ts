@@ -42,7 +42,9 @@ export class Prober {
       .catch(() => {
         if (!this.inFlight.has(hangUp)) return;
         this.cluster.record(url, null, now);
-        this.cluster.recordDelay(url, performance.now());
+        // Neither a refused connection nor one lost probe among answered ones is a sign of load.
+        if (hangUp.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
+          this.cluster.recordDelay(url, performance.now());
       })
       .then(() => {
         clearTimeout(timer);

@@ -174,7 +174,44 @@ test('appends with signals shorter than a hedge leave a frozen node', async () =
   expect(sent.map(({ host }) => host)).toEqual(['a', 'a', 'b']);
 });
 
+describe('the pace of probes', () => {
+  const stateOf = (role, epoch, more = {}) => ({ 'Rlog-Role': role, 'Rlog-Epoch': epoch, ...more });
+
+  test.each([
+    ['every third, and the others take 520 ms', (n) => (n % 3 === 0 ? never() : delayed(520, new Response()))],
+    ['five of six', (n) => (n % 6 === 0 ? new Response() : never())],
+  ])('keeps a healthy wait although a frozen node gets %s', async (_, answer) => {
+    let probes = 0;
+    const { log } = connect(() => delayed(12_000, receipt(201)), { probe: () => answer(++probes) });
+    expect(await endWithin(12_010, log.append('m'))).toMatchObject({ seq: 1 });
+  });
+
+  test('promptly finds a master that has refused connections for long', async () => {
+    let b = down;
+    const cutOff = () => receipt(200, stateOf('master', '1', { 'Rlog-Stale': 'no-quorum' }));
+    const probe = (host) => (host === 'a' ? cutOff() : b());
+    const call = connect((_, host) => (host === 'a' ? never() : b()), { urls: ['a', 'b'], probe }).log.append('m');
+    expect(await endWithin(10_500, call)).toBe('open');
+    b = () => receipt(201, stateOf('master', '2'));
+    expect(await endWithin(400, call)).toMatchObject({ seq: 1 });
+  });
+
+  test('and of copies is back to normal a minute after an outage', async () => {
+    let silent = Number.POSITIVE_INFINITY;
+    const { log, sent } = connect((n) => (n > silent ? Response.json({}) : never()), { probe: never });
+    expect(await endWithin(60_000, log.append('m'))).toMatchObject({ name: 'UnreachableError' });
+    silent = sent.length + 1;
+    expect(await endWithin(310, log.health())).toEqual({});
+  });
+});
+
 describe("an append's copy", () => {
+  test('passes a slow secondary that answers its probes', async () => {
+    const probe = () => new Response(null, { headers: { 'Rlog-Role': 'secondary' } });
+    const { log } = connect((_, host) => (host === 'a' ? never() : receipt(201)), { urls: ['a', 'b'], probe });
+    expect(await endWithin(1_100, log.append('m'))).toMatchObject({ repeated: false });
+  });
+
   test('waits out the upload, and has a higher number', async () => {
     const { log, sent } = connect((n) => (n === 1 ? never() : receipt(201)));
     expect(await endWithin(6_200, log.append('x'.repeat(500_000)))).toMatchObject({ repeated: false });
