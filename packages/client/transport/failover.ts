@@ -135,8 +135,8 @@ function hedgeOf(cluster: Cluster, request: Waiting, now: number): Decision['hed
   const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? null : undefined;
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
   const answers = cluster.silentMs(base, now) < cluster.doubtMs;
-  const stays = needs === null || (needs === 'master' && answers && cluster.leadership(base, now) !== null);
-  const others = stays ? [] : cluster.besides(base);
+  const mayLead = answers && (cluster.stateOf(base, 'life')?.role ?? 'master') === 'master';
+  const others = needs === 'any' || (needs === 'master' && !mayLead) ? cluster.besides(base) : [];
   // A silent address gets one copy, for its new connection. More would only add to an overload.
   const targets = answers || count === 0 ? [...others, base] : others;
   return targets[count % targets.length] ?? otherwise;
