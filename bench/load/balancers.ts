@@ -4,7 +4,7 @@ import { startHttpBalancer, startTcpBalancer } from '#tests/support/real/reverse
 
 export type Way = 'list' | 'tcp' | 'roundrobin' | 'leastconn';
 
-/** Calls `use` with the addresses for a client. A balancer keeps its files in `folder`, and ends with `use`. */
+/** Calls `use` with the addresses for a client. A balancer has its files in `folder`, and ends with it. */
 export async function withAddresses<Result>(
   way: Way,
   nodes: readonly { readonly url: string }[],

@@ -1,4 +1,4 @@
-/** What the client's failover policy costs on a healthy cluster. The clients of both builds use the same nodes. */
+/** What the client's failover policy costs on a healthy cluster. Both builds use the same nodes. */
 import { randomUUID } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { ClientRequest, IncomingMessage } from 'node:http';

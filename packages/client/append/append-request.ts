@@ -153,8 +153,8 @@ export class AppendRequest {
   }
 
   /**
-   * After `out-of-order`, the master lacks the entry and no copy can store it, so the calls are sent anew. But it
-   * also lacks one whose condition it has refused.
+   * After `out-of-order`, the master lacks the entry and no copy can store it, so the calls are sent anew.
+   * But it also lacks one whose condition it has refused.
    */
   private failedCopy(error: unknown): CopyAnswer<never> | null {
     if (!isRefusal(error, 'out-of-order')) return refusedCopy(error);

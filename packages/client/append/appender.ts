@@ -11,7 +11,7 @@
  * they are numbered, and each names the last one that is still in flight (`Rlog-Order`). A master that
  * has not accepted that one refuses with `out-of-order` (Kafka: the idempotent producer).
  *
- * A silent request is hedged. Its copy has a new number, so the master refuses an original that arrives later.
+ * A silent request is hedged. Its copy has a new number, so the master refuses a late original.
  */
 import type { BulkReceipt, Receipt } from '../answers';
 import {

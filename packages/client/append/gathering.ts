@@ -30,7 +30,7 @@ const OLD_MASTER_MS = 10_000;
 
 export class Gathering {
   readonly size: RequestSize = new RequestSize();
-  /** So many requests may be in flight in close succession. It grows with each answer, as in TCP's slow start. */
+  /** So many requests may be in flight in close succession. It grows with each answer, as in slow start. */
   window: number = WINDOW_CALLS;
   private oldMasterUntil = 0;
 
@@ -79,7 +79,7 @@ export class Gathering {
     return open <= WINDOW_CALLS || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
-  /** Forwarded requests take different paths and overtake each other, and each overtaking resends all later ones. */
+  /** Forwarded requests take different paths and overtake each other, which resends all later ones. */
   recordWay(isForwarded: boolean, isOvertaken: boolean): void {
     if (isForwarded) this.window = -DIRECT_MIN;
     else this.window = isOvertaken ? Math.min(this.window, 1) : this.window + 1;

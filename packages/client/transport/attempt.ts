@@ -10,7 +10,7 @@ export class Attempt extends AbortController {
   isHedged = false;
   private branches: readonly Attempt[] = [];
 
-  /** @param moves of the call since its last progress. Each doubles its patience, as the way may just be slow. */
+  /** @param moves of the call since its last progress. Each doubles its patience, as the path may be slow. */
   constructor(readonly moves: number = 0) {
     super();
   }

@@ -133,7 +133,7 @@ export class Cluster {
     return this.delays.get(url) ?? 0;
   }
 
-  /** Only probes raise a delay, since a request may wait for something. Any response that is quicker lowers it. */
+  /** Only probes raise a delay, since a request may wait for something. Any quicker response lowers it. */
   recordDelay(url: string, now: number, responseMs: number = PROBE_MS_MAX): void {
     const ms = Math.min(Math.max(this.delayOf(url), this.silentMs(url, now)), responseMs, PROBE_MS_MAX);
     this.delaysAt = now;

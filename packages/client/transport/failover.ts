@@ -17,7 +17,7 @@ export interface Waiting {
   readonly since: number;
   /** The other nodes that could serve it; null: none. */
   readonly needs: 'master' | 'any' | null;
-  /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither is possible. */
+  /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither. */
   readonly remedy: 'hedge' | 'resume' | null;
   readonly patienceMs: number;
   /** The copies so far, and the time that each needs to arrive. */
@@ -90,7 +90,7 @@ function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boo
   return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
 }
 
-/** The slower the answers, the rarer the probes. At a fixed rate, those of many clients would sustain an overload. */
+/** The slower the answers, the rarer the probes. At a fixed rate, they would sustain an overload. */
 function probesOf(cluster: Cluster, request: Waiting, now: number): ProbeOrder[] {
   const { base, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);

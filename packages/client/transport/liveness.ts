@@ -25,7 +25,7 @@ export class Liveness {
   watch(watched: Watched): () => void {
     this.cluster.expireDelays(watched.since);
     if (this.watched.add(watched).size === 1) this.schedule(PROMPT_MS);
-    // Callers whose deadlines are shorter than the policy's patience would otherwise never leave a frozen node.
+    // Callers with deadlines shorter than the policy's patience would otherwise never leave a frozen node.
     if ('base' in watched && this.cluster.owesAnswer(watched.base))
       this.prober.ask({ url: watched.base, subject: 'life', since: watched.since, everyMs: PROMPT_MS });
     return () => this.forget(watched);

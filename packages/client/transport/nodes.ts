@@ -54,7 +54,7 @@ export class Nodes {
   readonly cluster: Cluster;
   readonly liveness: Liveness;
   private readonly token: TokenFacts | null;
-  /** Moving averages of the response time, so that a slow link or a busy cluster gets no copy of each request. */
+  /** Moving averages of the response time, so a slow link or busy cluster gets no copy of each request. */
   private readonly usualMs = { prompt: 0, waiting: 0 };
 
   constructor(private readonly options: NodesOptions) {
@@ -226,8 +226,8 @@ export class Nodes {
   }
 
   /**
-   * A refusal or a stale answer may be true of that node alone. It counts only at the original's address, where
-   * probes cannot tell whether the original is lost.
+   * A refusal or a stale answer may be true of that node alone. It counts only at the original's address,
+   * where probes cannot tell whether the original is lost.
    */
   private async copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Reply> | null> {
     // No other node can vouch for this one's life.
@@ -249,7 +249,7 @@ export class Nodes {
     const reply = new Reply(base, response, (end) => {
       const since = performance.now();
       hangUp.heardAt = since;
-      // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent for long, lack the header.
+      // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
       return this.liveness.watch({ base, since, needs: null, remedy, patienceMs, end });

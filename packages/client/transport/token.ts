@@ -13,8 +13,8 @@ interface AsyncHooks {
 }
 
 /**
- * Gives each copy the current token. A token function may depend on its caller's async context, which the timer
- * that sends copies lacks. Where that cannot be restored, copies keep the original's token.
+ * Gives each copy the current token. A token function may depend on its caller's async context, which the
+ * timer that sends copies lacks. Where that cannot be restored, copies keep the original's token.
  */
 export function reauthorizing<Result>(
   sender: Sender<Result>,

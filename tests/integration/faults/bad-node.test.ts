@@ -31,7 +31,7 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   return found;
 }
 
-/** A call with a deadline ends with its timeout, or with the transient failure that left no time for a retry. */
+/** A call with a deadline ends with its timeout, or with the transient failure that left no time to retry. */
 const isOutOfTime = (error: unknown) =>
   error instanceof TimeoutError ||
   (error instanceof UnreachableError && error.name === 'UnreachableError') ||
@@ -163,7 +163,7 @@ const FOLLOWERS: Record<
     return { bad: nodes[0] as RealNode, urls, connect, stop: () => Promise.all(stops.map((stop) => stop())) };
   }
 
-  // All ways at once would overload a small machine. In turn, each call meets each of them within three faults.
+  // All ways at once would overload a small machine. In turn, each call meets each within three faults.
   let turn = 0;
   const twoWays = () => [turn++, turn++].map((at) => WAYS[at % WAYS.length]);
 

@@ -1,4 +1,4 @@
-/** Appends and reads at an address that leaves each call's first request unanswered. It must exit by itself. */
+/** Appends and reads at an address that leaves each call's first request unanswered. It must exit unaided. */
 import process from 'node:process';
 import { RlogClient } from 'replicated-log';
 

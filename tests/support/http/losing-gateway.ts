@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-/** A gateway to `target` that never answers the first request for each path, like a balancer with a frozen node. */
+/** A gateway to `target` that never answers the first request for each path, as if a node were frozen. */
 export async function behindLosingGateway<T>(target: string, use: (url: string) => Promise<T>): Promise<T> {
   const seen = new Set(['/livez']);
   const server = createServer((incoming, response) => {
