@@ -98,7 +98,8 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
     health: () => {
       const { shortage, losses } = store;
       const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
-      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention];
+      const ofGrants = settings.http.grants?.warnings ?? [];
+      const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention, ...ofGrants];
       const policiesUnknown = queues === null ? 'MANAGEMENT_URL is not set' : queues.unknown;
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };

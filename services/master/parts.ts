@@ -160,7 +160,8 @@ function createStream({ reader, view }: Core, context: Context): CommittedStream
 /** The queue that takes appends; null when the settings ask for none. */
 export function createAppendQueue(master: MasterPort, { seqOfId }: StoreLookups, context: Context): AppendQueue | null {
   const { settings } = context;
-  return settings.appendQueue ? new AppendQueue({ ...besideParts(context), ...settings, master, seqOfId }) : null;
+  if (!settings.appendQueue) return null;
+  return new AppendQueue({ ...besideParts(context), ...settings, grants: settings.http.grants, master, seqOfId });
 }
 
 /** What every work at the broker beside the log itself needs. */

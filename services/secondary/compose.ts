@@ -96,7 +96,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const isUnfit = () => lag.isLagging && injector.settings.delayMs === 0 && injector.inHand === 0;
   const health = () => {
     const { shortage, losses } = context.store;
-    const { warnings } = broker;
+    const warnings = [...broker.warnings, ...(settings.http.grants?.warnings ?? [])];
     const edge = { broker: broker.status(), warnings, now: performance.now() };
     const body = secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
     return { ...body, ...scrubOf(context.store), ...(isUnfit() && { lagging: true as const }) };

@@ -18,7 +18,7 @@ interface HealthParts {
     SecondaryBrokerStatus,
     'blocked' | 'consuming' | 'redelivered' | 'dropped' | 'malformed' | 'trouble'
   >;
-  /** What the broker's settings keep from working, as sentences. */
+  /** What is wrong with the broker's settings or with GRANTS_FILE, as sentences. */
   readonly warnings: readonly string[];
   /** Null: the node does not catch up. */
   readonly catchUp: CatchUp | null;

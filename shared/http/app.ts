@@ -15,6 +15,7 @@ import Koa, { type Context, type Middleware, type Next } from 'koa';
 import type { Logger } from 'pino';
 import type { AccessToken } from '#process/access-tokens';
 import type { ServerCertificateFiles } from '#process/certificate-files';
+import type { GrantsFile } from '#process/grants/file';
 import { logEvent } from '#process/logger';
 import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { systemErrorCode } from '#process/system-error';
@@ -33,6 +34,8 @@ export interface EdgeSettings extends Partial<Address> {
   readonly bodyBytesMax: number;
   /** Bearer tokens, of which every request except the probes must carry one. Left out: none. */
   readonly tokens?: readonly AccessToken[];
+  /** Named callers, beside `tokens`. Left out: none. */
+  readonly grants?: GrantsFile;
   /** Origins whose pages may call. Left out: none. */
   readonly corsOrigins?: readonly string[];
   /** Of this node's server; left out or null: it speaks plain HTTP. */
@@ -108,7 +111,7 @@ type Guard = (ctx: Context) => Problem | null;
 /** What refuses a request before it is looked at: the token; without one, on loopback, the host. */
 function guardOf(options: HttpAppOptions): Guard {
   const { http } = options;
-  if (http?.tokens?.length) return tokenGuard(http.tokens, options);
+  if (http?.tokens?.length) return tokenGuard(http.tokens, options, http.grants);
   if (http?.host !== undefined && isLoopback(http.host)) return hostGuard({ publicUrl: http.publicUrl ?? null });
   return () => null;
 }

@@ -1,18 +1,23 @@
 /**
  * Checks the bearer token (RFC 6750) of requests. With a token set, every request except the probes and
  * the files of the console must carry one as `Authorization: Bearer …`, and one whose right reaches: some tokens read, some
- * append and read, some do everything.
+ * append and read, some do everything. Those of GRANTS_FILE are limited to their streams.
  *
  * SHA-256 digests are compared in constant time, with every token, so the delay of an answer
  * reveals neither a token nor its length, nor which one was nearly right.
  */
 
 import { timingSafeEqual } from 'node:crypto';
+import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
-import { type AccessToken, RIGHTS, type Right, readTokenFile } from '#process/access-tokens';
+import { type AccessToken, RIGHTS, type Right, readTokenFile, TOKEN_VARIABLES } from '#process/access-tokens';
 import { readOnChange } from '#process/file-watch';
+import type { GrantsFile } from '#process/grants/file';
+import { UNNAMED } from '#process/grants/grant';
 import { ActiveToken, digestOf } from './active-token';
+import { GrantGuard, needsOperator, routeRefusal } from './grants/guard';
+import { INSUFFICIENT_SCOPE } from './grants/permit';
 import { isConsoleFile } from './pages/console-files';
 import { PROBE_PATHS } from './probe-routes';
 import { isAppend, PROBLEM_KINDS, type Problem } from './problem';
@@ -33,7 +38,8 @@ const LEASE_PATH = /^\/leases\/[^/]+\/?$/i;
  */
 export function tokenGuard(
   tokens: readonly AccessToken[],
-  { logger, stopping }: { readonly logger: Logger; readonly stopping: AbortSignal },
+  { logger, stopping, router }: { readonly logger: Logger; readonly stopping: AbortSignal; readonly router: Router },
+  grants?: GrantsFile,
 ): (ctx: Context) => Problem | null {
   const known = tokens.map((setting) => {
     const { file } = setting;
@@ -41,22 +47,38 @@ export function tokenGuard(
     if (file !== null) readOnChange([file], () => token.replace(readTokenFile(file)), { logger, until: stopping });
     return token;
   });
+  const named = grants && GrantGuard.of(grants);
+  if (grants) readOnChange([grants.file], () => named?.reload(variablesOf(known)), { logger, until: stopping });
   return (ctx) => {
-    const token = strongestMatch(ctx.req.headers.authorization, known);
+    const digest = digestIn(ctx.req.headers.authorization);
+    const token = digest && strongestMatch(digest, known);
+    const grant = digest !== null && token === null ? named?.admit(ctx, digest.toString('hex')) : undefined;
+    if (grant !== undefined) {
+      ctx.state.grant = grant;
+      return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
+    }
     if (token === null) return PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx) ? null : UNKNOWN;
     token.admit(ctx.res);
     const { reach } = token;
     if (reach === RIGHTS.length - 1 || PROBE_PATHS.has(ctx.path)) return null;
+    if (grants) ctx.state.grant = UNNAMED;
     const needed = rightFor(ctx);
     return reach >= RIGHTS.indexOf(needed) ? null : notPermitted(RIGHTS[reach], needed);
   };
 }
 
+/** By digest. */
+function variablesOf(known: readonly ActiveToken[]): Map<string, string> {
+  return new Map(known.map(({ digest, reach }) => [digest.toString('hex'), TOKEN_VARIABLES[RIGHTS[reach] as Right]]));
+}
+
+function digestIn(authorization = ''): Buffer | null {
+  const given = /^bearer +(.*)$/i.exec(authorization)?.[1];
+  return given === undefined ? null : digestOf(given);
+}
+
 /** Of the tokens that equal the request's, the one that permits most; null if there is none. */
-function strongestMatch(authorization: string | undefined, known: readonly ActiveToken[]): ActiveToken | null {
-  const given = /^bearer +(.*)$/i.exec(authorization ?? '')?.[1];
-  if (given === undefined) return null;
-  const digest = digestOf(given);
+function strongestMatch(digest: Buffer, known: readonly ActiveToken[]): ActiveToken | null {
   let match: ActiveToken | null = null;
   for (const token of known)
     if (timingSafeEqual(token.digest, digest) && (match === null || token.reach > match.reach)) match = token;
@@ -80,6 +102,6 @@ function notPermitted(right: Right | undefined, needed: Right): Problem {
   return {
     kind: PROBLEM_KINDS.notPermitted,
     detail: `this token ${DOES[right ?? 'read']}, and no more; this request needs ${variable}`,
-    headers: { 'WWW-Authenticate': 'Bearer error="insufficient_scope"' },
+    headers: INSUFFICIENT_SCOPE,
   };
 }

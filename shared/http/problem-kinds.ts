@@ -52,7 +52,8 @@ export const PROBLEM_KINDS = {
     title: 'The token does not permit this',
     meaning:
       'The token is valid but lacks the permission that the request needs: to read, to append, or to operate the log.',
-    remedy: 'Use the token of another role: APPEND_TOKEN appends and reads, API_TOKEN may do everything.',
+    remedy:
+      'Use the token of another role: APPEND_TOKEN appends and reads, API_TOKEN may do everything. A token of GRANTS_FILE is limited to the streams of its grant.',
   },
   notFound: {
     name: 'not-found',

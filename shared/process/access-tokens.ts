@@ -1,11 +1,13 @@
 /**
  * The settings of bearer tokens: one for each role that a client may have, in a variable or in a
- * file.
+ * file, and those of named callers in GRANTS_FILE.
  */
+import { hash } from 'node:crypto';
 import { decodeText } from './credential-file';
 import { readNamedFile } from './file-error';
+import { GrantsFile, sharedToken } from './grants/file';
 import { tokenField, tokenIn } from './setting-fields';
-import { type SettingFields, type SettingRelation, type SettingValues, settingField } from './settings';
+import { type ReadText, type SettingFields, type SettingRelation, type SettingValues, settingField } from './settings';
 
 /** What a token permits, each including the ones before it. */
 export const RIGHTS = ['read', 'append', 'operate'] as const;
@@ -29,6 +31,7 @@ export function tokenFields() {
     APPEND_TOKEN_FILE: tokenFileField(),
     API_TOKEN: tokenField(),
     API_TOKEN_FILE: tokenFileField(),
+    GRANTS_FILE: settingField<GrantsFile | null>(openGrants, null),
   } satisfies SettingFields;
 }
 
@@ -42,16 +45,42 @@ export const TOKEN_VARIABLES = {
 } as const satisfies Record<Right, string>;
 
 /** A token stands in one place. */
-export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map(
-  (variable) => ({
-    variable: `${variable}_FILE`,
-    needs: [variable],
-    fault: (of) =>
-      of[variable] === null || of[`${variable}_FILE`] === null
-        ? null
-        : `must not be set together with ${variable}: keep one`,
-  }),
-);
+const ONE_PLACE: readonly SettingRelation<TokenFields>[] = Object.values(TOKEN_VARIABLES).map((variable) => ({
+  variable: `${variable}_FILE`,
+  needs: [variable],
+  fault: (of) =>
+    of[variable] === null || of[`${variable}_FILE`] === null
+      ? null
+      : `must not be set together with ${variable}: keep one`,
+}));
+
+export const TOKEN_RELATIONS: readonly SettingRelation<TokenFields>[] = [
+  ...ONE_PLACE,
+  {
+    variable: 'GRANTS_FILE',
+    needs: ONE_PLACE.flatMap(({ variable, needs }) => [variable, ...needs]),
+    fault: grantsFault,
+  },
+];
+
+function grantsFault(values: SettingValues<TokenFields>): string | null {
+  if (values.GRANTS_FILE === null) return null;
+  const tokens = accessTokens(values);
+  for (const { right, token } of tokens) {
+    const grant = values.GRANTS_FILE.ofDigest(hash('sha256', token));
+    if (grant !== undefined) return sharedToken(grant, TOKEN_VARIABLES[right]);
+  }
+  if (tokens.some(({ right }) => right === 'operate')) return null;
+  return 'needs API_TOKEN or API_TOKEN_FILE: earlier releases ignore the file, and would serve everybody';
+}
+
+function openGrants(file: string): ReadText<GrantsFile> {
+  try {
+    return { value: new GrantsFile(file) };
+  } catch (error) {
+    return { fault: (error as Error).message };
+  }
+}
 
 /** The tokens that are set. */
 export function accessTokens(values: SettingValues<TokenFields>): readonly AccessToken[] {

@@ -15,6 +15,7 @@ import {
 } from './certificate-files';
 import { settingWarnings } from './config/warnings';
 import type { CredentialFile } from './credential-file';
+import type { GrantsFile } from './grants/file';
 import {
   brokerUrlsField,
   brokerUrlsFileField,
@@ -111,6 +112,8 @@ export interface NodeSettings {
     readonly bodyBytesMax: number;
     /** Bearer tokens, of which requests must carry one; empty: they need none. */
     readonly tokens: readonly AccessToken[];
+    /** Left out: GRANTS_FILE is not set. */
+    readonly grants?: GrantsFile;
     /** Origins whose pages may call this node; `*` for any. */
     readonly corsOrigins: readonly string[];
     /** The certificate of the server; null: it speaks plain HTTP. */
@@ -272,6 +275,7 @@ export function nodeSettings(
       publicUrl: values.PUBLIC_URL,
       bodyBytesMax: values.MAX_BODY_BYTES,
       tokens: accessTokens(values),
+      ...(values.GRANTS_FILE !== null && { grants: values.GRANTS_FILE }),
       corsOrigins: Object.freeze(values.CORS_ORIGINS),
       certificate: serverCertificateFiles(values),
       forwardsToMaster: values.FORWARD_TO_MASTER,

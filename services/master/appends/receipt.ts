@@ -19,6 +19,8 @@ export interface ReceiptForm {
   readonly count?: number | undefined;
   /** A range names the time and token of its last entry, so that its client need not read it. */
   readonly isStamped?: boolean;
+  /** The `rlog-writer` that a grant gives new entries, for a stamped range; null: it removes the header. */
+  readonly writer?: string | null | undefined;
   readonly isLine?: boolean;
 }
 
@@ -49,7 +51,8 @@ export async function receiptOf(outcome: Success, form: ReceiptForm, reader: Log
   const epoch = reignRunAt(reader.outline, seq)?.epoch;
   const versions = outcome.versions && Object.fromEntries(outcome.versions);
   const { ts, token }: Stamp = form.isStamped ? await stampOf(seq, reader) : {};
-  const range = { first, last: seq, count, versions, w, acks, ts, token, epoch: isLine ? epoch : undefined };
+  const writer = form.isStamped && !outcome.repeated && reader.outline.format !== 2 ? form.writer : undefined;
+  const range = { first, last: seq, count, versions, w, acks, ts, token, writer, epoch: isLine ? epoch : undefined };
   const headers = ['Location', `/messages?from=${first}&limit=${count}`, 'Rlog-Position', `${seq}:${epoch}`];
   return { status, headers: headers.concat(JSON_TYPE), text: Buffer.from(textOf(range)) };
 }

@@ -64,7 +64,8 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   const { readersMax, waitMsMax, stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
   const waits = waitingPlaces(readersMax);
   const busy = new BusyPeriod(master);
-  addAppendRoute(router, { master, defaultWriteConcern, messageBytesMax, bodyBytesMax, budget, stalledMs, busy });
+  const limits = { messageBytesMax, bodyBytesMax, budget, stalledMs };
+  addAppendRoute(router, { master, defaultWriteConcern, ...limits, hasGrants: http.grants !== undefined, busy });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
   const isActive = (name: string): boolean | null => isConsumerActive(master, name);
   addReadingRoutes(router, {

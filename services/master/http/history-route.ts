@@ -1,6 +1,7 @@
 /** Serves `GET /messages/:seq/history`: what happened to an entry, and when. */
 import type Router from '@koa/router';
 import type { Context } from 'koa';
+import { permitEntry } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
 import { HOLDS_QUERY } from '#http/reading/query';
@@ -25,6 +26,7 @@ export function addHistoryRoute(
     const [entry] = seq < 1 || seq > position.head ? [] : await reader.read({ from: seq, to: seq, maxBytes: 1 });
     if (!isStillHeld()) return send(ctx);
     if (entry === undefined) throw noSuchEntry(seq, position);
+    permitEntry(ctx, entry);
     setPosition(ctx, position);
     const biography = history(seq);
     if (biography === null) sendProblem(ctx, { kind: PROBLEM_KINDS.historyGone, detail: GONE, members: { seq } });

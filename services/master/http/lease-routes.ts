@@ -4,6 +4,7 @@ import type { Context } from 'koa';
 import { z } from 'zod';
 import type { BodyBounds } from '#http/body/raw';
 import { createSmallBodyReader } from '#http/body/small-json';
+import { permitLease } from '#http/grants/permit';
 import { onlyAtMaster } from '#http/not-master';
 import { overloaded } from '#http/places';
 import { invalidRequest, ProblemError, type RequestFault, sendProblem } from '#http/problem';
@@ -47,6 +48,7 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
     const { name = '' } = ctx.params;
     const faults = [...nameFaults(name), ...(request.success ? [] : requestFaults(request.error, LEASE))];
     if (!request.success || faults.length > 0) return sendProblem(ctx, invalidRequest(faults));
+    permitLease(ctx, name);
     const verdict = tableOf(master, ctx).request(performance.now(), { name, ...request.data });
     if (verdict === 'full') return sendProblem(ctx, overloaded(`${LEASES_MAX} leases are in use already`));
     ctx.body = { granted: verdict === 'granted' };
@@ -59,6 +61,7 @@ export function addLeaseRoutes(router: Router, master: Leasing, bounds: BodyBoun
       const { name = '' } = ctx.params as { readonly name?: string };
       const faults = [...nameFaults(name), ...('faults' in query ? query.faults : [])];
       if ('faults' in query || faults.length > 0) return sendProblem(ctx, invalidRequest(faults));
+      permitLease(ctx, name);
       ctx.body = { released: tableOf(master, ctx).release(performance.now(), { name, ...query.data }) };
       return undefined;
     }),

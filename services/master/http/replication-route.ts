@@ -8,7 +8,7 @@ import type { Context } from 'koa';
 import type { Places } from '#http/places';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { parseQuery, readsQuery } from '#http/query';
-import { noSuchEntry, seqParameter, setPosition } from '#http/reading/routes';
+import { noSuchEntry, permitSeq, seqParameter, setPosition } from '#http/reading/routes';
 import { HttpClient, WAIT_MS_MAX } from '#http/wait-signal';
 import { REPLICATION_QUERY } from '#node/append/wait-query';
 import type { WriteConcern } from '#protocol/write-concern';
@@ -42,6 +42,7 @@ async function sendReplication(ctx: Context, options: ReplicationOptions): Promi
   if ('faults' in query) return sendProblem(ctx, invalidRequest(query.faults));
   const { w, timeoutMs, holds } = query.data;
   const isStillHeld = await requireHeld(ctx, master, holds, seq);
+  await permitSeq(ctx, master.reader, seq);
   if (!isStillHeld()) return sendReplication(ctx, options);
   if (w === undefined && timeoutMs === undefined) return sendState(ctx, master, seq, null);
   const boundMs = Math.min(timeoutMs ?? waitMsMax, waitMsMax, WAIT_MS_MAX);

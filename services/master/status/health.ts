@@ -34,7 +34,7 @@ interface HealthParts {
   readonly shortage: Shortage | null;
   /** As `LogStore.losses`. */
   readonly losses?: readonly string[];
-  /** What keeps the broker or the retention from their work, as sentences. */
+  /** What keeps the broker, the retention or GRANTS_FILE from their work, as sentences. */
   readonly hindrances: readonly string[];
   /** Why it is not known whether policies limit the log's queues; null: it is. */
   readonly policiesUnknown: string | null;

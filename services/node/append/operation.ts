@@ -38,6 +38,11 @@ const BULK_RECEIPT = z
     acks: ACKS,
     ts: z.string().describe('With `Rlog-Holds`: the `ts` of the entries.').exactOptional(),
     token: z.string().describe('With `Rlog-Holds`: the resume token of the last entry.').exactOptional(),
+    writer: z
+      .string()
+      .nullable()
+      .describe('With `Rlog-Holds` and a grant: the `rlog-writer` of new entries.')
+      .exactOptional(),
   })
   .meta({ id: 'BulkReceipt', description: 'Consecutive entries whose write concern is met.' });
 

@@ -3,6 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Context } from 'koa';
 import { type ResumeToken, tokenAt, tokenText } from '#protocol/resume-token';
 import type { Page, ReadWindow } from '#protocol/stream-lookup';
+import { isRestricted, permitEntry } from '../grants/permit';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 import { answerText } from '../text-answer';
 import { type EntryFilter, filterOf } from './filters/filter';
@@ -10,7 +11,7 @@ import { findMatches, matchesOf } from './filters/matches';
 import type { Slices } from './filters/slices';
 import { positionHeaders, setHeaders } from './headers';
 import { highestSeq, type Pin, pinHistory } from './history-check';
-import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
+import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { pageOf, trimmed, trimmedStream } from './page';
 import type { ReadingQuery } from './query';
 import type { Read, Reads } from './reads';
@@ -31,12 +32,29 @@ interface PageParts {
   readonly role?: 'master' | 'secondary';
 }
 
+/**
+ * Whether the query names no stream, and has at most one candidate: that of an id or a seq. A grant is then
+ * checked against that entry. Clients read from the highest seq to get only the headers.
+ */
+export function isLookup(query: ReadingQuery): boolean {
+  const { stream, prefix, id, from, limit, order } = query;
+  if (stream !== null || prefix !== null) return false;
+  if (id !== null || (from === Number.MAX_SAFE_INTEGER && order === 'asc')) return true;
+  return from !== null && limit === 1 && filterOf(query) === null;
+}
+
 /** Resolves with false when the log has changed since the view, so that the read must start again. */
 export async function sendPage(ctx: Context, view: View, format: EntryFormat, reading: PageParts): Promise<boolean> {
   const { reader, reads } = reading;
   const { query, window, filter, isIntact } = view;
   const { stream, order } = query;
   const page = view.page ?? (await pageOf(filter === null ? query : { ...query, limit: null }, window, reader));
+  if (page.count > 0 && isRestricted(ctx) && isLookup(query)) {
+    const entry = await entryAt(reader, page.from);
+    if (!isIntact() || page.from < reader.position().first) return false;
+    if (entry === undefined) throw new ProblemError(staleNode('catching-up'));
+    permitEntry(ctx, entry);
+  }
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
   const read = reads.begin(ctx.res);
   const selected = filter === null ? { page, scan } : await filtered(ctx, { page, scan }, { ...view, filter }, reading);

@@ -58,7 +58,7 @@ export interface LogReader {
   position(): ReaderPosition;
 
   /** Which reign wrote which entry. It may include entries that are not visible yet. */
-  readonly outline: LogShape;
+  readonly outline: LogShape & { readonly format: number | null };
 
   /**
    * This node's log, when it is another one than its master's and a client should not read it
@@ -115,4 +115,10 @@ export interface LogReader {
    * never removed.
    */
   watch(moved: () => void): void;
+}
+
+/** The line of a visible entry. Rejects like `read`. */
+export async function entryAt(reader: LogReader, seq: number): Promise<Uint8Array | undefined> {
+  const { first, head } = reader.position();
+  return seq < first || seq > head ? undefined : (await reader.read({ from: seq, to: seq, maxBytes: 1 }))[0];
 }

@@ -12,17 +12,18 @@ import { CLIENT_LIMITS, type ClientLimits } from '#process/node-settings';
 import { logIdOf } from '#protocol/identity';
 import { parseResumePoint, type ResumePoint, tokenAt, tokenText } from '#protocol/resume-token';
 import { reportStalledReader, setCommonHeaders } from '../app';
+import { isRestricted, permitEntry, permitRead } from '../grants/permit';
 import { type Places, waitingPlaces } from '../places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '../problem';
 import { parseQuery, queryIn, readsQuery } from '../query';
 import { JSON_CONTENT_TYPE } from '../text-answer';
 import { filterOf } from './filters/filter';
 import { Slices } from './filters/slices';
-import { sendPage, viewOf } from './finite-read';
+import { isLookup, sendPage, viewOf } from './finite-read';
 import { positionHeaders, setHeaders } from './headers';
 import { type Pin, pinHistory } from './history-check';
 import { addListRoutes, type ListParts } from './lists/routes';
-import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
+import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { trimmed } from './page';
 import {
   EVERYTHING,
@@ -132,12 +133,21 @@ export function noSuchEntry(seq: number, position: ReaderPosition): ProblemError
   return new ProblemError({ kind: PROBLEM_KINDS.notFound, detail });
 }
 
+/** As `permitEntry`, for a route that reports on an entry without reading it. */
+export async function permitSeq(ctx: Context, reader: LogReader, seq: number): Promise<void> {
+  if (!isRestricted(ctx)) return;
+  const entry = await entryAt(reader, seq);
+  if (entry === undefined) throw noSuchEntry(seq, reader.position());
+  permitEntry(ctx, entry);
+}
+
 async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise<void> {
   const { reader } = reading;
   const format = formatFor(ctx);
   const asked = queryOf(ctx);
   const faults = format === 'events' ? refusedByTails(asked) : [];
   if (faults.length > 0) throw new ProblemError(invalidRequest(faults));
+  if (format === 'events' || !isLookup(asked)) permitRead(ctx, asked);
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
   const isStillHeld = await required(ctx, query, reading);
@@ -166,6 +176,7 @@ function positionFor(ctx: Context, { log }: ReadingQuery, reader: LogReader): Re
 async function sendStream(ctx: Context, reading: Reading): Promise<void> {
   const { reader } = reading;
   const stream = streamParameter(ctx.params.name);
+  permitRead(ctx, { stream });
   const read = parseQuery(STREAM_QUERY, ctx.query);
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   const asked = { ...EVERYTHING, ...read.data };
@@ -261,11 +272,11 @@ async function sendEntry(ctx: Context, reader: LogReader, seq: number): Promise<
   setStaleness(ctx, reader);
   const isIntact = pinHistory(reader, seq);
   const position = reader.position();
-  const isThere = seq >= position.first && seq <= position.head;
-  const [entry] = isThere ? await reader.read({ from: seq, to: seq, maxBytes: 1 }) : [];
+  const entry = await entryAt(reader, seq);
   if (!isIntact()) return sendEntry(ctx, reader, seq);
   setPosition(ctx, position);
   if (entry === undefined) throw noSuchEntry(seq, reader.position());
+  permitEntry(ctx, entry);
   ctx.status = 200;
   ctx.set({ ETag: etagOf(entry), 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
   if (ctx.fresh) ctx.status = 304;

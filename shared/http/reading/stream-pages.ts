@@ -8,6 +8,7 @@
 import type { Context } from 'koa';
 import { tokenAt, tokenText } from '#protocol/resume-token';
 import { StorageError } from '#storage/log-store';
+import { permitRead } from '../grants/permit';
 import { invalidRequest, ProblemError } from '../problem';
 import { parseQuery, queryIn } from '../query';
 import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
@@ -55,6 +56,7 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   const query = parseQuery(STREAM_PAGES_QUERY, queryIn(ctx));
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
   const { stream: starts, at, ...asked } = query.data;
+  for (const start of starts) permitRead(ctx, start);
   if (at !== null && (asked.linearizable || asked.minSeq > at)) throw new ProblemError(invalidRequest([AT_IS_FIXED]));
   const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
   const position = at === null ? current : { ...current, commit: at };

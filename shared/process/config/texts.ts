@@ -43,6 +43,9 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   READ_TOKEN_FILE: { does: 'File containing the token. Reloaded when it changes.' },
   APPEND_TOKEN_FILE: { does: 'As `READ_TOKEN_FILE`.' },
   API_TOKEN_FILE: { does: 'As `READ_TOKEN_FILE`.' },
+  GRANTS_FILE: {
+    does: 'JSON file of [named callers](../sharing.md), their tokens and their streams. Needs `API_TOKEN`. Reloaded when it changes.',
+  },
   CORS_ORIGINS: {
     does: 'Origins whose pages may call this node from a browser, comma-separated: `https://app.example`; `*` for any.',
   },

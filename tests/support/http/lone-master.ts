@@ -24,6 +24,8 @@ export async function startLoneMaster(env = { SECONDARIES: '' }, { store = new M
     defaultWriteConcern: 1,
     messageBytesMax: 2_000,
     bodyBytesMax: 2 ** 16,
+    tokens: settings.http.tokens,
+    grants: settings.http.grants,
     ...limits,
   });
   await eventually('it takes appends', () => expect(node.readiness()).toEqual({ ready: true }));
@@ -32,5 +34,5 @@ export async function startLoneMaster(env = { SECONDARIES: '' }, { store = new M
     await service.stop();
     await node.stop();
   };
-  return { url: service.url, node, stop };
+  return { url: service.url, node, settings, store, stop };
 }

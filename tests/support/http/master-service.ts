@@ -3,6 +3,7 @@ import pino, { type Logger } from 'pino';
 import { createMasterApp } from '#master/http/app';
 import type { MasterPort } from '#master/ports';
 import type { AccessToken } from '#process/access-tokens';
+import type { GrantsFile } from '#process/grants/file';
 import type { WriteConcern } from '#protocol/write-concern';
 import { HttpService } from './http-service';
 
@@ -12,15 +13,16 @@ interface EdgeLimits {
   readonly bodyBytesMax: number;
   /** Left out: everybody is served. */
   readonly tokens?: readonly AccessToken[];
+  readonly grants?: GrantsFile;
 }
 
 /** @param logger left out: nothing is logged */
 export function serveMaster(
   master: MasterPort,
-  { defaultWriteConcern, messageBytesMax, bodyBytesMax, tokens = [] }: EdgeLimits,
+  { defaultWriteConcern, messageBytesMax, bodyBytesMax, tokens = [], ...more }: EdgeLimits,
   logger: Logger = pino({ level: 'silent' }),
 ): Promise<HttpService> {
-  const http = { bodyBytesMax, tokens };
+  const http = { bodyBytesMax, tokens, ...more };
   const settings = { defaultWriteConcern, messageBytesMax, logName: 'rlog', http };
   return HttpService.start(({ stopping }) => createMasterApp({ master, logger, stopping, settings }));
 }

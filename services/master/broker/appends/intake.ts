@@ -18,6 +18,7 @@ import { setMaxListeners } from 'node:events';
 import { pause } from '#amqp/session';
 import type { Trace } from '#amqp/trace';
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import type { WaitingClient } from '#http/wait-signal';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import type { SeqOfId } from '#master/core/admission/idempotency';
@@ -25,6 +26,7 @@ import { type AppendRequest, isUnmetCondition, type Outcome } from '#master/core
 import type { MasterPort } from '#master/ports';
 import type { DeliveryHandle } from '#node/consumer/queue-consumer';
 import { messagingAttributes } from '#node/tracing/messaging';
+import type { GrantsFile } from '#process/grants/file';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Topology } from '#protocol/topology';
 import type { QueuePublisher } from '../queue-publisher';
@@ -33,6 +35,7 @@ import type { DirectReplies } from './direct-replies';
 import { type Fate, fateOf } from './fate';
 import { type AppendMessage, entryIn, readAppend } from './message';
 import { RemovedDelivery } from './screening';
+import { authorize, mayLookUp } from './user-grant';
 
 /** After a refusal. An overload usually ends with the next disk write or publisher confirm. */
 const RETRY: RetryPolicy = { delayMsMin: 2, delayMsMax: 100 };
@@ -65,6 +68,8 @@ export interface IntakeOptions {
   readonly logName: string;
   readonly messageBytesMax: number;
   readonly quorumAppend: boolean;
+  /** Left out: every publisher may append anywhere. */
+  readonly grants?: GrantsFile | undefined;
   readonly trace: Trace;
 }
 
@@ -156,7 +161,9 @@ export class Intake {
   private async finish(delivery: Delivery): Promise<boolean> {
     const read = readAppend(delivery.message, this.options);
     if ('problem' in read) return this.reject(delivery, read.problem);
-    const outcome = await this.submit(delivery, read.request);
+    const request = authorize(read.request, delivery.message, this.options);
+    if ('kind' in request) return this.reject(delivery, request);
+    const outcome = await this.submit(delivery, request);
     if (outcome === null) return false;
     const fate = fateOf(outcome);
     if (fate.is === 'later') return false;
@@ -166,8 +173,8 @@ export class Intake {
     passTurn(delivery);
     await this.answer(delivery, await answerOf(outcome, this.options.master));
     if (!isCommitted(fate.seq)) {
-      const request = { seq: fate.seq, writeConcern: 'majority', timeoutMs: null } as const;
-      const waited = await this.options.master.awaitConcern(request, delivery.handle);
+      const commit = { seq: fate.seq, writeConcern: 'majority', timeoutMs: null } as const;
+      const waited = await this.options.master.awaitConcern(commit, delivery.handle);
       if (waited?.outcome !== 'acknowledged') return false;
     }
     // In another epoch the seq may belong to another entry.
@@ -198,12 +205,14 @@ export class Intake {
    */
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
-    const earlier = problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
+    const isBlind = !mayLookUp(delivery.message, this.options);
+    const earlier = isBlind || problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
     if (quorumAppend && !isConfirmed && (await master.confirmRead()).outcome !== 'confirmed') return false;
     const unstored = problem.kind === PROBLEM_KINDS.lost ? {} : { stored: false };
-    const members = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
+    const known = earlier?.is === 'appended' ? { stored: true, seq: earlier.seq } : unstored;
+    const members = isBlind ? MAYBE_STORED_BEFORE : known;
     if (earlier?.is !== 'appended' && !(await this.copyToRejected(delivery, problem))) return false;
     await this.answer(delivery, problemAnswer({ ...problem, members: { ...problem.members, ...members } }));
     return true;

@@ -33,7 +33,7 @@ interface AppendLimits {
 }
 
 /** The part of a delivery that is read. */
-export type AppendMessage = Pick<Message, 'properties' | 'content'>;
+export type AppendMessage = Pick<Message, 'properties' | 'content'> & Partial<Pick<Message, 'fields'>>;
 
 /**
  * Reads one message. Without a `w` the append is answered once it is committed: an absent node must

@@ -3,10 +3,10 @@
  * for them and judged once it is parsed: the line of one position entry in a bulk append, and the growth of
  * an import (`Rlog-Import: true`).
  *
- * An exported append is larger than the request that stored it: every line is an object with an id, each
- * stream has a condition, and a message from AMQP gains escapes. So MAX_BODY_BYTES limits the *content* of an
- * import, which leaves these out. No accepted request is smaller than its content, and an export does
- * not change it, so an imported log can be exported and imported again.
+ * An exported append is larger than the request that stored it: every line is an object with an id and its
+ * writer, each stream has a condition, and a message from AMQP gains escapes. So MAX_BODY_BYTES limits the
+ * *content* of an import, which leaves these out. No accepted request is smaller than its content, and an
+ * export does not change it, so an imported log can be exported and imported again.
  */
 import type { IncomingMessage } from 'node:http';
 import { readRawBody, tooLarge } from '#http/body/raw';
@@ -15,12 +15,14 @@ import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { sliceEnd } from '#master/core/admission/slices';
 import { contentOf, hasPosition, type NewEntry, parseGeneratedId } from '#protocol/entry';
 import { HEADERS_BYTES_MAX, POSITION_BYTES_MAX } from '#protocol/stream';
+import { WRITER_HEADER, WRITER_LENGTH_MAX, withoutWriter, writerOf } from '#protocol/writer';
 import { BULK_LINES_MAX, type BulkBody } from './bulk-request';
 import type { Head } from './head';
 import { type AppendOptions, boundsOf } from './options';
 
 /** A line gains up to 54 bytes. The rest covers a position entry, and the conditions of 1,000 streams. */
 const LINE_GROWTH_BYTES = 60;
+const WRITER_BYTES_MAX = `"headers":{"${WRITER_HEADER}":""},`.length + WRITER_LENGTH_MAX;
 /** Bytes that JSON takes for one byte of a message, at most. */
 const ESCAPED_BYTES_MAX = 6;
 /** Bytes of a line besides its message, at most. */
@@ -49,9 +51,9 @@ export function countedBytes(body: Buffer, parsed: BulkBody): number {
 }
 
 /** The largest export of an accepted append. */
-function importBytesMax({ bodyBytesMax, messageBytesMax }: AppendOptions): number {
+function importBytesMax({ bodyBytesMax, messageBytesMax, hasGrants }: AppendOptions): number {
   return Math.max(
-    bodyBytesMax + LINE_GROWTH_BYTES * BULK_LINES_MAX,
+    bodyBytesMax + (LINE_GROWTH_BYTES + (hasGrants ? WRITER_BYTES_MAX : 0)) * BULK_LINES_MAX,
     ESCAPED_BYTES_MAX * messageBytesMax + FIELDS_BYTES_MAX,
   );
 }
@@ -77,5 +79,6 @@ export function hasSeveralLines(body: Buffer): boolean {
 
 function contentBytes(entry: NewEntry): number {
   const id = entry.id === null || parseGeneratedId(entry.id) !== null ? undefined : entry.id;
-  return Buffer.byteLength(JSON.stringify({ id, ...contentOf(entry) })) - OBJECT_BYTES;
+  const headers = writerOf(entry) === undefined ? entry.headers : withoutWriter(entry.headers);
+  return Buffer.byteLength(JSON.stringify({ id, ...contentOf(entry), headers })) - OBJECT_BYTES;
 }

@@ -58,8 +58,8 @@ export function* unitsOfNdjson(body: Buffer, head: Head, limits: Limits): Sliced
   if ('kind' in bulk) return bulk;
   if (isOversized && (yield* hasMoreContent(bulk.entries, bodyBytesMax))) return tooLarge(bodyBytesMax);
   const units = new Units(head, messageBytesMax);
-  units.addBulk(bulk, termsOf({}, head, faults));
-  return units;
+  yield* units.addBulk(bulk, termsOf({}, head, faults));
+  return units.problems.get(0) ?? units;
 }
 
 function* unitsOfLines(body: Buffer, head: Head, { messageBytesMax, bodyBytesMax }: Limits): Sliced<Units | Problem> {
@@ -118,7 +118,8 @@ class UnitLines {
     const bulk = orProblem(parsed, faults, messageBytesMax);
     if ('kind' in bulk) units.refuse(bulk);
     else if (sliceEnd(bulk.entries, 0) < bulk.entries.length) units.refuse(LINE_TOO_LARGE);
-    else units.addBulk(bulk, terms);
+    // A line has at most one slice, so it runs to its end here.
+    else Array.from(units.addBulk(bulk, terms));
   }
 }
 

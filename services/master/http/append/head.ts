@@ -1,9 +1,11 @@
 /** Reads what an append says outside its body: how the body is framed, the query and the headers. */
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
+import { grantOf } from '#http/grants/permit';
 import type { RequestFault } from '#http/problem';
 import { parseQuery } from '#http/query';
 import { ID_HEADER, type Outside, readIdHeader } from '#master/appends/request';
+import { Writer } from '#master/appends/writer';
 import type { AppendTerms } from '#master/core/append';
 import { APPEND_QUERY } from '#node/append/request-schemas';
 import { parseBulkQuery } from '#node/append/wait-query';
@@ -22,6 +24,8 @@ export interface Head extends Outside, Required<Pick<AppendTerms, 'requestId' | 
   /** Of the `Rlog-*` headers. */
   readonly headerFaults: readonly RequestFault[];
   readonly isImport: boolean;
+  /** Undefined: no grant applies, and entries are stored as they are. */
+  readonly writer: Writer | undefined;
 }
 
 const FRAMINGS: ReadonlyMap<string, Framing> = new Map([
@@ -30,13 +34,14 @@ const FRAMINGS: ReadonlyMap<string, Framing> = new Map([
 ]);
 const ID_OF_MANY: RequestFault = { path: ID_HEADER, message: 'is for one entry: give each line its own id' };
 
-export function readHead(ctx: Context, { defaultWriteConcern }: AppendOptions): Head {
+export function readHead(ctx: Context, { defaultWriteConcern, master }: AppendOptions): Head {
   const { req } = ctx;
   const { framing, query, faults } = queryOf(ctx, isNdjson(ctx));
   const { order, faults: orderFaults } = readOrderHeader(req);
   const { holds, faults: holdsFaults } = readHoldsHeader(req);
   const id = framing === 'single' ? readIdHeader(req) : null;
   const misplaced = id === null && req.headers['idempotency-key'] !== undefined ? [ID_OF_MANY] : [];
+  const grant = grantOf(ctx);
   return {
     framing,
     query,
@@ -48,6 +53,7 @@ export function readHead(ctx: Context, { defaultWriteConcern }: AppendOptions): 
     order,
     holds,
     isImport: /^true$/i.test(String(req.headers['rlog-import'])),
+    writer: grant && new Writer(grant, master.reader),
   };
 }
 

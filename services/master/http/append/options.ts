@@ -15,6 +15,8 @@ export interface AppendOptions {
   readonly stalledMs: number;
   /** Of the bodies that arrive at once. */
   readonly budget: BodyBudget;
+  /** GRANTS_FILE is set. */
+  readonly hasGrants: boolean;
   readonly busy: BusyPeriod;
 }
 

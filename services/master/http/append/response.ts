@@ -73,7 +73,8 @@ export class AppendResponse implements UnitListener {
     const lines = units.lines.get(at);
     if (!isSuccess(outcome)) return problemOfOutcome(outcome, committedAt(master), lines);
     const isStamped = units.head.holds !== undefined;
-    return receiptOf(outcome, { count: lines?.length, isStamped, isLine }, master.reader);
+    const writer = units.head.writer?.grant.name;
+    return receiptOf(outcome, { count: lines?.length, isStamped, writer, isLine }, master.reader);
   }
 
   private get hasNext(): boolean {

@@ -12,7 +12,7 @@ import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { createJsonBodyReader, type JsonBodyReader } from '#http/body/json';
 import type { Sliced } from '#http/body/sliced';
-import { PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
+import { PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
@@ -41,6 +41,8 @@ async function answerAppend(ctx: Context, options: AppendOptions, readBody: Json
   try {
     const head = readHead(ctx, options);
     const response = await readAndSubmit(ctx, head, options, readBody);
+    // Only the refusal of a parsed unit knows whether that has an id.
+    if ('kind' in response && response.members?.stored !== undefined) return sendProblem(ctx, response);
     if ('kind' in response) return await sendRefusal(ctx, response);
     await response.send(ctx);
     if (head.framing !== 'single' && head.order?.isFailStop === true) setHeadToken(ctx, options.master);

@@ -2,6 +2,7 @@
  * Collects the units of a request, whatever its framing, and numbers them from 0. Valid ones go into runs
  * for the master; the others have their problem already.
  */
+import type { Sliced } from '#http/body/sliced';
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { messageTooLarge } from '#master/appends/answer';
@@ -37,8 +38,10 @@ export class Units {
     private readonly messageBytesMax: number,
   ) {}
 
-  addSingle({ entry, terms }: Single): void {
+  addSingle({ entry: given, terms }: Single): void {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
+    const entry = this.head.writer?.admit(given) ?? given;
+    if ('kind' in entry) return this.refuse(entry);
     const bytesMax = messageBytesMaxOf(entry, this.messageBytesMax);
     if (isLarger(entry.message, bytesMax))
       return this.refuse(messageTooLarge(Buffer.byteLength(entry.message), bytesMax));
@@ -60,10 +63,13 @@ export class Units {
     this.count += 1;
   }
 
-  addBulk(bulk: BulkLines, terms: UnitTerms): void {
+  *addBulk(bulk: BulkLines, terms: UnitTerms): Sliced<void> {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
+    const { writer } = this.head;
+    const entries = writer === undefined ? bulk.entries : yield* writer.admitUnit(bulk);
+    if ('kind' in entries) return this.refuse(entries);
     this.open = null;
-    this.addRun(bulk, terms, true);
+    this.addRun({ entries, checks: bulk.checks }, terms, true);
     this.lines.set(this.count++, bulk.lines);
   }
 

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { z } from 'zod';
+import { permitRead } from '#http/grants/permit';
 import { invalidRequest, PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { parseQuery, queryIn, readsQuery } from '#http/query';
 import { JSON_CONTENT_TYPE } from '#http/text-answer';
@@ -58,6 +59,7 @@ export function addListRoutes(router: Router, parts: ListParts): void {
 async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, attempt = 1): Promise<void> {
   const { reader, stopping } = parts;
   const { prefix, limit, ...asked } = parsed(ctx, STREAMS_QUERY);
+  permitRead(ctx, { prefix });
   const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
   const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
   const at = asked.at ?? position.commit;

@@ -1,0 +1,44 @@
+/** Applies GRANTS_FILE to a queued append. Its `user_id` names the grant, and the broker has validated that. */
+import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import { Writer } from '#master/appends/writer';
+import type { AppendRequest } from '#master/core/append';
+import type { MasterPort } from '#master/ports';
+import type { GrantsFile } from '#process/grants/file';
+import { covers } from '#process/grants/grant';
+import { type AppendMessage, entryIn } from './message';
+
+interface Authority {
+  readonly grants?: GrantsFile | undefined;
+  readonly master: Pick<MasterPort, 'reader'>;
+}
+
+/** The request with its writer, or its refusal. */
+export function authorize(
+  request: AppendRequest,
+  message: AppendMessage,
+  { grants, master }: Authority,
+): AppendRequest | Problem {
+  if (grants === undefined) return request;
+  const user = userOf(message);
+  const grant = grants.ofUser(user);
+  if (grant === undefined) {
+    const wanted = user === undefined ? 'amqpDefault, for a message without user_id' : `the name of user_id "${user}"`;
+    return { kind: PROBLEM_KINDS.notPermitted, detail: `no grant has ${wanted}` };
+  }
+  const entry = new Writer(grant, master.reader).admit(request);
+  return 'kind' in entry ? entry : { ...request, headers: entry.headers };
+}
+
+/**
+ * Whether a rejected message may be compared with the log. The result would confirm a guess at another
+ * team's entry. But a redelivery may have been appended under other grants, and must not be rejected too.
+ */
+export function mayLookUp(message: AppendMessage, { grants }: Authority): boolean {
+  if (grants === undefined || message.fields?.redelivered === true) return true;
+  const entry = entryIn(message);
+  return entry === null || covers(grants.ofUser(userOf(message))?.read ?? [], entry.stream);
+}
+
+export function userOf({ properties }: AppendMessage): string | undefined {
+  return (properties.userId as string | undefined) || undefined;
+}

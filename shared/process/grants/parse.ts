@@ -1,0 +1,96 @@
+/**
+ * Parses the text of GRANTS_FILE. `JSON.parse` would keep only the last of two members with one name, and
+ * its errors quote the text. These quote no value, since any might be a token.
+ */
+import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
+import { STREAM_NAME } from '#protocol/stream';
+import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
+import { tokenIn } from '../setting-fields';
+import { type Grant, WHOLE_LOG } from './grant';
+
+export interface Grants {
+  readonly byToken: ReadonlyMap<string, Grant>;
+  /** By the `user_id` of an AMQP message; at `undefined`, the grant for messages without one. */
+  readonly byUser: ReadonlyMap<string | undefined, Grant>;
+}
+
+const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
+const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
+
+/** Throws the error for a place in the text. */
+type Refuse = (at: { readonly offset: number }, cause: string) => never;
+
+/** @throws Error with the line, the grant and the cause of the first fault */
+export function parseGrants(text: string): Grants {
+  const refuse: Refuse = ({ offset }, cause) => {
+    throw new Error(`line ${text.slice(0, offset).split(/\r\n?|\n/).length}: ${cause}`);
+  };
+  const byToken = new Map<string, Grant>();
+  const byUser = new Map<string | undefined, Grant>();
+  for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
+    // Generated tokens often have characters that a name cannot have, so an invalid name is not quoted.
+    if (!isWriterName(name)) refuse(node, `a grant's name has 1 to ${WRITER_LENGTH_MAX} characters: ${CHARACTERS}`);
+    const refuseGrant: Refuse = (at, cause) => refuse(at, `grant "${name}": ${cause}`);
+    const { grant, tokens, isAmqpDefault } = grantIn(node, name, refuseGrant);
+    for (const token of tokens) {
+      const owner = byToken.get(token) ?? grant;
+      if (owner !== grant) refuseGrant(node, `shares a token with grant "${owner.name}"`);
+      byToken.set(token, grant);
+    }
+    byUser.set(name, grant);
+    if (!isAmqpDefault) continue;
+    if (byUser.has(undefined)) refuseGrant(node, `amqpDefault is already set for "${byUser.get(undefined)?.name}"`);
+    byUser.set(undefined, grant);
+  }
+  return { byToken, byUser };
+}
+
+function treeOf(text: string, refuse: Refuse): Node {
+  const errors: ParseError[] = [];
+  const root = parseTree(text, errors, { allowTrailingComma: true, allowEmptyContent: true });
+  for (const at of errors) {
+    const words = printParseErrorCode(at.error).replace(/\B[A-Z]/g, ' $&');
+    refuse(at, `invalid JSON: ${words.toLowerCase()}`);
+  }
+  return root ?? refuse({ offset: 0 }, 'the file is empty: write {} for no grants');
+}
+
+function grantIn(node: Node, name: string, refuse: Refuse): { grant: Grant; tokens: string[]; isAmqpDefault: boolean } {
+  const members = membersOf(node, refuse);
+  for (const [member, at] of members) {
+    const shown = /^[A-Za-z]{1,12}$/.test(member) ? ` "${member}"` : '';
+    if (!MEMBERS.includes(member)) refuse(at, `unknown member${shown}: use ${MEMBERS.join(', ')}`);
+  }
+  const strings = (member: string): Node[] => {
+    const list = members.get(member);
+    if (list !== undefined && (list.type !== 'array' || list.children?.some(({ type }) => type !== 'string')))
+      refuse(list, `${member} must be an array of strings`);
+    return list?.children ?? [];
+  };
+  const prefixes = (member: string): string[] =>
+    strings(member).map((item) => {
+      const prefix = String(item.value);
+      if (prefix === '' || STREAM_NAME.test(prefix)) return prefix;
+      return refuse(item, `${member} takes stream name prefixes without wildcards (${CHARACTERS}), or "" for all`);
+    });
+  const tokens = strings('tokens').map((item) => {
+    const token = tokenIn(String(item.value));
+    return 'value' in token ? token.value : refuse(item, 'a token must be one line of ASCII characters, and not blank');
+  });
+  const flag = members.get('amqpDefault');
+  if (flag !== undefined && flag.type !== 'boolean') refuse(flag, 'amqpDefault must be true or false');
+  const append = prefixes('append');
+  const read = members.has('read') ? [...new Set([...prefixes('read'), ...append])] : WHOLE_LOG;
+  return { grant: { name, append, read }, tokens, isAmqpDefault: flag?.value === true };
+}
+
+function membersOf(node: Node, refuse: Refuse): Map<string, Node> {
+  if (node.type !== 'object') refuse(node, 'expected a JSON object, as in {"NAME": {"tokens": ["…"]}}');
+  const members = new Map<string, Node>();
+  for (const { children } of node.children ?? []) {
+    const [key, value] = children as [Node, Node];
+    if (members.has(key.value)) refuse(key, `${JSON.stringify(key.value)} is given twice`);
+    members.set(key.value, value);
+  }
+  return members;
+}
