@@ -90,6 +90,8 @@ export interface BulkReceipt {
   /** Only in the receipt of an update: the time of its entries, and the resume token of the last one. */
   readonly ts?: string;
   readonly token?: string;
+  /** Likewise: the `rlog-writer` that a grant has given its entries; null: the master removes that header. */
+  readonly writer?: string | null;
   readonly w?: number;
   readonly acks: readonly string[];
   readonly repeated: boolean;

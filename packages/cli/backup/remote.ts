@@ -11,6 +11,8 @@ import type { Context } from '../command';
 
 /** Time for a master to confirm its quorum, which it stops trying after UNHEALTHY_AFTER_MS. */
 export const CONFIRM_MS = 15_000;
+/** Waits for that confirmation. It reads no entry, so every grant permits it. */
+export const CONFIRMING_READ = `/messages?linearizable=true&from=${Number.MAX_SAFE_INTEGER}`;
 
 /** A backup whose header has arrived. */
 export interface Download {

@@ -5,6 +5,7 @@ import { isFiltering } from '#client/read/filter';
 import { defineProgram, flag, option } from '#process/cli/program';
 import { wholeNumberField } from '#process/setting-fields';
 import { isErased } from '#protocol/entry';
+import { writerOf } from '#protocol/writer';
 import { type Context, defineCommand, given, type Local, numberField } from '../command';
 import { entryIn, IDENTITY } from '../entry-ref';
 import { EXIT } from '../outcome';
@@ -25,14 +26,16 @@ export const LIST = defineCommand(
       '--limit': option('N', 'maximum number of entries', numberField(1)),
       '--reverse': { ...flag('newest first; --from is then the highest seq'), short: 'r' },
     },
-    notes: `A terminal shows seq, [stream#version type] and message. A pipe gets tab-separated seq and message,
-then stream, version and type for entries that have any. --json prints every field.
+    notes: `A terminal shows seq, [stream#version type by writer] and message. A pipe gets tab-separated seq and
+message, then stream, version, type, "erased" and writer for entries that have any. --json prints
+every field.
 
 Examples:
   rlog list --from 100 --limit 10
   rlog list --stream account-7 --reverse --limit 5
   rlog list --prefix order- --type paid --type refunded
   rlog list --header customer=c-7
+  rlog list --header rlog-writer=shipping
   rlog list --json > log.ndjson`,
   }),
   async ({ values }, context) => {
@@ -119,9 +122,11 @@ function cellsOf(entry: Entry, isTerminal: boolean): (string | number)[] {
   const { seq, stream, version, type } = entry;
   const message = withBackslashesEscaped(entry.message);
   const marks = isErased(entry) ? ['erased'] : [];
-  if (stream === undefined && type === undefined && marks.length === 0) return [seq, message];
-  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...marks];
-  const labels = [stream && `${stream}#${version}`, type, ...marks].filter((label) => label !== undefined);
+  const writer = writerOf(entry);
+  if (stream === undefined && type === undefined && writer === undefined && marks.length === 0) return [seq, message];
+  const further = writer === undefined ? marks : [marks.join(), writer];
+  if (!isTerminal) return [seq, message, stream ?? '', version ?? '', type ?? '', ...further];
+  const labels = [stream && `${stream}#${version}`, type, ...marks, writer && `by ${writer}`].filter(Boolean);
   return [seq, `[${labels.join(' ')}]`, message];
 }
 

@@ -5,7 +5,7 @@ import { defineProgram, flag, selector } from '#process/cli/program';
 import { explained } from '../backup/explained';
 import { ALLOW_STALE, confirmed, holdersOfLog, warnOfUncommitted } from '../backup/freshness';
 import { writeNewFile } from '../backup/new-file';
-import { CONFIRM_MS } from '../backup/remote';
+import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
 import { type Context, defineCommand, given, numberField } from '../command';
 import { FROM_VERSION, STREAM_FILTER } from '../entry-options';
 import { isSink, writeThrough } from '../files/sink';
@@ -58,7 +58,7 @@ async function entriesFrom(
 ): Promise<AsyncIterable<Entry>> {
   const { urls, connect, bulkRetryMs } = context;
   const probe = (retryMs: number) =>
-    connect(urls, retryMs).call('GET', '/messages?linearizable=true&limit=1', undefined, {
+    connect(urls, retryMs).call('GET', CONFIRMING_READ, undefined, {
       timeoutMs: retryMs + CONFIRM_MS,
     });
   if ((await confirmed(probe, allowStale, context)) !== null)

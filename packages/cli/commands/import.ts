@@ -3,7 +3,7 @@
  * epoch and time, and keeps the rest.
  */
 import { isPlainContent } from '#protocol/entry';
-import { CONFIRM_MS } from '../backup/remote';
+import { CONFIRM_MS, CONFIRMING_READ } from '../backup/remote';
 import { type Context, defineCommand, given } from '../command';
 import { bytesFrom, isStandardInput } from '../files/source';
 import { checkEncoding } from '../input/argument';
@@ -158,6 +158,6 @@ async function hasFormat3(context: Context): Promise<boolean> {
   if ((await log.health()).format === 3) return true;
   // That node may lag, or the log may be bootstrapping. A linearizable read waits for a master.
   const timeoutMs = bulkRetryMs + CONFIRM_MS;
-  await connect(urls, bulkRetryMs).call('GET', '/messages?linearizable=true&limit=1', undefined, { timeoutMs });
+  await connect(urls, bulkRetryMs).call('GET', CONFIRMING_READ, undefined, { timeoutMs });
   return (await findNodes(context)).some(({ health }) => health?.format === 3);
 }

@@ -60,7 +60,7 @@ export async function inputStart(
     return { from, isLost: false };
   } catch (error) {
     const isLost = isInputTrimmed(error, { stream }, position);
-    return { from: Number((error as RefusedError).problem.first), isLost };
+    return { from: Number((error as RefusedError).problem.first ?? from), isLost };
   }
 }
 
@@ -84,13 +84,16 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
   return { entries, isExact: true, oldest };
 }
 
-/** The input that the master has kept of a trimmed position entry. Releases up to 0.4.0 have no list. */
+/**
+ * The input that the master has kept of a trimmed position entry. Releases up to 0.4.0 have no list, and a
+ * grant may not permit it.
+ */
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
   try {
     const listed = await log.call<ConsumerInfo[]>('GET', '/consumers');
     return listed.find((each) => each.name === name)?.input ?? null;
   } catch (error) {
-    if (isRefusal(error, 'not-found')) return null;
+    if (isRefusal(error, 'not-found') || isRefusal(error, 'not-permitted')) return null;
     throw error;
   }
 }

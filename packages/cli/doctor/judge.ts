@@ -108,6 +108,7 @@ function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<S
     yield ['fault', 'No reachable node is the master; an unreachable one may be.'];
   for (const { name, health } of nodes)
     if (health.lagging) yield ['warning', `${name} is lagging: it lacks committed entries, so readers leave it.`];
+  for (const { name, health } of nodes) yield* nodeWarnings(name, health, 'state');
   for (const { name, health } of masters) {
     const { status, waitingFor, unsurvivable, secondaries = [] } = health;
     const isOpen = status === 'ok' || status === 'degraded' || status === 'standby';
@@ -132,10 +133,16 @@ function* brokerSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   }
 }
 
-/** `/health` joins all warnings into one text. Those about RETENTION_AGE are caused by clocks. */
-function* nodeWarnings(name: string, { warning }: Details, check: 'broker' | 'clock'): ReturnType<Symptoms> {
-  const sentences = warning?.split('; ').filter((each) => each.includes('RETENTION_AGE') === (check === 'clock')) ?? [];
+/** `/health` joins all warnings into one text. */
+function* nodeWarnings(name: string, { warning }: Details, check: Check): ReturnType<Symptoms> {
+  const sentences = warning?.split('; ').filter((each) => checkOf(each) === check) ?? [];
   if (sentences.length > 0) yield ['warning', `${name} warns: ${sentences.join('; ')}.`];
+}
+
+/** Warnings about RETENTION_AGE are caused by clocks. */
+function checkOf(warning: string): Check {
+  if (warning.startsWith('GRANTS_FILE')) return 'state';
+  return warning.includes('RETENTION_AGE') ? 'clock' : 'broker';
 }
 
 function reason(trouble: string | undefined): string {

@@ -12,6 +12,7 @@ import { checkCounts, checked, checkFunctions, type Names } from '../options';
 import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
 import { pause } from '../transport/retries';
+import { withWriter } from '../writer-header';
 import type { Checkpoint } from './checkpoint';
 import { watched } from './handler-watch';
 import { digestOf, isWholeLog } from './input';
@@ -212,7 +213,9 @@ class Unfit extends Error {
 }
 
 function contentOf(lines: readonly Partial<NewEntry>[]): string {
-  return JSON.stringify(lines.map(({ stream, type, message, headers = {} }) => [stream, type, message, headers]));
+  return JSON.stringify(
+    lines.map(({ stream, type, message, headers }) => [stream, type, message, withWriter(headers, null) ?? {}]),
+  );
 }
 
 function isAboutOutput(error: unknown): boolean {

@@ -129,6 +129,8 @@ export async function extentOf(
 
 /** Whether a read's error says that input after the position was trimmed. Bookkeeping is no loss. */
 export function isInputTrimmed(error: unknown, { stream }: Input, position: number): boolean {
+  // A lookup by seq has met another team's entry, so that is retained.
+  if (stream === undefined && isRefusal(error, 'not-permitted')) return false;
   if (!isRefusal(error, 'trimmed')) throw error;
   const { first, lastInput = Number(first) - 1 } = error.problem;
   return stream !== undefined || position < Number(lastInput);

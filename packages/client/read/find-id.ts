@@ -4,14 +4,18 @@ import { isRefusal } from '../errors';
 import type { CallOptions } from '../transport/call';
 import type { Nodes } from '../transport/nodes';
 
-/** Null: the log has no such id, or has forgotten it (ID_RETENTION). @throws RlogError */
-export async function findId(nodes: Nodes, id: string, options: CallOptions): Promise<Entry | 'trimmed' | null> {
+/** `foreign`: the grant may not read it. Null: the log has no such id, or has forgotten it (ID_RETENTION). */
+export type FoundId = Entry | 'trimmed' | 'foreign' | null;
+
+/** @throws RlogError */
+export async function findId(nodes: Nodes, id: string, options: CallOptions): Promise<FoundId> {
   const ask = { path: '/messages', query: { id, linearizable: true }, isForMaster: true };
   try {
     const [entry = null] = await nodes.json<readonly Entry[]>(ask, { ...options, wait: 'bounded' });
     return entry;
   } catch (error) {
     if (isRefusal(error, 'trimmed')) return 'trimmed';
+    if (isRefusal(error, 'not-permitted')) return 'foreign';
     throw error;
   }
 }

@@ -137,7 +137,7 @@ export class GatheredReads {
       shared.attempt = null;
       tellAll(shared, reply.headers.has('Rlog-Commit') ? { headers: reply.headers, pages } : null);
     } catch (error) {
-      if (error instanceof RefusedError && NO_ROUTE.includes(error.status))
+      if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + REMEMBERED_MS;
       else if (callers.size > 0 && error instanceof RlogError && isLocal(error)) nodes.recordFailure(attempt);
       tellAll(shared, null);

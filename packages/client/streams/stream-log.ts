@@ -1,7 +1,8 @@
 /** What consumers and updates use of their client, and how both retry after a conflict. */
-import type { BulkReceipt, Entry, StreamInfo } from '../answers';
+import type { BulkReceipt, StreamInfo } from '../answers';
 import type { BulkLine } from '../append/check-lines';
 import type { BulkOptions } from '../append/pending-append';
+import type { FoundId } from '../read/find-id';
 import type { GatheredReads } from '../read/gathered-reads';
 import type { RangeOptions, RangeRead } from '../read/read';
 import type { StreamInfoOptions } from '../read/stream-info';
@@ -18,7 +19,7 @@ export interface StreamLog {
   /** Reads only a log that holds the resume tokens `holds`. */
   range(options: RangeOptions, holds?: string | readonly string[]): RangeRead;
   readonly pages: GatheredReads['read'];
-  findId(id: string, options: CallOptions): Promise<Entry | 'trimmed' | null>;
+  findId(id: string, options: CallOptions): Promise<FoundId>;
   tail(options: FilteredTailOptions, start: TailStart): AsyncGenerator<TailEvent | TailProgress, void>;
   /** How long a call without a deadline of its own waits for a majority, in ms. */
   readonly patienceMs: number;

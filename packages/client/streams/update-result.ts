@@ -10,6 +10,7 @@ import { heldAt, heldOf } from '../append/holds';
 import type { NewEntry } from '../append/pending-append';
 import { RlogError } from '../errors';
 import { isThenable, mapInOrder } from '../values/awaitable';
+import { withWriter } from '../writer-header';
 import { advance, type Bounds, type Fold, type Folds } from './folds';
 import type { Snapshot } from './snapshot';
 
@@ -127,8 +128,9 @@ function withStates<State>(summary: UpdateSummary, folds: Folds<State>, finish: 
 
 /** The entry as a node will send it. */
 function storedEntry(entry: NewEntry, place: { at: number; version: number }, receipt: BulkReceipt): Entry {
-  const { id, stream, type, headers, position, message } = entry;
-  const { first, count, epoch, ts } = receipt;
+  const { id, stream, type, position, message } = entry;
+  const { first, count, epoch, ts, writer } = receipt;
+  const headers = writer === undefined ? entry.headers : withWriter(entry.headers, writer);
   const part = count > 1 ? [place.at + 1, count] : undefined;
   const fields = {
     seq: first + place.at,

@@ -15,6 +15,7 @@ import type { BulkLine, CheckLine } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
 import { ConflictError, isRefusal, RefusedError, RlogError, TimeoutError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
+import type { FoundId } from '../read/find-id';
 import { checkStreamName } from '../read/stream-info';
 import type { CallOptions } from '../transport/call';
 import { isPassing } from '../transport/retries';
@@ -195,13 +196,13 @@ export class Update<State> {
   }
 
   /** Whether the entry with the id is this update's. If so, the streams are folded up to it. */
-  private async isOwn(found: Entry | 'trimmed' | null, isErasedRetry = false): Promise<boolean> {
+  private async isOwn(found: FoundId, isErasedRetry = false): Promise<boolean> {
     const { streams, snapshots } = this.folding;
     // Without a snapshot, the reads would have failed for a trimmed entry of these streams.
     const mayBeCovered = [...snapshots.values()].some(({ version }) => version > 0);
     const isCertain = isErasedRetry || this.options.id === undefined;
-    if (found === null || !(isCertain || (found === 'trimmed' ? mayBeCovered : isUpdateOf(found, streams))))
-      return false;
+    if (found === null || (found === 'foreign' && !isCertain)) return false;
+    if (!(isCertain || (typeof found === 'string' ? mayBeCovered : isUpdateOf(found, streams)))) return false;
     this.folds.hasOwnEntry = true;
     await this.folds.confirm();
     return true;
