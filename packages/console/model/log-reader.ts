@@ -111,3 +111,4 @@ export async function readOne(reader: LogReader, query: Omit<ReadQuery, 'limit'>
 }
 
 export { isErased } from '#protocol/entry';
+export { WRITER_HEADER, writerOf } from '#protocol/writer';

@@ -1,10 +1,11 @@
 /** The table of entries. Each row's seq links to its detail. */
 
+import { WRITER_HEADER } from '#console/model/log-reader';
 import { nodeLabel } from '#console/model/node-label';
 import type { ClusterView } from '#console/model/view';
 import { count, list, timestamp } from '../format';
 import { inOrder } from '../state/node-states';
-import { type Address, linkTo } from './address';
+import { type Address, linkTo, selectionOf } from './address';
 import { holdersOf } from './reads/replicas';
 import { patternOf, type Row } from './reads/scan';
 
@@ -16,15 +17,18 @@ interface TableProps {
 
 export function Table({ view, rows, address }: TableProps) {
   const nodes = inOrder(view.nodes).map(({ id }) => id);
+  const hasWriters = rows.some(({ writer }) => writer !== undefined);
   return (
     <table class="messages-table" aria-label="Entries, newest first">
       <thead>
         <tr>
-          {['Seq', 'Time', 'Stream', 'Version', 'Type', 'Message', 'Held by'].map((title) => (
-            <th key={title} scope="col">
-              {title}
-            </th>
-          ))}
+          {['Seq', 'Time', 'Stream', 'Version', 'Type', ...(hasWriters ? ['Writer'] : []), 'Message', 'Held by'].map(
+            (title) => (
+              <th key={title} scope="col">
+                {title}
+              </th>
+            ),
+          )}
         </tr>
       </thead>
       <tbody>
@@ -41,6 +45,15 @@ export function Table({ view, rows, address }: TableProps) {
             </td>
             <td class="messages-name messages-version">{row.version !== undefined && count(row.version)}</td>
             <td class="messages-name">{row.type}</td>
+            {hasWriters && (
+              <td class="messages-name">
+                {row.writer && (
+                  <a href={linkTo({ ...selectionOf(address), header: `${WRITER_HEADER}:${row.writer}` })}>
+                    {row.writer}
+                  </a>
+                )}
+              </td>
+            )}
             <td class="messages-preview">
               {row.position !== undefined && <span class="quiet">position {count(row.position)} </span>}
               {row.isErased && <span class="quiet">erased </span>}

@@ -4,7 +4,7 @@
  */
 
 import type { Entry, EntryFilter, LogReader, ReadQuery, ScanEnd } from '#console/model/log-reader';
-import { isErased } from '#console/model/log-reader';
+import { isErased, writerOf } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
 
 const ROWS_MAX = 50;
@@ -22,6 +22,7 @@ const SEARCH = { limit: 2_000, entriesMax: 100_000, sizeMax: 64_000_000, request
 export interface Row extends Omit<Entry, 'message' | 'headers'> {
   readonly preview: string;
   readonly isErased?: true;
+  readonly writer?: string | undefined;
 }
 
 export interface ScanQuery {
@@ -131,5 +132,5 @@ function rowOf({ message, headers, ...fields }: Entry, pattern: RegExp): Row {
   const end = start + PREVIEW_LENGTH;
   // Copied by character: V8's slices keep the whole string alive.
   const preview = [start > 0 ? '…' : '', ...message.slice(start, end), end < message.length ? '…' : ''].join('');
-  return { ...fields, preview, ...(isErased({ headers }) && { isErased: true }) };
+  return { ...fields, preview, writer: writerOf({ headers }), ...(isErased({ headers }) && { isErased: true }) };
 }
