@@ -6,6 +6,7 @@ import type { Target } from '../support/client/target';
 import { withoutFailoverPolicy } from '../support/without-failover';
 import { badEntries } from './bad-entries';
 import { checks } from './checks';
+import { concurrency } from './concurrency';
 import { consumers } from './consumers';
 import { deployments } from './deployments';
 import { emmett } from './emmett';
@@ -30,6 +31,7 @@ export function clientSuite(target: Target) {
   describe('a JSON view', () => values(target));
   describe('the Emmett store', () => emmett(target));
   describe('in a deployment', () => deployments(target));
+  describe('with concurrency', () => concurrency(target));
   describe('a bad entry', () => badEntries(target));
   describe('a consumer', () => consumers(target));
   describe('the start', () => starts(target));

@@ -25,6 +25,11 @@ import { explained } from './steps';
 export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
   /** How often to handle a batch whose output conflicts; 25 when left out. */
   readonly attempts?: number | undefined;
+  /**
+   * Calls the handler with one entry or one atomic append, up to this many at once, and in order within each
+   * stream. Left out: with one batch at a time.
+   */
+  readonly concurrency?: number | undefined;
   /** Waits while another instance lives, instead of fencing it. */
   readonly standby?: boolean | undefined;
   /** Runs a failing handler again. Left out: its first error ends the consumer. */
@@ -35,7 +40,14 @@ export type ConsumeArguments<Handle, Retry = RetryOptions> =
   | [handler: Handle]
   | [options: ConsumeOptions<Retry>, handler: Handle];
 
-const CONSUME: Names<ConsumeOptions> = { ...RUN, from: true, attempts: true, standby: true, retry: true };
+const CONSUME: Names<ConsumeOptions> = {
+  ...RUN,
+  from: true,
+  attempts: true,
+  concurrency: true,
+  standby: true,
+  retry: true,
+};
 
 export class Consumer {
   /** Resolves after `stop`; rejects with the failure that ended the consumer. */
@@ -55,10 +67,10 @@ export class Consumer {
     private readonly options: ConsumeOptions,
     private readonly handler: Handler,
   ) {
-    const { from, attempts, standby = false, retry } = checked('consume', options, CONSUME);
+    const { from, attempts, concurrency, standby = false, retry } = checked('consume', options, CONSUME);
     checkStreamName(name);
     checkFunctions({ handler });
-    checkCounts({ from, attempts });
+    checkCounts({ from, attempts, concurrency });
     checkRunOptions(options);
     if (typeof standby !== 'boolean') throw new TypeError(`standby must be true or false, not ${String(standby)}`);
     if (retry !== undefined) checkRetry(retry);
@@ -91,8 +103,8 @@ export class Consumer {
   }
 
   /**
-   * Lets the current batch finish and commit, within `stopTimeoutMs`. Returns `done`, which a
-   * handler must not await.
+   * Lets the current batch finish and commit, within `stopTimeoutMs`. With `concurrency`, it ends at the last
+   * call that has started. Returns `done`, which a handler must not await.
    */
   stop(): Promise<void> {
     return this.job.stop();

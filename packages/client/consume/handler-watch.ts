@@ -11,16 +11,19 @@ interface HandlerCall {
   readonly name: string;
   readonly seq: number | undefined;
   readonly failed: AbortSignal;
+  /** It gets a signal of its own, because Node warns of more than ten listeners on one. */
+  readonly isConcurrent?: boolean;
 }
 
 /** Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. */
 export async function watched<Result>(
   handle: (signal: AbortSignal) => Result,
-  { name, seq, failed }: HandlerCall,
+  { name, seq, failed, isConcurrent = false }: HandlerCall,
   options: RunOptions,
 ): Promise<Awaited<Result>> {
   const { handlerTimeoutMs: limitMs } = options;
-  const own = limitMs === undefined || limitMs >= TIMER_MS_MAX ? null : new AbortController();
+  const isLimited = limitMs !== undefined && limitMs < TIMER_MS_MAX;
+  const own = isLimited || isConcurrent ? new AbortController() : null;
   const late = (ms: number): string => `has been handling the batch from entry ${seq} for ${ms} ms`;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const overdue = new Promise<never>((_, reject) => {
@@ -31,7 +34,7 @@ export async function watched<Result>(
       reject(error);
       own?.abort(error);
     };
-    if (own !== null) timer = setTimeout(expire, limitMs);
+    if (isLimited) timer = setTimeout(expire, limitMs);
     else if (limitMs === undefined) timer = setTimeout(() => warn(name, options, late(SLOW_MS)), SLOW_MS);
   });
   const unwatch = whenAborted(failed, () => {

@@ -14,6 +14,7 @@ import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId
 import { pause } from '../transport/retries';
 import { withWriter } from '../writer-header';
 import type { Checkpoint } from './checkpoint';
+import { ConcurrentCalls, type Produced } from './concurrent-calls';
 import { watched } from './handler-watch';
 import { digestOf, isWholeLog } from './input';
 import type { Batch, Handled, Signals } from './run';
@@ -52,6 +53,7 @@ export interface HandlingOptions extends RunOptions {
   readonly name: string;
   readonly handler: Handler;
   readonly attempts?: number | undefined;
+  readonly concurrency?: number | undefined;
   readonly retry?: RetryOptions | undefined;
 }
 
@@ -78,25 +80,36 @@ export function outputOf<Line>(
 }
 
 export class Handling {
+  /** Null: the handler gets whole batches. */
+  private readonly calls: ConcurrentCalls | null;
+
   constructor(
     private readonly log: StreamLog,
     private readonly checkpoint: Checkpoint,
     private readonly options: HandlingOptions,
     private readonly signals: Signals,
-  ) {}
+  ) {
+    const { concurrency } = options;
+    const call = (step: Step): Promise<Produced> => this.outputOrParked(step);
+    this.calls = concurrency === undefined ? null : new ConcurrentCalls(concurrency, signals.closed, call);
+  }
 
   /** A batch whose output the log refuses is halved, until the entry is found that causes it. */
   async handle(batch: Batch): Promise<Handled> {
     const { entries, isDivisible, last } = batch;
     const { name, retry, attempts = ATTEMPTS } = this.options;
     const parks = retry?.park !== undefined;
+    // Separate calls can conflict with each other, and then succeed only in separate commits.
+    const halvesAtConflict = isDivisible && (parks || this.calls !== null);
+    const produce = (isRetry: boolean): Promise<Produced> =>
+      this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch);
     let failure: unknown;
     try {
-      return await this.commit(last, () => this.outputFor(batch), parks && isDivisible ? 1 : attempts);
+      return await this.commit(last, produce, halvesAtConflict ? 1 : attempts);
     } catch (error) {
       if (!(error instanceof Unfit)) throw error;
       failure = error.cause;
-      if (!parks && failure instanceof ConflictError) throw failure;
+      if (!parks && !halvesAtConflict && failure instanceof ConflictError) throw failure;
       if (isDivisible) return 'halve';
       if (!parks) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
     }
@@ -112,11 +125,15 @@ export class Handling {
   }
 
   /** Produces the output again after each conflict. @throws Unfit */
-  private async commit(step: Step, produce: () => Promise<Produced>, attempts: number): Promise<Handled> {
+  private async commit(
+    step: Step,
+    produce: (isRetry: boolean) => Promise<Produced>,
+    attempts: number,
+  ): Promise<Handled> {
     const { failed } = this.signals;
     const ownConflicts = new OwnConflicts(this.log);
     for (let attempt = 1; ; attempt += 1) {
-      const output = await produce();
+      const output = await produce(attempt > 1);
       failed.throwIfAborted();
       if (typeof output === 'string') return output;
       const lasting = ownConflicts.repeatedBy(output);
@@ -133,15 +150,28 @@ export class Handling {
     }
   }
 
+  /** One call under `concurrency`. It is parked before the next call of its stream starts. */
+  private async outputOrParked({ entries, seq }: Step): Promise<Produced> {
+    const { name, retry } = this.options;
+    try {
+      return await this.outputFor({ entries, isDivisible: false }).catch((error: unknown) => {
+        if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
+        return this.parked(entries, error.cause);
+      });
+    } catch (error) {
+      throw error instanceof Unfit ? error.explained(name, `the output for entry ${seq}`) : error;
+    }
+  }
+
   /**
    * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that
    * fail.
    */
-  private async outputFor({ entries, isDivisible }: Batch): Promise<Produced> {
+  private async outputFor({ entries, isDivisible }: Pick<Batch, 'entries' | 'isDivisible'>): Promise<Produced> {
     const { name, handler, retry } = this.options;
     const { attempts = 5, minMs = 100, maxMs = 10_000, park } = retry ?? { attempts: 1 };
     const { closed, failed } = this.signals;
-    const call = { name, seq: entries[0]?.seq, failed };
+    const call = { name, seq: entries[0]?.seq, failed, isConcurrent: this.calls !== null };
     for (let attempt = 1; ; attempt += 1) {
       failed.throwIfAborted();
       let output: Awaited<HandlerOutput<NewEntry>>;
@@ -189,8 +219,6 @@ export class Handling {
     );
   }
 }
-
-type Produced = readonly BulkLine[] | Handled;
 
 /** So many fit into an id. */
 const PARKERS_MAX = 10;

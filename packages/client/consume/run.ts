@@ -34,6 +34,7 @@ export type Handled = 'saved' | 'unsaved' | 'halve' | 'abandoned';
 /** One or more steps with entries. */
 export interface Batch {
   readonly entries: Step['entries'];
+  readonly steps: readonly Step[];
   readonly last: Step;
   readonly isDivisible: boolean;
 }
@@ -147,7 +148,7 @@ export class Run {
     this.failer.signal.throwIfAborted();
     const entries = steps.flatMap((step) => step.entries);
     const handled =
-      entries.length > 0 ? await sink.handle({ entries, last, isDivisible: steps.length > 1 }) : 'unsaved';
+      entries.length > 0 ? await sink.handle({ entries, steps, last, isDivisible: steps.length > 1 }) : 'unsaved';
     if (handled === 'abandoned') return false;
     if (handled === 'halve') {
       const half = Math.ceil(steps.length / 2);
