@@ -352,6 +352,30 @@ tests:
               summary: The queue of secondary-1 is full and has dropped batches.
               runbook: docs/operations/monitoring.md#a-queue-has-overflowed
 
+  - name: appends are rejected before the first scrape, and again later
+    interval: 1m
+    input_series:
+      - series: rlog_amqp_appends_rejected_total{log="orders", node="master"}
+        values: 73x30 74x10
+      - series: rlog_amqp_appends_rejected_total{log="quiet", node="master"}
+        values: 0x40
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RlogAppendsRejected
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders }
+            exp_annotations:
+              summary: The log orders has rejected appends that RabbitMQ had confirmed.
+              runbook: docs/operations/monitoring.md#amqp-appends-are-rejected
+      - { eval_time: 20m, alertname: RlogAppendsRejected, exp_alerts: [] }
+      - eval_time: 32m
+        alertname: RlogAppendsRejected
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders }
+            exp_annotations:
+              summary: The log orders has rejected appends that RabbitMQ had confirmed.
+              runbook: docs/operations/monitoring.md#amqp-appends-are-rejected
+
   - name: one consumer stops, and another is busy
     interval: 1m
     input_series:

@@ -153,6 +153,18 @@ groups:
           summary: The queue of {{ $labels.member }} is full and has dropped batches.
           runbook: docs/operations/monitoring.md#a-queue-has-overflowed
 
+      # A new master can reject a backlog before its first scrape, which increase() would not see.
+      - alert: RlogAppendsRejected
+        expr: >-
+          count by (log) (
+            increase(rlog_amqp_appends_rejected_total[15m]) > 0
+            or (rlog_amqp_appends_rejected_total > 0 unless rlog_amqp_appends_rejected_total offset 15m)
+          )
+        labels: { severity: page }
+        annotations:
+          summary: The log {{ $labels.log }} has rejected appends that RabbitMQ had confirmed.
+          runbook: docs/operations/monitoring.md#amqp-appends-are-rejected
+
       # By age, because a busy consumer is always some entries behind.
       - alert: RlogConsumerLagging
         expr: max by (log, consumer) (rlog_consumer_lag_seconds) > 300

@@ -69,17 +69,21 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     handOver: (to) => operators.transfer(to),
     tenure: () => view.tenure,
     hasSuccessor: () => view.hasSuccessor,
-    ...statusOf(parts, context),
+    ...statusOf(parts, context, () => queue?.rejected ?? 0),
   };
-  for (const work of [createAppendQueue(node, parts.lookups, context), stream])
-    if (work !== null) broker.accompany(work);
+  const queue = createAppendQueue(node, parts.lookups, context);
+  for (const work of [queue, stream]) if (work !== null) broker.accompany(work);
   return node;
 }
 
 type Status = Pick<MasterNode, 'members' | 'health' | 'report' | 'exposure' | 'readiness' | 'readings'>;
 
 /** The answers for health checks, metrics and the console. */
-function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSettings>): Status {
+function statusOf(
+  parts: MasterParts,
+  { settings, store }: NodeContext<MasterSettings>,
+  rejected: () => number,
+): Status {
   const { machine, view, driver, broker, requests, appends, queues, retention, outdated } = parts;
   const members = () => memberHealth(view, queues, performance.now());
   const exposure = () => exposureNow(view, members(), store, parts.entryTime).catch(nullIfUnreadable);
@@ -116,7 +120,7 @@ function statusOf(parts: MasterParts, { settings, store }: NodeContext<MasterSet
     readiness: () => masterReadiness(view, store.shortage, performance.now()),
     readings: async () => {
       const { batches, fetchesSent: fetches } = driver;
-      const counted = { appends, batches, fetches, broker: broker.status() };
+      const counted = { appends, batches, fetches, rejected: rejected(), broker: broker.status() };
       return masterReadings({
         view,
         members: members(),

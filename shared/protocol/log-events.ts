@@ -14,6 +14,7 @@ export const LOG_EVENTS = {
   'appends.put-off': 'an append from the queue failed, retrying in a second',
   'appends.queue-failed': 'cannot consume the append queue, retrying',
   'appends.refused': 'read-only: no quorum',
+  'appends.rejected': 'copied a queued append to the rejected queue',
   'broker.blocked': 'the broker blocks publishes',
   'broker.connected': 'connected to the broker',
   'broker.message-limit': 'the message size limit of the broker changed',

@@ -20,6 +20,8 @@ interface MasterParts {
   readonly batches: Distribution;
   /** Fetches that this node has sent. */
   readonly fetches: number;
+  /** Queued appends that were rejected. Left out: none. */
+  readonly rejected?: number;
   /** Left out or null: everything is retained. */
   readonly retention?: { readonly warnings: readonly string[] } | null;
   /** Milliseconds of the core's clock. */
@@ -37,6 +39,7 @@ export function masterReadings(parts: MasterParts): RoleReadings {
   return {
     rlog_appends_total: appends.totals,
     rlog_append_duration_seconds: appends.durations,
+    rlog_amqp_appends_rejected_total: parts.rejected ?? 0,
     rlog_head_seq: head,
     rlog_applied_seq: head,
     rlog_commit_seq: commit,

@@ -26,6 +26,10 @@ export const METRICS = {
     labels: ['w'],
     help: 'Time from the arrival of an append to its answer, for those that got a seq.',
   },
+  rlog_amqp_appends_rejected_total: {
+    type: 'counter',
+    help: 'Messages of the append queue that this master has copied to the rejected queue.',
+  },
   rlog_head_seq: { type: 'gauge', help: 'Last entry of the log, as far as this node knows.' },
   rlog_applied_seq: { type: 'gauge', help: 'Last entry that this node holds durably.' },
   rlog_commit_seq: { type: 'gauge', help: 'Last entry that a majority of the voters is known to hold.' },

@@ -18,6 +18,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
   return {
     rlog_appends_total: [],
     rlog_append_duration_seconds: [],
+    rlog_amqp_appends_rejected_total: 0,
     rlog_head_seq: head,
     rlog_applied_seq: applied,
     rlog_commit_seq: commit,

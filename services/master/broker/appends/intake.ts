@@ -78,6 +78,8 @@ interface IntakeChannel {
   /** The queue may have the broker's default delivery limit. */
   readonly hasDeliveryLimit: boolean;
   readonly directReplies: DirectReplies;
+  /** The broker has confirmed a copy in the rejected queue. */
+  readonly onRejected: (message: AppendMessage, problem: Problem) => void;
   /** Closes the consumer's channel. */
   readonly close: () => void;
 }
@@ -232,6 +234,7 @@ export class Intake {
     const { publisher } = this.channel;
     return this.persist(delivery, async () => {
       await moveTo(this.options.topology.rejectedAppendsQueue, delivery.message, { problem, publisher });
+      this.channel.onRejected(delivery.message, problem);
       return true;
     });
   }

@@ -12,6 +12,7 @@
  */
 import { AmqpError } from '#amqp/error';
 import { type AmqpSession, pause } from '#amqp/session';
+import type { Problem } from '#http/problem';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { appendsQueueArguments, type QueueType, rejectedAppendsQueueArguments } from '#protocol/topology';
 import { declareClientQueue } from '../client-queue';
@@ -20,7 +21,9 @@ import type { SessionWork } from '../session-work';
 import { DirectReplies } from './direct-replies';
 import { FormerConsumer, keepsLostDeliveries, RETURNED_AFTER_MS } from './former-consumer';
 import { Intake, type IntakeOptions } from './intake';
+import type { AppendMessage } from './message';
 import { Screening } from './screening';
+import { userOf } from './user-grant';
 
 /** How often it is looked whether the master takes appends. */
 const LOOK_MS = 100;
@@ -36,6 +39,8 @@ const FIXED_PREFETCH_BYTES = 128 * 1024 * 1024;
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 /** After so long without trouble, what was in the way is over. */
 const STABLE_AFTER_MS = 2_000;
+/** A broken publisher can send thousands of messages a second. The others are logged at debug level. */
+const REJECTION_WARNING_MS = 10_000;
 const PAUSED = `paused for up to ${RETURNED_AFTER_MS / 1000} s, because another consumer may hold earlier appends`;
 
 interface AppendQueueOptions extends IntakeOptions {
@@ -52,6 +57,9 @@ interface QueueTraits {
 
 /** The queue of appends of one master. */
 export class AppendQueue implements SessionWork {
+  /** Number of messages that were copied to the rejected queue. */
+  rejected = 0;
+  private warnedAt = Number.NEGATIVE_INFINITY;
   private session: AmqpSession | null = null;
   /** Null: the queue is closed. */
   private intake: Intake | null = null;
@@ -156,7 +164,13 @@ export class AppendQueue implements SessionWork {
     const close = () => {
       this.closing = consumer.stop();
     };
-    const intake = new Intake(this.options, { publisher, hasDeliveryLimit, directReplies: this.directReplies, close });
+    const intake = new Intake(this.options, {
+      publisher,
+      hasDeliveryLimit,
+      directReplies: this.directReplies,
+      onRejected: (message, problem) => this.noteRejected(message, problem),
+      close,
+    });
     const consumer = this.screening.consumer(
       { queue, prefetch, isPrefetchFixed: !isClassic, restarted: 'appends.consumer-restarted' },
       {
@@ -175,6 +189,14 @@ export class AppendQueue implements SessionWork {
     this.intake?.end();
     this.intake = null;
     return this.closing;
+  }
+
+  private noteRejected(message: AppendMessage, { kind }: Problem): void {
+    this.rejected += 1;
+    const isDue = performance.now() - this.warnedAt >= REJECTION_WARNING_MS;
+    if (isDue) this.warnedAt = performance.now();
+    const facts = { problem: kind.name, user: userOf(message), total: this.rejected };
+    this.options.trace(isDue ? 'warn' : 'debug', 'appends.rejected', facts);
   }
 
   private noteTrouble(event: 'appends.paused' | 'appends.queue-failed', reason: string): void {

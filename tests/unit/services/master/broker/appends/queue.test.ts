@@ -9,12 +9,14 @@ import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
 import { ReadRounds } from '#master/core/leadership/read-rounds';
 import { Reign } from '#master/core/leadership/reign';
+import { GrantsFile } from '#process/grants/file';
 import { entryOf } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';
 import type { EntriesMessage } from '#protocol/wire/messages';
 import { MemoryLogStore } from '#storage/memory';
 import { eventually } from '#tests/support/eventually';
 import { QueueBroker } from '#tests/support/fakes/queue-broker';
+import { writeGrants } from '#tests/support/grants';
 
 let events: MasterBrokerEvents | null = null;
 let lastBatch: EntriesMessage | null = null;
@@ -46,6 +48,7 @@ const { appendsQueue, rejectedAppendsQueue } = topologyOf('rlog');
 let broker: QueueBroker;
 let node: MasterNode;
 let queue: AppendQueue;
+let queueWith: (grants?: GrantsFile) => AppendQueue;
 let isReady: boolean;
 /** Another master has led since, and has given every seq to an entry of its own. */
 let isReplaced: boolean;
@@ -98,7 +101,9 @@ beforeEach(async () => {
   const replication = (seq: number) => (isReplaced ? { acks: [], committed: true } : node.replication(seq));
   confirmRead = jest.fn(() => node.confirmRead());
   const master = { ...node, append, confirmRead, readiness, reader, replication };
-  queue = new AppendQueue({ ...options, master, seqOfId: (id) => store.seqOfId(id), trace: () => undefined, fail });
+  queueWith = (grants) =>
+    new AppendQueue({ ...options, grants, master, seqOfId: (id) => store.seqOfId(id), trace: () => undefined, fail });
+  queue = queueWith();
   attach();
 });
 afterEach(async () => {
@@ -162,6 +167,24 @@ test('an append is answered as over HTTP, and leaves the queue', async () => {
   publish('b', 'two', { w: 1 });
   await eventually('the next one is answered', () => expect(answers()).toHaveLength(2));
   expect(answers()[1]).toMatchObject({ seq: 2, answered: 201 });
+});
+
+test('after the switch to grants, a redelivery that was appended is not rejected, and a new message is', async () => {
+  publish('a', 'one', { w: 3 });
+  await eventually('it is appended', async () => expect(await entries()).toEqual(['one']));
+  expect(answers()).toEqual([]);
+  attached.end();
+  await queue.detach();
+  queue = queueWith(new GrantsFile(writeGrants({})));
+  attach();
+  ackAll();
+  publish('b', 'two');
+  await untilEmpty();
+  expect(answers()).toMatchObject([
+    { answered: 403, stored: true, seq: 1 },
+    { answered: 403, appended: false, detail: 'no grant has amqpDefault, for a message without user_id' },
+  ]);
+  expect(queue.rejected).toBe(1);
 });
 
 test('an append belongs to the trace that its publisher names', async () => {
