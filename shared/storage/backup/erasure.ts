@@ -5,6 +5,8 @@
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { type EntryContent, ERASED_HEADER, isErased, stampedEntry } from '#protocol/entry';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
+import { headersFault } from '#protocol/stream';
+import { WRITER_HEADER, writerOf } from '#protocol/writer';
 import { RestoreRefused } from './filling';
 
 /** What a listed entry gets in place of its message and headers. */
@@ -65,7 +67,11 @@ export class Erasure {
     const { message, headers } = isOfStream || given === undefined ? BLANK : given;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
     if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
-    const content = { stream, type: entry.type, message, headers: { ...headers, [ERASED_HEADER]: 'true' } };
+    const writer = writerOf(entry);
+    const marked = { ...headers, ...(writer !== undefined && { [WRITER_HEADER]: writer }), [ERASED_HEADER]: 'true' };
+    if (headers !== undefined && headersFault(marked) !== null)
+      throw new RestoreRefused(`${source} has headers that leave no room for ${WRITER_HEADER}, which is kept`);
+    const content = { stream, type: entry.type, message, headers: marked };
     return entryRecord(record.index, stampedEntry(entry, content));
   }
 
