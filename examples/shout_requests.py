@@ -1,8 +1,10 @@
-"""Appends, tails and consumes over plain HTTP, across failovers. The nodes need FORWARD_TO_MASTER=true.
+"""Uses the log over plain HTTP, across failovers. The nodes need FORWARD_TO_MASTER=true.
 
     shout_requests.py append TEXT...   appends each text to the stream "words"
     shout_requests.py consume          writes each word to "shouts" in capitals, exactly once
     shout_requests.py tail STREAM      prints the stream's messages as they are committed
+    shout_requests.py deposit|withdraw ID ACCOUNT AMOUNT
+                                       handles the command with this id once, and refuses an overdraft
 
 RLOG_URL is a comma-separated list of nodes, and RLOG_TOKEN their token.
 """
@@ -48,7 +50,7 @@ def append(text):
 
 
 def tail(stream, start=1):
-    """Yields each committed entry with its resume token, and resumes after a lost connection."""
+    """Yields each committed entry with its resume token, and leaves a node that is lost or stale."""
     query = {"stream": stream, "from": start, "committed": True, "positions": False}
     headers = {"Accept": "text/event-stream"}
     while True:
@@ -56,6 +58,8 @@ def tail(stream, start=1):
             with call("GET", "/messages", params=query, headers=headers, stream=True) as response:
                 event = {}
                 for line in response.iter_lines(chunk_size=None):
+                    if line.startswith(b": stale"):
+                        break
                     name, _, value = line.decode().partition(": ")
                     event[name] = value
                     if line:
@@ -90,6 +94,24 @@ def consume(name="shouter"):
             version += 1
 
 
+def book(command_id, account, amount):
+    """A command handler: reads, decides, and appends unless the account has changed meanwhile."""
+    while True:
+        # With committed=true, a secondary could lack the last deposit, and the refusal would be wrong.
+        entries = call("GET", "/messages", params={"stream": account, "linearizable": True}).json()
+        # A repeated command is not decided again: the balance already includes it. The master answers
+        # its append with the first receipt, or with id-conflict if the amount differs.
+        is_repeated = any(entry["id"] == command_id for entry in entries)
+        if not is_repeated and sum(int(entry["message"]) for entry in entries) + amount < 0:
+            return "refused"
+        event = {"id": command_id, "stream": account, "expectedVersion": len(entries), "message": str(amount)}
+        response = call("POST", "/messages?w=majority", accept=[409], json=event)
+        if response.ok:
+            return "done"
+        if response.json()["type"] != "/problems/wrong-expected-version":
+            raise RuntimeError(response.text)
+
+
 if __name__ == "__main__":
     command, *arguments = sys.argv[1:] or [None]
     if command == "append":
@@ -100,5 +122,9 @@ if __name__ == "__main__":
             print(shown["message"], flush=True)
     elif command == "consume":
         consume()
+    elif command in ("deposit", "withdraw") and len(arguments) == 3 and arguments[2].isdecimal():
+        outcome = book(*arguments[:2], int(arguments[2]) * (1 if command == "deposit" else -1))
+        print(outcome)
+        sys.exit(outcome == "refused")
     else:
         sys.exit(__doc__)

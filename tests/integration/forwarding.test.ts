@@ -126,3 +126,32 @@ testWithRequests(
     }
   }),
 );
+
+testWithRequests(
+  'the Python example leaves a stale node, decides on current entries, and handles a repeated command once',
+  onCluster({ env: FORWARDING }, async (cluster) => {
+    const master = await cluster.start();
+    const stale = cluster.node('secondary-1');
+    const options = { env: { RLOG_URL: `${stale.url},${master.url}` } };
+    const run = (command) => promisify(execFile)(PYTHON, [EXAMPLE, ...command.split(' ')], options);
+    const tail = run('tail ann');
+    let shown = '';
+    tail.child.stdout.on('data', (text) => {
+      shown += text;
+    });
+    try {
+      await run('deposit a ann 10');
+      await eventually('the tail is at the secondary', () => expect(shown).toBe('10\n'));
+      await stale.setFaults({ paused: true });
+      for (const command of ['deposit b ann 90', 'withdraw c ann 60', 'withdraw c ann 60'])
+        expect((await run(command)).stdout).toBe('done\n');
+      await expect(run('withdraw d ann 60')).rejects.toMatchObject({ code: 1, stdout: 'refused\n' });
+      await expect(run('withdraw c ann 5')).rejects.toThrow('id-conflict');
+      await eventually('the tail has moved', () => expect(shown).toBe('10\n90\n-60\n'));
+      expect([await stale.messages(), await master.messages()]).toEqual([['10'], ['10', '90', '-60']]);
+    } finally {
+      tail.child.kill('SIGKILL');
+      await tail.catch(() => undefined);
+    }
+  }),
+);
