@@ -14,7 +14,12 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
   await page.goto(`${base}#/messages`);
   await page.getByText('Following the log').waitFor();
   const message = '{"total":12345678901234567890}';
-  const seq = await append({ id: 'a&b', stream: 'orders', headers: { tenant: 'acme' }, message });
+  const seq = await append({
+    id: 'a&b',
+    stream: 'orders',
+    headers: { tenant: 'acme', 'rlog-writer': 'sales' },
+    message,
+  });
   await page.getByRole('cell', { name: message }).waitFor();
   expect(await page.locator('img').count()).toBe(0);
 
@@ -63,6 +68,12 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
   await page.getByRole('cell', { name: 'other prefix' }).waitFor({ state: 'detached' });
   await page.getByRole('cell', { name: message }).waitFor();
   expect(await page.locator('.messages-preview').allTextContents()).toEqual([message]);
+
+  await page.goto(`${base}#/messages`);
+  await page.getByRole('cell', { name: 'other prefix' }).waitFor();
+  await page.getByRole('link', { name: 'sales' }).click();
+  await page.getByRole('cell', { name: 'other prefix' }).waitFor({ state: 'detached' });
+  expect(await page.getByLabel('Header').inputValue()).toBe('rlog-writer:sales');
 
   await browseStreams(page, append);
   await page.goto(`${base}#/`);
