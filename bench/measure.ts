@@ -38,6 +38,7 @@ import { catchUp, events, wholeLog } from './rows/reading';
 import { relay } from './rows/relay';
 import { retention } from './rows/retention';
 import { scale } from './rows/scale';
+import { sharing } from './rows/sharing';
 import { sizing } from './rows/sizing';
 import { slowElections, slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
@@ -88,6 +89,7 @@ const NAMED_ROWS: readonly Row[] = [
   longestTurn,
   filter,
   lists,
+  sharing,
 ];
 
 /** What was measured of one build. */

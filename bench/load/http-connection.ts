@@ -87,8 +87,10 @@ export function requestOf(
   method: string,
   path: string,
   body?: { readonly type: string; readonly bytes: Buffer | string },
+  token?: string,
 ): Buffer {
-  const head = `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n`;
+  const authorization = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
+  const head = `${method} ${path} HTTP/1.1\r\nHost: localhost\r\n${authorization}`;
   if (body === undefined) return Buffer.from(`${head}\r\n`);
   const bytes = typeof body.bytes === 'string' ? Buffer.from(body.bytes) : body.bytes;
   return Buffer.concat([

@@ -30,6 +30,7 @@ const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… -
 /** The rows with a block of their own, and the ids of their results. */
 const OWN_BLOCKS = {
   lists: /^lists-/,
+  sharing: /^sharing-/,
   backup: /^(backup|restore)/,
   'bad-node': /^bad-node/,
   'client-policy': /^client-policy/,
