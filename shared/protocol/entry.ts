@@ -141,7 +141,9 @@ export function messageBytesMaxOf(entry: EntryContent, bytesMax: number): number
 
 /** UTF-16 units of the content's texts, for cheap upper bounds of its size. */
 export function contentLength({ stream = '', type = '', headers, message }: EntryContent): number {
-  return stream.length + type.length + (headers === undefined ? 0 : JSON.stringify(headers).length) + message.length;
+  let length = stream.length + type.length + message.length;
+  for (const name in headers) length += name.length + (headers[name] as string).length + '"":"",'.length;
+  return length;
 }
 
 /** Names the entries that a log keeps: `entries 5 to 9`, `entry 5`; `no entry` where `first` is above `last`. */
