@@ -50,13 +50,13 @@ export function tokenGuard(
   const named = grants && GrantGuard.of(grants);
   if (grants) readOnChange([grants.file], () => named?.reload(variablesOf(known)), { logger, until: stopping });
   return (ctx) => {
-    const digest = digestIn(ctx.req.headers.authorization);
-    const token = digest && strongestMatch(digest, known);
-    const grant = digest !== null && token === null ? named?.admit(ctx, digest.toString('hex')) : undefined;
+    const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];
+    const grant = given === undefined ? undefined : named?.admit(ctx, given);
     if (grant !== undefined) {
       ctx.state.grant = grant;
       return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
     }
+    const token = given === undefined ? null : strongestMatch(digestOf(given), known);
     if (token === null) return PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx) ? null : UNKNOWN;
     token.admit(ctx.res);
     const { reach } = token;
@@ -70,11 +70,6 @@ export function tokenGuard(
 /** By digest. */
 function variablesOf(known: readonly ActiveToken[]): Map<string, string> {
   return new Map(known.map(({ digest, reach }) => [digest.toString('hex'), TOKEN_VARIABLES[RIGHTS[reach] as Right]]));
-}
-
-function digestIn(authorization = ''): Buffer | null {
-  const given = /^bearer +(.*)$/i.exec(authorization)?.[1];
-  return given === undefined ? null : digestOf(given);
 }
 
 /** Of the tokens that equal the request's, the one that permits most; null if there is none. */

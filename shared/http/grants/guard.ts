@@ -1,4 +1,5 @@
 /** Authenticates the tokens of GRANTS_FILE, and ends their requests when they lose a right. */
+import { hash } from 'node:crypto';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import type { GrantsFile } from '#process/grants/file';
@@ -23,7 +24,8 @@ export class GrantGuard {
   private constructor(private readonly grants: GrantsFile) {}
 
   /** Undefined: no grant has this token. */
-  admit({ res }: Context, digest: string): Grant | undefined {
+  admit({ res }: Context, token: string): Grant | undefined {
+    const digest = hash('sha256', token);
     const grant = this.grants.ofDigest(digest);
     if (grant !== undefined) this.requests.admit(res, { digest, grant });
     return grant;
@@ -41,9 +43,9 @@ export class GrantGuard {
 
 /** Judges by the routes that the app's own router finds, so no other spelling of a path gets past. */
 export function routeRefusal({ method, path }: Context, grant: Grant, router: Router): Problem | null {
-  // Appends and reads bypass the router, which would try every route.
-  const isDirect = path === '/messages' && (method === 'POST' || method === 'GET');
-  for (const route of isDirect ? [{ path }] : router.match(path, method).pathAndMethod) {
+  // These two are `by-stream`. Like the app, they bypass the router, which would try every route.
+  if (path === '/messages' && (method === 'POST' || method === 'GET')) return null;
+  for (const route of router.match(path, method).pathAndMethod) {
     const kind = classOf(method, String(route.path)) ?? 'operator';
     if (kind === 'operator') return needsOperator(grant);
     if (kind === 'whole-log' && !covers(grant.read))

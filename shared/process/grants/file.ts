@@ -45,7 +45,7 @@ export class GrantsFile {
   }
 }
 
-/** The variable's rights would apply, and the grant would restrict nothing. */
+/** Such a token would have two sets of rights. */
 export function sharedToken({ name }: Grant, variable: string): string {
   return `grant "${name}": shares a token with ${variable}`;
 }
