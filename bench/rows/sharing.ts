@@ -8,15 +8,15 @@ import { inOrderOf } from '../load/builds';
 import { appendRequests, EVENT } from '../load/events';
 import { targetOf } from '../load/http-connection';
 import { libraryClient } from '../load/library';
-import { closedLoop } from '../load/load';
+import { inClosedLoop, openAll } from '../load/load';
 import { medianRound } from '../load/pairs';
 import type { BenchContext, Row, RowResult } from '../row';
 
 const GRANTS = 1_000;
 const CLIENTS = 64;
 /** Of half a second, so that both clusters meet the same changes in the speed of the machine. */
-const ROUNDS = { warmUp: 20, quick: 9, full: 61 };
-const CONSUMER = { entries: 1_000, streams: 100, handlerMs: 10, concurrency: 8, rounds: 3 };
+const ROUNDS = { warmUp: 30, quick: 9, full: 101 };
+const CONSUMER = { entries: 2_000, streams: 100, handlerMs: 10, concurrency: 8, rounds: 3 };
 
 export const sharing: Row = {
   id: 'sharing',
@@ -32,7 +32,10 @@ async function appendsRow(context: BenchContext): Promise<RowResult> {
   writeFileSync(GRANTS_FILE, JSON.stringify(Object.fromEntries(grants)));
   const granted = await context.newCluster(2, { API_TOKEN, GRANTS_FILE }, { isCold: true });
   const plain = await context.newCluster(2, { API_TOKEN, APPEND_TOKEN }, { isCold: true });
-  const sides = [appending(granted, (client) => tokens[client] ?? ''), appending(plain, () => APPEND_TOKEN)];
+  const sides = [
+    await appending(granted, (client) => tokens[client] ?? ''),
+    await appending(plain, () => APPEND_TOKEN),
+  ];
   const rounds: [number, number][] = [];
   const count = ROUNDS.warmUp + (context.isQuick ? ROUNDS.quick : ROUNDS.full);
   while (rounds.length < count) {
@@ -47,10 +50,14 @@ async function appendsRow(context: BenchContext): Promise<RowResult> {
   return { id: 'sharing-grants', title, unit: 'appends/s', floor: 0.9, goal: 1, ...compared };
 }
 
-function appending({ master }: BenchCluster, token: (client: number) => string): () => Promise<number> {
+/** The connections last for all rounds, until the cluster stops. */
+async function appending({ master }: BenchCluster, token: (client: number) => string): Promise<() => Promise<number>> {
   const request = appendRequests({ token, members: (client) => `"stream":"team-${client}.orders",` });
-  return async () =>
-    (await closedLoop({ target: targetOf(master.url), request, clients: CLIENTS, seconds: 0.5 })).perSecond;
+  const asks = (await openAll(targetOf(master.url), CLIENTS)).map((connection, client) => async () => {
+    const { status, text } = await connection.ask(request(client));
+    if (status !== 201) throw new Error(`an answer was ${status}: ${text}`);
+  });
+  return async () => (await inClosedLoop(asks, { seconds: 0.5 })).perSecond;
 }
 
 async function consumerRow(context: BenchContext): Promise<RowResult> {
