@@ -48,7 +48,13 @@ export function tokenGuard(
     return token;
   });
   const named = grants && GrantGuard.of(grants);
-  if (grants) readOnChange([grants.file], () => named?.reload(variablesOf(known)), { logger, until: stopping });
+  // A change of a token file can cause or end a clash with a grant's token.
+  const files = tokens.flatMap(({ file }) => file ?? []);
+  if (grants)
+    readOnChange([grants.file, ...files], () => named?.reload(new Map(tokens.map(variableOf))), {
+      logger,
+      until: stopping,
+    });
   return (ctx) => {
     const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];
     const grant = given === undefined ? undefined : named?.admit(ctx, given);
@@ -67,9 +73,15 @@ export function tokenGuard(
   };
 }
 
-/** By digest. */
-function variablesOf(known: readonly ActiveToken[]): Map<string, string> {
-  return new Map(known.map(({ digest, reach }) => [digest.toString('hex'), TOKEN_VARIABLES[RIGHTS[reach] as Right]]));
+/** Rereads a token's file, whose own watch may not have seen the change yet. */
+function variableOf(setting: AccessToken): [digest: string, variable: string] {
+  const token = ActiveToken.of(setting);
+  try {
+    if (setting.file !== null) token.replace(readTokenFile(setting.file));
+  } catch {
+    // That watch reports it, and the previous token applies.
+  }
+  return [token.digest.toString('hex'), TOKEN_VARIABLES[setting.right]];
 }
 
 /** Of the tokens that equal the request's, the one that permits most; null if there is none. */

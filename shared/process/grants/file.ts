@@ -39,8 +39,12 @@ export class GrantsFile {
         if (byDigest.has(digest)) throw new Error(sharedToken(byDigest.get(digest) as Grant, variable));
       [this.#byDigest, this.#byUser, this.warnings] = [byDigest, byUser, []];
     } catch (error) {
-      this.warnings = [`GRANTS_FILE cannot be reloaded, so the previous grants apply: ${(error as Error).message}`];
-      throw error;
+      // Every grant can read the warning, so a misplaced token that is still valid must not be in it.
+      const reason = (error as Error).message.replace(/"([^"]*)"/g, (quote, text: string) =>
+        [this.#byDigest, reserved].some((tokens) => tokens.has(hash('sha256', text))) ? '"…"' : quote,
+      );
+      this.warnings = [`GRANTS_FILE cannot be reloaded, so the previous grants apply: ${reason}`];
+      throw new Error(reason);
     }
   }
 }

@@ -1,8 +1,8 @@
 /**
  * Parses the text of GRANTS_FILE. `JSON.parse` would keep only the last of two members with one name, and
- * its errors quote the text. These quote no value, since any might be a token.
+ * its errors quote the text. These quote no value, and no key that might be a token.
  */
-import { type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
+import { findNodeAtLocation, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { STREAM_NAME } from '#protocol/stream';
 import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
 import { tokenIn } from '../setting-fields';
@@ -15,6 +15,8 @@ export interface Grants {
 }
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
+/** Generated tokens are longer, and some people key their file by token. */
+const QUOTED_LENGTH_MAX = 15;
 const CHARACTERS = 'a letter or digit, then A-Z a-z 0-9 . _ : @ -';
 
 /** Throws the error for a place in the text. */
@@ -28,9 +30,9 @@ export function parseGrants(text: string): Grants {
   const byToken = new Map<string, Grant>();
   const byUser = new Map<string | undefined, Grant>();
   for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
-    // Generated tokens often have characters that a name cannot have, so an invalid name is not quoted.
     if (!isWriterName(name)) refuse(node, `a grant's name has 1 to ${WRITER_LENGTH_MAX} characters: ${CHARACTERS}`);
-    const refuseGrant: Refuse = (at, cause) => refuse(at, `grant "${name}": ${cause}`);
+    const shown = findNodeAtLocation(node, ['tokens']) === undefined ? quoted(name) : `"${name}"`;
+    const refuseGrant: Refuse = (at, cause) => refuse(at, `grant ${shown}: ${cause}`);
     const { grant, tokens, isAmqpDefault } = grantIn(node, name, refuseGrant);
     for (const token of tokens) {
       const owner = byToken.get(token) ?? grant;
@@ -89,8 +91,12 @@ function membersOf(node: Node, refuse: Refuse): Map<string, Node> {
   const members = new Map<string, Node>();
   for (const { children } of node.children ?? []) {
     const [key, value] = children as [Node, Node];
-    if (members.has(key.value)) refuse(key, `${JSON.stringify(key.value)} is given twice`);
+    if (members.has(key.value)) refuse(key, `${quoted(key.value)} is given twice`);
     members.set(key.value, value);
   }
   return members;
+}
+
+function quoted(key: string): string {
+  return JSON.stringify(key.length > QUOTED_LENGTH_MAX ? '…' : key);
 }

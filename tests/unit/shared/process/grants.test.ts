@@ -38,6 +38,8 @@ test.each([
   [{ 's3cret=': {} }, "a grant's name has 1 to 64 characters"],
   [{ a: { tokens: 's3cret' } }, 'grant "a": tokens must be an array of strings'],
   [{ a: { tokens: ['s3cret\nx'] } }, 'grant "a": a token must be one line'],
+  [{ 's3cret-0123456789': { name: 'a' } }, 'line 1: grant "…": unknown member "name"'],
+  [{ 'a-long-name-of-a-team': { tokens: [7] } }, 'grant "a-long-name-of-a-team": tokens must be'],
   [{ a: { read: null } }, 'grant "a": read must be an array of strings'],
   [{ a: { append: ['s3cret*'] } }, 'grant "a": append takes stream name prefixes without wildcards'],
   [{ a: { tokens: ['s3cret'] }, b: { tokens: [' s3cret'] } }, 'grant "b": shares a token with grant "a"'],

@@ -1,4 +1,5 @@
-import { TEAMS } from '#tests/support/grants';
+import { eventually } from '#tests/support/eventually';
+import { TEAMS, writeGrants } from '#tests/support/grants';
 import { type SharedLog, startSharedLog } from '#tests/support/http/shared-log';
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
@@ -106,6 +107,17 @@ test('a log of format 2 gets no mark until it is upgraded', async () => {
   expect((await log.entries()).map(({ headers }) => headers)).toEqual([undefined, { 'rlog-writer': 'all' }]);
 });
 
+test('grants that clash with a token file are loaded once that file changes', async () => {
+  await log.stop();
+  const APPEND_TOKEN_FILE = writeGrants('moved-token');
+  log = await startSharedLog(TEAMS, { APPEND_TOKEN: '', APPEND_TOKEN_FILE });
+  writeGrants({ moved: { tokens: ['moved-token'], append: [''] } }, log.settings.http.grants.file);
+  await eventually('it is refused', () => expect(log.node.health().warning).toContain('APPEND_TOKEN'));
+  writeGrants('another-token', APPEND_TOKEN_FILE);
+  await eventually('it is loaded', () => expect(log.node.health().status).toBe('ok'));
+  expect((await append('moved', own)).headers).toEqual({ 'rlog-writer': 'moved' });
+});
+
 describe('a reload', () => {
   /** Whether a tail that was open during the reload gets the next entry. */
   async function survives(grants) {
@@ -130,6 +142,7 @@ describe('a reload', () => {
 
   test.each([
     ['{"shipping": {', 'invalid JSON'],
+    [{ 'orders-token': 'orders' }, 'grant "…": expected a JSON object'],
     [changed({ tokens: ['api-token'] }), 'grant "shipping": shares a token with API_TOKEN'],
   ])('of %j keeps the grants, and shows in /health until the file is valid', async (grants, cause) => {
     const health = () => log.clientOf('shipping').health();
