@@ -132,6 +132,23 @@ export function concurrency(target: Target) {
     expect(await output()).toBe('a1 b1 b2 c2');
   });
 
+  test('an invalid output ends the retries of other calls', async () => {
+    const retry = { attempts: Number.POSITIVE_INFINITY, minMs: 1, maxMs: 1 };
+    const { consumer } = await consuming('a1 b1', { retry }, (word) =>
+      word === 'a1' ? [{ id: 'own', message: '' }] : Promise.reject(new Error('bad')),
+    );
+    await expect(consumer.done).rejects.toThrow('must have no id');
+  });
+
+  test('a refused output of park ends the consumer, and is not parked itself', async () => {
+    const park = jest.fn(() => [{ stream: '!', message: '' }]);
+    const { consumer } = await consuming('a1', { retry: { attempts: 1, park } }, () =>
+      Promise.reject(new Error('bad')),
+    );
+    await expect(consumer.done).rejects.toThrow('what park returns');
+    expect(park).toHaveBeenCalledTimes(1);
+  });
+
   test('an invalid value is a TypeError, as is the option for a subscription', () => {
     for (const value of [0, 1.5, '4'])
       expect(() => target.log.consume('unused', { concurrency: value }, () => [])).toThrow('concurrency');

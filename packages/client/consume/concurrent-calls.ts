@@ -4,6 +4,7 @@
  * stop or a failure has cut short.
  */
 import type { BulkLine } from '../append/check-lines';
+import { whenAborted } from '../transport/shared-aborts';
 import type { Batch, Handled } from './run';
 import type { Step } from './steps';
 import { inStreamOrder, streamsOf } from './stream-order';
@@ -12,19 +13,25 @@ import { inStreamOrder, streamsOf } from './stream-order';
 export type Produced = readonly BulkLine[] | Handled;
 
 export class ConcurrentCalls {
+  /** A call has failed or was abandoned, so no other starts or is retried. */
+  isHalted = false;
   /** In the order of completion, which keeps that of each stream. */
   private readonly outputs = new Map<Step, readonly BulkLine[]>();
   /** Highest seq whose call has started. A stop finishes those before it, so that a restart repeats none. */
   private started = 0;
-  /** A call has failed or was abandoned, and no other starts. */
-  private isHalted = false;
+  /** When the stop came. */
+  private closedAt = Number.POSITIVE_INFINITY;
   private readonly failures: unknown[] = [];
 
   constructor(
-    private readonly concurrency: number,
+    private readonly limits: { readonly concurrency: number; readonly stopTimeoutMs: number },
     private readonly closed: AbortSignal,
     private readonly call: (step: Step) => Promise<Produced>,
-  ) {}
+  ) {
+    whenAborted(closed, () => {
+      this.closedAt = performance.now();
+    });
+  }
 
   /**
    * The outputs in seq order. Rejects with the first failure once the steps before it are handled.
@@ -36,7 +43,7 @@ export class ConcurrentCalls {
     for (const step of outputs.keys()) if (step.seq < first.seq) outputs.delete(step);
     if (isRetry && !isDivisible) this.discardFrom(first);
     const isOpen = (step: Step): boolean => step.entries.length > 0 && !outputs.has(step);
-    await inStreamOrder(steps.filter(isOpen), this.concurrency, (step) => this.run(step));
+    await inStreamOrder(steps.filter(isOpen), this.limits.concurrency, (step) => this.run(step));
     if (!steps.some(isOpen)) {
       const lines = steps.flatMap((step) => outputs.get(step) ?? []);
       return lines.length === 0 ? 'unsaved' : lines;
@@ -47,7 +54,9 @@ export class ConcurrentCalls {
   }
 
   private async run(step: Step): Promise<void> {
-    if (this.isHalted || (this.closed.aborted && step.seq > this.started)) return;
+    // The other half is for the running calls and the commit.
+    const isLate = performance.now() - this.closedAt >= this.limits.stopTimeoutMs / 2;
+    if (this.isHalted || isLate || (this.closed.aborted && step.seq > this.started)) return;
     this.started = Math.max(this.started, step.seq);
     try {
       const output = await this.call(step);

@@ -17,7 +17,7 @@ import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
 import { watched } from './handler-watch';
 import { digestOf, isWholeLog } from './input';
-import type { Batch, Handled, Signals } from './run';
+import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './run';
 import { type RunOptions, warn } from './run-options';
 import type { Step } from './steps';
 
@@ -82,6 +82,8 @@ export function outputOf<Line>(
 export class Handling {
   /** Null: the handler gets whole batches. */
   private readonly calls: ConcurrentCalls | null;
+  /** The steps for which `calls` holds what `park` has returned. */
+  private readonly parkedSteps = new WeakSet<Step>();
 
   constructor(
     private readonly log: StreamLog,
@@ -89,9 +91,10 @@ export class Handling {
     private readonly options: HandlingOptions,
     private readonly signals: Signals,
   ) {
-    const { concurrency } = options;
+    const { concurrency, stopTimeoutMs = STOP_TIMEOUT_MS } = options;
     const call = (step: Step): Promise<Produced> => this.outputOrParked(step);
-    this.calls = concurrency === undefined ? null : new ConcurrentCalls(concurrency, signals.closed, call);
+    this.calls =
+      concurrency === undefined ? null : new ConcurrentCalls({ concurrency, stopTimeoutMs }, signals.closed, call);
   }
 
   /** A batch whose output the log refuses is halved, until the entry is found that causes it. */
@@ -112,6 +115,7 @@ export class Handling {
       if (!parks && !halvesAtConflict && failure instanceof ConflictError) throw failure;
       if (isDivisible) return 'halve';
       if (!parks) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
+      if (this.parkedSteps.has(last)) throw error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`);
     }
     return this.commit(last, () => this.parked(entries, failure), attempts).catch((error: unknown) => {
       throw error instanceof Unfit
@@ -151,15 +155,18 @@ export class Handling {
   }
 
   /** One call under `concurrency`. It is parked before the next call of its stream starts. */
-  private async outputOrParked({ entries, seq }: Step): Promise<Produced> {
+  private async outputOrParked(step: Step): Promise<Produced> {
     const { name, retry } = this.options;
+    const { entries } = step;
+    this.parkedSteps.delete(step);
     try {
       return await this.outputFor({ entries, isDivisible: false }).catch((error: unknown) => {
         if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
+        this.parkedSteps.add(step);
         return this.parked(entries, error.cause);
       });
     } catch (error) {
-      throw error instanceof Unfit ? error.explained(name, `the output for entry ${seq}`) : error;
+      throw error instanceof Unfit ? error.explained(name, `the output for entry ${entries.at(-1)?.seq}`) : error;
     }
   }
 
@@ -183,7 +190,7 @@ export class Handling {
         if (closed.aborted) return 'abandoned';
         if (park !== undefined && (isDivisible || attempt === attempts)) throw new Unfit(error);
         await pause(Math.min(minMs * 2 ** (attempt - 1), maxMs) * (1 - Math.random() / 4), closed);
-        if (closed.aborted) return 'abandoned';
+        if (closed.aborted || this.calls?.isHalted) return 'abandoned';
         continue;
       }
       return this.linesOf(output, 'a handler');

@@ -54,7 +54,7 @@ export interface Sink {
 const BATCH_SIZE = 500;
 const SAVE_MS = 1_000;
 /** What Docker allows between SIGTERM and SIGKILL. */
-const STOP_TIMEOUT_MS = 10_000;
+export const STOP_TIMEOUT_MS = 10_000;
 
 export class Run {
   private readonly closer = new AbortController();
