@@ -102,6 +102,7 @@ test(
       expect((await get(master, '/metrics', 'audit-token')).text).toMatch(/^rlog_amqp_appends_rejected_total\S* 3$/m);
       expect(linesOf(master, 'appends.rejected')[0]).toMatchObject({ level: 40, total: 1 });
     });
+    expect(rejected.find(({ messageId }) => messageId === 'binary').headers.user_id).toBe(user);
     channel.on('error', () => undefined);
     publish('forged', 'orders.order-1', 'orders');
     await expect(channel.waitForConfirms()).rejects.toThrow('channel closed');

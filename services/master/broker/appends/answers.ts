@@ -97,18 +97,21 @@ export function moveTo(
   { properties, content }: AppendMessage,
   { problem, publisher }: { readonly problem: Problem; readonly publisher: QueuePublisher },
 ): Promise<void> {
-  const { messageId, correlationId, contentType } = properties;
+  const { messageId, correlationId, contentType, userId } = properties;
+  // As a property, the broker would compare it with this node's login.
+  const user = isShortString(userId) ? { user_id: userId } : {};
   const reason = {
     status: problem.kind.status,
     problem: problem.kind.name,
     detail: problem.detail.slice(0, COPIED.lengthMax),
   };
-  const room = Math.min(publisher.frameBytesMax, ENCODED_BYTES_MAX) - RESERVED_BYTES - Buffer.byteLength(reason.detail);
+  const takenBytes = RESERVED_BYTES + Buffer.byteLength(reason.detail + JSON.stringify(user));
+  const room = Math.min(publisher.frameBytesMax, ENCODED_BYTES_MAX) - takenBytes;
   const ids = idsOf({ messageId, correlationId });
   const kept = {
     ...ids,
     ...(isShortString(contentType) ? { contentType } : {}),
-    headers: { ...copiedHeaders(properties.headers, room), ...ids.headers, ...reason },
+    headers: { ...copiedHeaders(properties.headers, room), ...ids.headers, ...user, ...reason },
     persistent: true,
     mandatory: true,
   };
