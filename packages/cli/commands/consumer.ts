@@ -1,7 +1,7 @@
 /** `rlog consumer`, `rlog consumers`: show, rewind and retire consumers. */
 import type { ConsumerInfo } from '#client/answers';
 import { type Input, inputOfMessage } from '#client/consume/input';
-import { RefusedError, UnreachableError } from '#client/errors';
+import { isRefusal, RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
@@ -128,11 +128,17 @@ function requestIn([first = '', second]: readonly string[]): { readonly action: 
   return { action, name };
 }
 
+/** The stored input may be wider than the caller's grant. */
+function nullIfDenied(error: unknown): null {
+  if (isRefusal(error, 'not-permitted')) return null;
+  throw error;
+}
+
 async function show(name: string, { log, output }: Context): Promise<void> {
   const { position, message } = await storedConsumer(log, name);
   const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
   const start = input && (await inputStart(log, input, position));
-  const lag = input && start?.isLost === false ? await lagOf(log, input, start.from) : null;
+  const lag = input && start?.isLost === false ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
   const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
   const trimmed = start?.isLost ?? null;
   const lagText = lag === null ? (trimmed ? 'trimmed' : '?') : `${lag.entries}${lag.isExact ? '' : '+'}`;

@@ -11,6 +11,8 @@ export interface Examined extends SeenNode {
   readonly disk: { readonly freeBytes: number; readonly freeBytesMin: number } | null;
   /** How far the node's clock is ahead of this machine's, in ms, give or take a second; null: not known. */
   readonly aheadMs: number | null;
+  /** The token may not read `/metrics`. */
+  readonly isDenied?: true;
 }
 
 export async function examineNodes(context: Context): Promise<readonly Examined[]> {
@@ -27,6 +29,7 @@ async function examine(node: SeenNode, { token }: Context): Promise<Examined> {
     const response = await fetch(`${node.url}/metrics`, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     const aheadMs = aheadOf(response.headers.get('Date'), { askedAt, answeredAt: Date.now() });
     const text = await response.text();
+    if (response.status === 403) return { ...unknown, aheadMs, isDenied: true };
     const freeBytes = metricIn(text, 'rlog_store_free_bytes');
     const freeBytesMin = metricIn(text, 'rlog_store_free_min_bytes') ?? 0;
     const logName = /^rlog_build_info\{.*\blog="([\w-]+)"/m.exec(text)?.[1] ?? null;

@@ -171,6 +171,8 @@ function* versionSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
 }
 
 function* diskSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
+  if (nodes.some(({ isDenied }) => isDenied))
+    yield ['warning', 'Free space is not checked: this token may not read /metrics.'];
   // The master also knows of nodes that this machine cannot reach.
   const full = new Set(nodes.flatMap(({ health }) => health.full ?? []));
   for (const { name, health, disk } of nodes) {

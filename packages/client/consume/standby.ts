@@ -22,7 +22,8 @@ export interface Waiting {
 export async function observe({ log, job, input, checkpoint }: Waiting): Promise<Stored> {
   const { stopping: signal, token } = job;
   const stored = await checkpoint.inspect(signal);
-  const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, linearizable: true, signal };
+  // With this limit it is no lookup, so a grant has to cover the whole input.
+  const nothing = { ...input, from: Number.MAX_SAFE_INTEGER, limit: 2, linearizable: true, signal };
   await log.range(nothing, token).batches().next();
   job.token = stored.token ?? token;
   return stored;

@@ -1,6 +1,6 @@
 /** Reads what the log stores of a consumer, and decides where a new instance starts. */
 import type { Entry, StreamInfo } from '../answers';
-import { ConsumerError, isRefusal } from '../errors';
+import { ConsumerError, isRefusal, RefusedError } from '../errors';
 import type { Position } from '../position';
 import type { StreamLog } from '../streams/stream-log';
 import { covers, hasOldestStart, type Input, inputOfMessage, isWholeLog } from './input';
@@ -39,7 +39,11 @@ export interface Stored {
 /** @throws ConsumerError if the stream holds no position, or not one of this input */
 export async function inspect({ log, name, input, options }: Starting, signal: AbortSignal): Promise<Stored> {
   const { from = 1, allowWiderInput = false } = options;
-  const info = await log.streamInfo(name, { linearizable: true, signal });
+  const info = await log.streamInfo(name, { linearizable: true, signal }).catch((error: unknown) => {
+    if (!isRefusal(error, 'not-permitted')) throw error;
+    const detail = `a consumer stores its position under its name, and this grant may not append to "${name}"; rename it`;
+    throw new RefusedError({ ...error.problem, detail });
+  });
   const { version, seq } = info;
   if (version > 0 && info.position === null)
     throw new ConsumerError(name, 'not-a-consumer', 'an ordinary stream has this name; choose another one');

@@ -31,7 +31,7 @@ export function permitRead(ctx: Context, selection: { stream?: string | null; pr
   const { stream, prefix } = selection;
   if (grant === undefined || covers(grant.read, stream ?? prefix ?? '')) return;
   const streams = prefix ? `all streams with the prefix "${prefix}"` : 'the whole log';
-  const remedy = `name a stream or prefix within ${JSON.stringify(grant.read)}`;
+  const remedy = `it reads only by stream or prefix, within ${JSON.stringify(grant.read)}`;
   throw new ProblemError(notGranted(grant, `read ${stream ? `the stream "${stream}"` : streams}; ${remedy}`));
 }
 

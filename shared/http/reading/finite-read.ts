@@ -39,7 +39,7 @@ interface PageParts {
 export function isLookup(query: ReadingQuery): boolean {
   const { stream, prefix, id, from, limit, order } = query;
   if (stream !== null || prefix !== null) return false;
-  if (id !== null || (from === Number.MAX_SAFE_INTEGER && order === 'asc')) return true;
+  if (id !== null || (from === Number.MAX_SAFE_INTEGER && order === 'asc' && (limit ?? 1) === 1)) return true;
   return from !== null && limit === 1 && filterOf(query) === null;
 }
 

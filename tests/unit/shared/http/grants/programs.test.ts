@@ -74,10 +74,14 @@ test.each([
   ['name', 'worker', INPUT, 'shipping.out'],
   ['name, as a standby,', 'orders.order-worker', { ...INPUT, standby: true }, 'shipping.out'],
   ['input', 'shipping.worker', { prefix: 'orders.' }, 'shipping.out'],
-  ['default input', 'shipping.worker', {}, 'shipping.out'],
   ['output', 'shipping.worker', INPUT, 'orders.order-1'],
 ])('a consumer whose %s is outside the grant ends with 403', async (_, name, options, output) => {
   await expect(shipping.consume(name, options, copyTo(output)).done).rejects.toMatchObject({ kind: DENIED.kind });
+});
+
+test.each([{}, { types: ['paid'] }])('a consumer whose input %j is denied stores no position', async (input) => {
+  await expect(shipping.consume('shipping.worker', input, () => []).done).rejects.toMatchObject(DENIED);
+  expect(await log.entries()).toHaveLength(2);
 });
 
 test('a new consumer still notices trimmed input', async () => {
@@ -105,7 +109,17 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
     position: 0,
     lag: 1,
   });
+  await log.ask('api', 'POST /log/trim', { before: (await shipping.append('m', { stream: 'shipping.1' })).seq });
+  for (const command of ['rewind shipping.worker --to oldest --yes', 'shipping.worker'])
+    expect(await rlog('shipping', `consumer ${command}`)).toMatchObject({ code: 0 });
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
+});
+
+test('rlog doctor reports a bad reload, and the check that the grant prevents', async () => {
+  log.regrant('{');
+  const { out } = await rlog('shipping', 'doctor');
+  expect(out).toMatch(/state\twarning\t.*GRANTS_FILE/);
+  expect(out).toContain('disk\twarning\tFree space is not checked');
 });
 
 test('rlog list shows the writer, and filters by it', async () => {
