@@ -26,7 +26,7 @@ const PURE_SYSTEM = [
   'unit/packages/launcher/',
   'unit/services/master/requests/append-each',
   'unit/services/node/peers/mutual-tls',
-  'unit/shared/http/grants/(isolation|programs)',
+  'unit/shared/http/grants/(isolation|programs|requests)',
   'unit/shared/storage/inspect',
   'unit/shared/storage/backup/',
   'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes))',

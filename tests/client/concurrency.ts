@@ -9,7 +9,7 @@ export function concurrency(target: Target) {
    * Stores one entry for each word, in the stream of its first letter; `+` joins a unit. A first entry holds
    * the handler until the consumer has read them all, so that they form one batch.
    */
-  async function consuming(words, options, handle = () => undefined) {
+  async function consuming(words, options, handle) {
     const name = `parallel-${++count}`;
     const [prefix, out] = [`${name}.in-`, `${name}.out`];
     const append = (word) =>

@@ -7,6 +7,7 @@ import { TEAMS, writeGrants } from '#tests/support/grants';
 import { brokerUrl, onShared, RealCluster } from '#tests/support/real/cluster';
 import { ManagementApi } from '#tests/support/real/management-api';
 import { RealProcess } from '#tests/support/real/process';
+import { runRlog } from '#tests/support/run-rlog';
 
 const GRANTS_FILE = writeGrants(TEAMS);
 const ENV = {
@@ -160,6 +161,9 @@ test(
       );
       expect((await get(node, '/health', 'orders-token')).status).toBe(401);
     }
+    const { out } = await runRlog(['doctor', '--url', (await leader()).url, '--token', token], {});
+    expect(out).toMatch(/state\twarning\t.*GRANTS_FILE/);
+    expect(out).toContain('disk\twarning\tFree space is not checked');
   }),
 );
 

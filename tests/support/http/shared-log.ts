@@ -1,4 +1,4 @@
-/** A whole master with GRANTS_FILE in this process. Its test file mocks the broker with `confirming-broker`. */
+/** A whole master with GRANTS_FILE in this process. Mock the broker with `confirming-broker`. */
 import { RlogClient } from '#client/index';
 import { reloadFiles } from '#process/file-watch';
 import { all } from '../client/target';

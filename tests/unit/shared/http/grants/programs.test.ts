@@ -115,13 +115,6 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
 });
 
-test('rlog doctor reports a bad reload, and the check that the grant prevents', async () => {
-  log.regrant('{');
-  const { out } = await rlog('shipping', 'doctor');
-  expect(out).toMatch(/state\twarning\t.*GRANTS_FILE/);
-  expect(out).toContain('disk\twarning\tFree space is not checked');
-});
-
 test('rlog list shows the writer, and filters by it', async () => {
   await shipping.append('m', { stream: 'shipping.1' });
   const command = 'list --header rlog-writer=shipping';
