@@ -1,4 +1,4 @@
-/** Applies GRANTS_FILE to a queued append. Its `user_id` names the grant, and the broker has validated that. */
+/** Applies GRANTS_FILE to a queued append. Its `user_id`, which the broker validates, names the grant. */
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { Writer } from '#master/appends/writer';
 import type { AppendRequest } from '#master/core/append';
