@@ -155,11 +155,8 @@ groups:
 
       # A new master can reject a backlog before its first scrape, which increase() would not see.
       - alert: RlogAppendsRejected
-        expr: >-
-          count by (log) (
-            increase(rlog_amqp_appends_rejected_total[15m]) > 0
-            or (rlog_amqp_appends_rejected_total > 0 unless rlog_amqp_appends_rejected_total offset 15m)
-          )
+        expr: count by (log) (increase(rlog_amqp_appends_rejected_total[15m]) > 0
+          or (rlog_amqp_appends_rejected_total > 0 unless rlog_amqp_appends_rejected_total offset 15m))
         labels: { severity: page }
         annotations:
           summary: The log {{ $labels.log }} has rejected appends that RabbitMQ had confirmed.
