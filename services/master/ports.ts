@@ -2,6 +2,7 @@
  * Defines the port through which the edges use their master. `compose.ts` implements it; the
  * tests of the edge have their own implementation.
  */
+
 import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
 import type { MasterReport } from '#node/state/report';
@@ -17,6 +18,7 @@ import type { WhatIf } from './core/members/what-if';
 import type { Refused } from './core/refusals';
 import type { Biography } from './history/entry-history';
 import type { LeaseTable } from './leases/lease-table';
+import type { Scheduler, Task } from './requests/scheduler';
 import type { RetentionBounds } from './retention/retention';
 
 /** How a planned change of master ends. */
@@ -149,8 +151,9 @@ export interface MasterPort {
    * disconnects, the waits end and the entries stay; the listener then gets some outcome, which is not sent.
    */
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void;
-  /** Resolves when every append that was given so far has had a turn with the core. Never rejects. */
-  submitted(): Promise<void>;
+  /** As `append`, for a caller that runs it within a task of its own, which has parsed the request. */
+  submission(runs: readonly Run[], client: WaitingClient, listener: UnitListener): Task;
+  readonly scheduler: Scheduler;
   /** Whether large requests are in progress, which can pause the process. */
   setBusy(isBusy: boolean): void;
   /**

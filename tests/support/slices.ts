@@ -1,4 +1,4 @@
-import type { Sliced } from '#http/body/sliced';
+import type { Sliced } from '#master/requests/scheduler';
 
 /** Runs sliced work to its end, and counts its slices. */
 export function runSlices<Result>(work: Sliced<Result>): { readonly result: Result; readonly slices: number } {

@@ -1,11 +1,12 @@
 /** Applies a grant to appends, over HTTP and AMQP: checks their streams, and names their writer. */
-import type { Sliced } from '#http/body/sliced';
+
 import { notGranted } from '#http/grants/permit';
 import { invalidRequest, type Problem } from '#http/problem';
 import type { LogReader } from '#http/reading/log-reader';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { SLICE_ENTRIES_MAX } from '#master/core/admission/slices';
 import type { Run } from '#master/core/append';
+import type { Sliced } from '#master/requests/scheduler';
 import { covers, type Grant } from '#process/grants/grant';
 import { isPlainContent, type NewEntry, newEntryOf } from '#protocol/entry';
 import { headersFault } from '#protocol/stream';

@@ -8,12 +8,14 @@ import type { Situation } from '../core/refusals';
 import { entryMessageBytes } from '../core/size-limit';
 import type { AppendMeter } from '../metrics/append-meter';
 import { AppendEvents, type AppendEventsOptions } from './append-events';
+import { awaited, oneSlice, type Task, TURN_COST_MAX } from './scheduler';
 import type { StoreLookups } from './store-lookups';
 import { Submission, type SubmissionParts } from './submission';
-import { TURN_COST_MAX, TurnQueue } from './turn-queue';
 import { WaitingRequests } from './waiting-requests';
 
-interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing' | 'isConfirming'> {
+interface AppendRequestsOptions
+  extends AppendEventsOptions,
+    Pick<SubmissionParts, 'scheduler' | 'tracing' | 'isConfirming'> {
   readonly lookups: StoreLookups;
   readonly meter: Pick<AppendMeter, 'ended' | 'left'>;
   /** What the broker takes, which is found out before an entry gets its seq. */
@@ -28,31 +30,24 @@ interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionPart
 
 export class AppendRequests {
   readonly waiting: WaitingRequests;
-  private readonly queue = new TurnQueue();
   private readonly parts: SubmissionParts;
 
   constructor(private readonly options: AppendRequestsOptions) {
     this.waiting = new WaitingRequests(options.dispatch, options.meter);
-    this.parts = { ...options, waiting: this.waiting, events: new AppendEvents(options), queue: this.queue };
+    this.parts = { ...options, waiting: this.waiting, events: new AppendEvents(options) };
   }
 
-  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
+  /** As `MasterPort.submission`. */
+  *submission(runs: readonly Run[], client: WaitingClient, listener: UnitListener): Task {
     if (runs.length === 0) return;
-    const submission = new Submission(this.parts, runs, client, listener);
-    const largest = runs.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, submission.cost)), 0);
-    const start = (): void => submission.start();
-    if (largest === 0) start();
-    else this.options.limit.learn(largest).then(start, (error: unknown) => listener.failed(error));
-  }
-
-  /** Resolves when every append that was given so far has had a turn with the core. */
-  submitted(): Promise<void> {
-    return new Promise((resolve) =>
-      this.queue.run(() => {
-        resolve();
-        return 0;
-      }),
-    );
+    try {
+      const submission = new Submission(this.parts, runs, client, listener);
+      const largest = runs.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, submission.cost)), 0);
+      if (largest > 0) yield* awaited(this.options.limit.learn(largest));
+      yield* submission.task();
+    } catch (error) {
+      listener.failed(error);
+    }
   }
 
   /** Null: there is no such entry. */
@@ -91,10 +86,8 @@ export class AppendRequests {
 
   /** The core continues a large append in the next turn. Another append before it would undo its work. */
   private resume(request: number): void {
-    this.queue.pushFirst(() => {
-      this.options.dispatch({ type: 'loaded', request, records: [] });
-      return TURN_COST_MAX;
-    });
+    const { scheduler, dispatch } = this.options;
+    scheduler.runExclusively(oneSlice(() => dispatch({ type: 'loaded', request, records: [] })));
   }
 
   /**

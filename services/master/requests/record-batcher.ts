@@ -5,7 +5,7 @@
  */
 import type { LogRecord } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
-import { TURN_COST_MAX, TurnQueue } from './turn-queue';
+import { oneSlice, type Scheduler, TURN_COST_MAX } from './scheduler';
 
 const READ_BYTES_MAX = 2 ** 20;
 /** Of a read besides its records, each of which costs 1. */
@@ -19,9 +19,11 @@ interface Run {
 export class RecordBatcher {
   /** The run that has not been started, and can still grow. */
   private open: Run | null = null;
-  private readonly queue = new TurnQueue();
 
-  constructor(private readonly store: Pick<LogStore, 'read'>) {}
+  constructor(
+    private readonly store: Pick<LogStore, 'read'>,
+    private readonly scheduler: Scheduler,
+  ) {}
 
   /** Resolves with the record, or with none beyond the end of the log. Rejects as `LogStore.read` does. */
   async read(index: number): Promise<readonly LogRecord[]> {
@@ -35,12 +37,13 @@ export class RecordBatcher {
   }
 
   private readInTurn(range: Run['range']): Promise<readonly LogRecord[]> {
-    return new Promise((resolve) =>
-      this.queue.run(() => {
+    return new Promise((resolve) => {
+      const start = (): void => {
         resolve(this.readRun(range));
-        return READ_COST + range.to - range.from + 1;
-      }),
-    );
+        this.scheduler.spend(READ_COST + range.to - range.from + 1);
+      };
+      this.scheduler.run(oneSlice(start));
+    });
   }
 
   private async readRun(range: Run['range']): Promise<readonly LogRecord[]> {

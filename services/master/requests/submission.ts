@@ -9,14 +9,14 @@ import type { Outcome, Refused, RequestOrder, Run, UnitListener } from '../core/
 import type { Answer } from '../core/events';
 import type { MasterTracing } from '../tracing';
 import type { AppendEvents, AppendEventsOptions } from './append-events';
+import { costOf, type Scheduler, type Task, TURN_COST_MAX } from './scheduler';
 import type { StoreLookups } from './store-lookups';
-import { costOf, TURN_COST_MAX, type TurnQueue } from './turn-queue';
 import { GONE, type Wait, type WaitingRequests } from './waiting-requests';
 
 export interface SubmissionParts extends Pick<AppendEventsOptions, 'next' | 'dispatch'> {
   readonly events: AppendEvents;
   readonly waiting: WaitingRequests;
-  readonly queue: TurnQueue;
+  readonly scheduler: Scheduler;
   readonly lookups: Pick<StoreLookups, 'failure' | 'prefetch'>;
   /** The core has rejected the request, and waits for a read round before it says so. */
   readonly isConfirming: (request: number) => boolean;
@@ -34,7 +34,7 @@ export class Submission {
   private readonly left: Run[];
   /** The numbers of its events so far. */
   private readonly requests: number[] = [];
-  /** The request has `Rlog-Order`: its successor must not overtake its rest. */
+  /** The request has `Rlog-Order`: no other append comes between its units. */
   private readonly isOrdered: boolean;
   /**
    * A divided request has an order, its own or a private one. So the core appends no unit after one that
@@ -58,15 +58,15 @@ export class Submission {
       this.order = first.order ?? privateOrder(parts.next());
   }
 
-  start(): void {
-    const { queue } = this.parts;
-    // Behind a wait for the disk, the blocks of all requests are read side by side.
-    const fetching = queue.isWaiting ? this.prefetch() : null;
-    queue.run(() => this.takeTurn(fetching));
-  }
-
-  private takeTurn(fetching: Promise<void> | null = null): number {
-    return this.parts.queue.after(fetching ?? this.prefetch(), () => this.submitTurn());
+  *task(): Task {
+    for (;;) {
+      const fetching = this.prefetch();
+      if (fetching !== null) yield fetching;
+      this.submitTurn();
+      if (this.order === null || this.left.length === 0) return;
+      this.order = { ...this.order, isContinued: true };
+      yield this.isOrdered ? 'exclusive' : undefined;
+    }
   }
 
   /** Fetches the index blocks that the next turn needs. */
@@ -81,20 +81,16 @@ export class Submission {
     return parts.lookups.prefetch(([] as NewEntry[]).concat(...runs.map(({ entries }) => entries)), checks);
   }
 
-  /** Submits the runs of one turn, and queues the rest. Returns their cost. */
-  private submitTurn(): number {
+  /** Submits the runs of one turn. */
+  private submitTurn(): void {
     const { left, order, client } = this;
-    const { events, queue } = this.parts;
+    const { events, scheduler } = this.parts;
     let spent = 0;
     while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as Run);
+    scheduler.spend(spent);
     events.flushSoon();
-    client.onLeave(() => this.leave());
-    if (client.hasLeft) this.leave();
-    if (order === null || left.length === 0) return spent;
-    this.order = { ...order, isContinued: true };
-    if (this.isOrdered) queue.pushFirst(() => this.takeTurn());
-    else queue.push(() => this.takeTurn());
-    return spent;
+    client.onLeave(() => scheduler.run(this.leave()));
+    if (client.hasLeft) scheduler.run(this.leave());
   }
 
   /** Returns the cost of the units that the core took. */
@@ -134,12 +130,15 @@ export class Submission {
     listener.told(at, count, { ...answer, problem, detail, retryAfterS });
   }
 
-  private leave(): number {
-    const { waiting, queue } = this.parts;
-    const some = this.requests.splice(-TURN_COST_MAX);
-    for (const request of some) if (waiting.has(request)) waiting.leave(request);
-    if (this.requests.length > 0) queue.push(() => this.leave());
-    return some.length;
+  private *leave(): Task {
+    const { waiting, scheduler } = this.parts;
+    for (;;) {
+      const some = this.requests.splice(-TURN_COST_MAX);
+      for (const request of some) if (waiting.has(request)) waiting.leave(request);
+      scheduler.spend(some.length);
+      if (this.requests.length === 0) return;
+      yield;
+    }
   }
 }
 

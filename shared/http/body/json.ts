@@ -14,7 +14,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Context } from 'koa';
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '../problem';
-import { type BodyBounds, readRawBody } from './raw';
+import { type BodyBounds, type RawBody, readRawBody } from './raw';
 import { hasBody } from './rest';
 
 /** The parsed body, or the problem to answer with. */
@@ -24,17 +24,18 @@ export type JsonBody = { readonly value: unknown } | { readonly problem: Problem
 export type JsonBodyReader = (ctx: Context) => Promise<JsonBody>;
 
 /** A reader that refuses bodies of more than `bytesMax` bytes after decompression (413). */
-export function createJsonBodyReader(bounds: BodyBounds): JsonBodyReader {
-  return (ctx) => {
-    const unsupported = contentTypeProblem(ctx.req);
-    if (unsupported !== null) {
-      // The rest of the body is read and dropped: if the connection were closed, the client might
-      // not see the answer.
-      ctx.req.resume();
-      return Promise.resolve({ problem: unsupported });
-    }
-    return readRawBody(ctx.req, bounds).then((body) => ('problem' in body ? body : parseJsonBody(body.bytes)));
-  };
+export function createJsonBodyReader(bounds: Omit<BodyBounds, 'budget'>): JsonBodyReader {
+  return (ctx) => readJsonBytes(ctx.req, bounds).then((body) => ('problem' in body ? body : parseJsonBody(body.bytes)));
+}
+
+/** As `readRawBody`, for a body that must have the content type of JSON. */
+export function readJsonBytes(request: IncomingMessage, bounds: BodyBounds): Promise<RawBody> {
+  const unsupported = contentTypeProblem(request);
+  if (unsupported === null) return readRawBody(request, bounds);
+  // The rest of the body is read and dropped: if the connection were closed, the client might
+  // not see the answer.
+  request.resume();
+  return Promise.resolve({ problem: unsupported });
 }
 
 export function parseJsonBody(bytes: Buffer): JsonBody {

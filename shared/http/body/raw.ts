@@ -10,21 +10,18 @@ import type { Readable } from 'node:stream';
 import { createBrotliDecompress, createGunzip, createInflate } from 'node:zlib';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { invalidRequest, PROBLEM_KINDS, type Problem } from '../problem';
-import { SlicedBodies } from './sliced';
-import { ParseTurns, TURN_BYTES } from './turns';
+
+/** A longer body takes several turns of the event loop to parse. */
+export const SLICE_BYTES = 64 * 1024;
 
 /** The bytes of the body, or the problem to answer with. */
-type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
+export type RawBody = { readonly bytes: Buffer } | { readonly problem: Problem };
 
 /**
- * Limits the bytes of all bodies that are arriving at one time, so that slow clients with large
+ * Limits the bytes of all bodies that are arriving or waiting, so that slow clients with large
  * bodies are bounded before anything is parsed.
  */
 export class BodyBudget {
-  /** A complete body stays in the budget until its turn. */
-  readonly turns = new ParseTurns();
-  /** So does a body that is parsed in slices, until its last one. */
-  readonly sliced: SlicedBodies = new SlicedBodies(this);
   private used = 0;
 
   constructor(private readonly bytesMax: number) {}
@@ -48,6 +45,7 @@ export class BodyBudget {
 /** Limits of one body, and of all bodies that arrive at one time. */
 export interface BodyBounds {
   readonly bytesMax: number;
+  /** A body that was read stays in it until the caller gives its bytes back. */
   readonly budget?: BodyBudget | undefined;
   /** The body may exceed the budget by so much, which is sized for ordinary bodies. Left out: 0. */
   readonly overdraftBytes?: number | undefined;
@@ -92,7 +90,7 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       settle = null;
       chunks = [];
       clearTimeout(watch);
-      if (done !== null) budget?.give(taken);
+      if (done !== null && 'problem' in result) budget?.give(taken);
       if (body !== request) {
         request.unpipe();
         body.destroy();
@@ -115,16 +113,12 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       if (settle === null) return;
       if (size > bytesMax) return end({ problem: tooLarge(bytesMax) });
       if (budget?.take(chunk.length, overdraftBytes) === false) return end({ problem: NO_ROOM });
-      if (taken <= TURN_BYTES && size > TURN_BYTES) bounds.onLarge?.(request);
+      if (taken <= SLICE_BYTES && size > SLICE_BYTES) bounds.onLarge?.(request);
       taken = size;
       chunks.push(chunk);
     });
     body.on('end', () => {
-      if (settle === null) return;
-      clearTimeout(watch);
-      const deliver = () => end({ bytes: joined(chunks) });
-      if (budget === undefined) deliver();
-      else budget.turns.enter(size, deliver);
+      if (settle !== null) end({ bytes: joined(chunks) });
     });
     body.on('error', fail).on('close', fail);
     if (body === request) return;

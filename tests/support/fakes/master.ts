@@ -10,6 +10,7 @@ import type { Refused } from '#master/core/refusals';
 import type { Biography } from '#master/history/entry-history';
 import { LeaseTable } from '#master/leases/lease-table';
 import type { MasterHealth, MasterPort, MemberHealth } from '#master/ports';
+import { oneSlice, Scheduler } from '#master/requests/scheduler';
 import type { MasterReport } from '#node/state/report';
 import { FakeBackups } from './backups';
 import { FakeLogReader } from './log-reader';
@@ -70,9 +71,8 @@ export class FakeMaster implements MasterPort {
 
   setBusy: MasterPort['setBusy'] = () => undefined;
 
-  submitted(): Promise<void> {
-    return Promise.resolve();
-  }
+  readonly scheduler = new Scheduler();
+  submission: MasterPort['submission'] = (...request) => oneSlice(() => this.append(...request));
 
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
     const tell = (at: number, ending: Promise<Outcome>) =>

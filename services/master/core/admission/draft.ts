@@ -4,7 +4,7 @@
  * enters the log in its last step, so it is as atomic as any other.
  *
  * A draft is discarded, and the work begins again, when the log changes under it. The driver holds
- * other appends back meanwhile (turn-queue.ts), which only makes that rare.
+ * other appends back meanwhile (scheduler.ts), which only makes that rare.
  */
 import type { NewEntry } from '#protocol/entry';
 import type { LogRecord } from '#protocol/record';

@@ -9,10 +9,10 @@
  * export does not change it, so an imported log can be exported and imported again.
  */
 import type { IncomingMessage } from 'node:http';
-import { readRawBody, tooLarge } from '#http/body/raw';
-import type { Sliced } from '#http/body/sliced';
-import { PROBLEM_KINDS, type Problem } from '#http/problem';
+import { type RawBody, readRawBody, tooLarge } from '#http/body/raw';
+import { PROBLEM_KINDS } from '#http/problem';
 import { sliceEnd } from '#master/core/admission/slices';
+import type { Sliced } from '#master/requests/scheduler';
 import { contentOf, hasPosition, type NewEntry, parseGeneratedId } from '#protocol/entry';
 import { HEADERS_BYTES_MAX, POSITION_BYTES_MAX } from '#protocol/stream';
 import { WRITER_HEADER, WRITER_LENGTH_MAX, withoutWriter, writerOf } from '#protocol/writer';
@@ -30,10 +30,8 @@ const FIELDS_BYTES_MAX = HEADERS_BYTES_MAX + 4 * 1024;
 /** A line that is only a string does without this. */
 const OBJECT_BYTES = '{"message":}'.length;
 
-type Body = { readonly bytes: Buffer; readonly overdraftBytes: number };
-
 /** Reads the body, with room for its exemption. */
-export async function readLines(request: IncomingMessage, head: Head, options: AppendOptions): Promise<Body | Problem> {
+export async function readLines(request: IncomingMessage, head: Head, options: AppendOptions): Promise<RawBody> {
   const { bodyBytesMax } = options;
   const { 'content-encoding': encoding, 'content-length': length } = request.headers;
   const fits = encoding === undefined && Number(length) <= bodyBytesMax;
@@ -41,8 +39,8 @@ export async function readLines(request: IncomingMessage, head: Head, options: A
   const overdraftBytes = head.isImport ? importBytesMax(options) - bodyBytesMax : forPosition;
   const bytesMax = bodyBytesMax + overdraftBytes;
   const body = await readRawBody(request, { ...boundsOf(options), bytesMax, overdraftBytes });
-  if (!('problem' in body)) return { bytes: body.bytes, overdraftBytes };
-  return body.problem.kind === PROBLEM_KINDS.tooLarge && !head.isImport ? tooLarge(bodyBytesMax) : body.problem;
+  const isTooLarge = 'problem' in body && body.problem.kind === PROBLEM_KINDS.tooLarge;
+  return isTooLarge && !head.isImport ? { problem: tooLarge(bodyBytesMax) } : body;
 }
 
 /** Bytes of a bulk append that count against MAX_BODY_BYTES. */

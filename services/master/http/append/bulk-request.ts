@@ -6,10 +6,10 @@
  * is spent here. A good line costs its `JSON.parse` and two checks; only a bad line costs more.
  */
 import { isUtf8 } from 'node:buffer';
-import type { Sliced } from '#http/body/sliced';
 import type { RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import type { Check } from '#master/core/append';
+import type { Sliced } from '#master/requests/scheduler';
 import {
   FIELD_RULES,
   fieldFaults,

@@ -2,12 +2,13 @@
  * Divides a body into units, by its framing (head.ts). A problem that is returned refuses the whole
  * request. Where each line is a unit, a fault in a line costs only that line.
  */
+import { parseJsonBody } from '#http/body/json';
 import { tooLarge } from '#http/body/raw';
-import type { Sliced } from '#http/body/sliced';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import { isValidBody, normalizeAppend, readSingle, termsOf } from '#master/appends/request';
 import { SLICE_LENGTH_MAX, sliceEnd } from '#master/core/admission/slices';
+import type { Sliced } from '#master/requests/scheduler';
 import { type Terms, termFaults, UNIT_LINE, UNIT_LINE_ENTRIES_MAX } from '#node/append/request-schemas';
 import { countedBytes, hasMoreContent, hasSeveralLines } from './body-size';
 import { orProblem, tooManyLines } from './bulk-problems';
@@ -34,8 +35,10 @@ const LINE_TOO_LARGE: Problem = {
 const UNEXPLAINED = invalid(`the line is invalid; only the first ${FAULTS_EXPLAINED_MAX} invalid lines are explained`);
 const BULK_NAMES = Object.keys(UNIT_LINE.shape);
 
-export function unitsOfJson(body: unknown, head: Head, { messageBytesMax }: Limits): Units | Problem {
-  const read = readSingle(normalizeAppend(body), head);
+export function unitsOfJson(body: Buffer, head: Head, { messageBytesMax }: Limits): Units | Problem {
+  const json = parseJsonBody(body);
+  if ('problem' in json) return json.problem;
+  const read = readSingle(normalizeAppend(json.value), head);
   if ('faults' in read) return invalidRequest([...read.faults, ...head.headerFaults]);
   if (head.headerFaults.length > 0) return invalidRequest(head.headerFaults);
   const units = new Units(head, messageBytesMax);

@@ -1,8 +1,9 @@
 /** Splits an NDJSON body into lines and parses each, for both modes of a bulk append. */
 import { isUtf8 } from 'node:buffer';
 import { isUtf16, quotingHint, textOf, UTF16_FAULT } from '#http/body/json';
-import type { Sliced } from '#http/body/sliced';
+import { SLICE_BYTES } from '#http/body/raw';
 import { normalizeAppend } from '#master/appends/request';
+import type { Sliced } from '#master/requests/scheduler';
 import { jsonFault, parseBoundedJson } from '#protocol/bounded-json';
 
 /** Faults that one response explains. Explaining a line costs far more than rejecting it. */
@@ -21,8 +22,7 @@ const SNIFFED_BYTES = 4_096;
 const LINE_FEED = 0x0a;
 const BLANKS: readonly number[] = [LINE_FEED, 0x20, 0x0d, 0x09];
 
-/** A slice ends with the line that reaches one of these. The worst lines take some 20 ms for either. */
-export const SLICE_BYTES = 64 * 1024;
+/** A slice ends with the line that reaches this or `SLICE_BYTES`. The worst lines take 20 ms for either. */
 export const SLICE_LINES_MAX = 1_024;
 
 /**

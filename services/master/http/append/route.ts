@@ -10,12 +10,12 @@ import { finished, Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
-import { createJsonBodyReader, type JsonBodyReader } from '#http/body/json';
-import type { Sliced } from '#http/body/sliced';
+import { readJsonBytes } from '#http/body/json';
 import { PROBLEM_KINDS, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { readsQuery } from '#http/query';
 import { sendRefusal } from '#http/refusal';
 import { HttpClient } from '#http/wait-signal';
+import { BYTES_PER_COST, type Task } from '#master/requests/scheduler';
 import { StorageError } from '#storage/log-store';
 import { readLines } from './body-size';
 import { unitsOfJson, unitsOfNdjson } from './framings';
@@ -23,24 +23,22 @@ import { type Head, readHead } from './head';
 import { setHeadToken } from './holds-header';
 import { type AppendOptions, boundsOf } from './options';
 import { AppendResponse } from './response';
-import type { Units } from './units';
 
 /** A problem refuses the whole request. */
 type Submitted = AppendResponse | Problem;
 
 /** Adds the route to `router`. */
 export function addAppendRoute(router: Router, options: AppendOptions): void {
-  const readBody = createJsonBodyReader(boundsOf(options));
   router.post(
     '/messages',
-    readsQuery((ctx) => answerAppend(ctx, options, readBody)),
+    readsQuery((ctx) => answerAppend(ctx, options)),
   );
 }
 
-async function answerAppend(ctx: Context, options: AppendOptions, readBody: JsonBodyReader): Promise<void> {
+async function answerAppend(ctx: Context, options: AppendOptions): Promise<void> {
   try {
     const head = readHead(ctx, options);
-    const response = await readAndSubmit(ctx, head, options, readBody);
+    const response = await readAndSubmit(ctx, head, options);
     // Only the refusal of a parsed unit knows whether that has an id.
     if ('kind' in response && response.members?.stored !== undefined) return sendProblem(ctx, response);
     if ('kind' in response) return await sendRefusal(ctx, response);
@@ -55,37 +53,43 @@ async function answerAppend(ctx: Context, options: AppendOptions, readBody: Json
   }
 }
 
-async function readAndSubmit(
-  ctx: Context,
-  head: Head,
-  options: AppendOptions,
-  readJson: JsonBodyReader,
-): Promise<Submitted> {
-  if (head.framing === 'single') {
-    const json = await readJson(ctx);
-    return 'problem' in json ? json.problem : submit(ctx, unitsOfJson(json.value, head, options), options);
+async function readAndSubmit(ctx: Context, head: Head, options: AppendOptions): Promise<Submitted> {
+  const { req } = ctx;
+  const body = await (head.framing === 'single'
+    ? readJsonBytes(req, boundsOf(options))
+    : readLines(req, head, options));
+  if ('problem' in body) return body.problem;
+  // Pipelined requests keep their order too.
+  const key = head.order?.producer ?? req.socket;
+  return new Promise((resolve, reject) =>
+    options.master.scheduler.run(appendTask({ ctx, head, body: body.bytes, resolve, reject }, options), key),
+  );
+}
+
+interface ReadRequest {
+  readonly ctx: Context;
+  readonly head: Head;
+  readonly body: Buffer;
+  /** Called once the body is parsed: the first receipts are sent while later lines are submitted. */
+  readonly resolve: (submitted: Submitted) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+function* appendTask({ ctx, head, body, resolve, reject }: ReadRequest, options: AppendOptions): Task {
+  const { master, budget } = options;
+  try {
+    master.scheduler.spend(body.length / BYTES_PER_COST);
+    const units =
+      head.framing === 'single' ? unitsOfJson(body, head, options) : yield* unitsOfNdjson(body, head, options);
+    if ('kind' in units) return resolve(units);
+    const response = new AppendResponse(units, master);
+    resolve(response);
+    yield* master.submission(units.takeRuns(), new HttpClient(ctx.res), response);
+  } catch (error) {
+    reject(error);
+  } finally {
+    budget.give(body.length);
   }
-  const body = await readLines(ctx.req, head, options);
-  if ('kind' in body) return body;
-  return options.budget.sliced.run({
-    work: submitParsed(ctx, unitsOfNdjson(body.bytes, head, options), options),
-    bytes: body.bytes.length,
-    overdraftBytes: body.overdraftBytes,
-    key: head.order?.producer,
-    handedOver: () => options.master.submitted(),
-  });
-}
-
-/** Submits within the last slice, so that the producer's next request cannot overtake. */
-function* submitParsed(ctx: Context, parsing: Sliced<Units | Problem>, options: AppendOptions): Sliced<Submitted> {
-  return submit(ctx, yield* parsing, options);
-}
-
-function submit(ctx: Context, units: Units | Problem, { master }: AppendOptions): Submitted {
-  if ('kind' in units) return units;
-  const response = new AppendResponse(units, master);
-  master.append(units.takeRuns(), new HttpClient(ctx.res), response);
-  return response;
 }
 
 /** A shutdown or a change of role closed the store before the receipt was read. */

@@ -2,12 +2,13 @@
  * Collects the units of a request, whatever its framing, and numbers them from 0. Valid ones go into runs
  * for the master; the others have their problem already.
  */
-import type { Sliced } from '#http/body/sliced';
+
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { messageTooLarge } from '#master/appends/answer';
 import type { Single, UnitTerms } from '#master/appends/request';
 import type { Run } from '#master/core/append';
+import type { Sliced } from '#master/requests/scheduler';
 import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry';
 import { type BulkLines, isLarger } from './bulk-request';
 import type { Head } from './head';

@@ -101,9 +101,9 @@ async function start(env: Readonly<Record<string, string>> = {}): Promise<void> 
   const limits = { defaultWriteConcern: 1, messageBytesMax: MESSAGE_BYTES_MAX, bodyBytesMax: 2 ** 24 } as const;
   const port: MasterPort = {
     ...node,
-    append: (sections, client, lines) => {
+    submission: (sections, client, lines) => {
       for (const { entries } of sections) asked.push(new WeakRef(entries));
-      node.append(sections, client, lines);
+      return node.submission(sections, client, lines);
     },
   };
   service = await serveMaster(port, limits);

@@ -11,7 +11,7 @@ function request(headers: Record<string, string> = {}) {
 const nameOf = (body: Awaited<ReturnType<typeof readRawBody>>) => ('problem' in body ? body.problem.kind.name : 'read');
 
 describe('bodies that arrive at once', () => {
-  it('share a budget, and give it back when they are read', async () => {
+  it('share a budget, which a body that was read holds until its reader gives it back', async () => {
     const budget = new BodyBudget(10);
     const [first, second, third] = [request(), request(), request()];
     const bodies = [first, second].map((each) => readRawBody(each, { bytesMax: 100, budget }));
@@ -21,6 +21,8 @@ describe('bodies that arrive at once', () => {
     expect(nameOf(await (bodies[1] ?? bodies[0] ?? Promise.reject(new Error('no body'))))).toBe('overloaded');
     first.end('7');
     expect(await bodies[0]).toEqual({ bytes: Buffer.from('1234567') });
+    expect(budget.take(4)).toBe(false);
+    budget.give(7);
     third.end('1234567890');
     expect(nameOf(await readRawBody(third, { bytesMax: 100, budget }))).toBe('read');
   });
@@ -38,6 +40,6 @@ describe('bodies that arrive at once', () => {
     expect((await Promise.all(refused)).map(nameOf)).toEqual(['too-large', 'invalid-request']);
     last.end('12345');
     expect(nameOf(await readRawBody(last, { bytesMax: 5, budget }))).toBe('read');
-    expect(budget.take(10)).toBe(true);
+    expect([budget.take(5), budget.take(1)]).toEqual([true, false]);
   });
 });

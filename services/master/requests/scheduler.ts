@@ -1,0 +1,140 @@
+/**
+ * Rations the master's event loop among requests, so that heartbeats, syncs and acks run between them.
+ * A request is one task, which parses its body, prefetches its index blocks and submits its units.
+ *
+ * - Tasks start in order of arrival, while the turn has budget left. Normally that is within the call.
+ *   The others wait as bytes, which take a fraction of the memory of their entries.
+ * - A task that yields is long. Long tasks continue one at a time, with one slice per turn.
+ * - Tasks with the same key never overlap, which keeps a producer's order.
+ */
+import type { NewEntry } from '#protocol/entry';
+
+/** Work that yields wherever the event loop may take a turn. */
+export type Sliced<Result> = Generator<undefined, Result, void>;
+
+/**
+ * A task never throws. Besides ending a slice, it can yield:
+ * - a promise that never rejects, to wait for it.
+ * - `exclusive`, to end a slice and hold back all other tasks until this one has ended.
+ */
+export type Task = Generator<undefined | Promise<void> | 'exclusive', void, void>;
+
+/** The budget of a turn: some 20 ms of work, and 60 ms when each entry is an event of its own. */
+export const TURN_COST_MAX = 2_048;
+/** Parsing so many bytes costs 1. */
+export const BYTES_PER_COST = 64;
+/** Charged for a long task's slice, so that neither it nor the short tasks can starve. */
+const LONG_SLICE_COST = TURN_COST_MAX / 2;
+
+/** One for each entry, and one for each 1,024 UTF-16 units of its message. */
+export function costOf(entries: readonly NewEntry[]): number {
+  return entries.reduce((cost, { message }) => cost + 1 + (message.length >> 10), 0);
+}
+
+// biome-ignore lint/correctness/useYield: it ends with its first slice
+export function* oneSlice(work: () => void): Task {
+  work();
+}
+
+/** Waits within a task, as `await` would: a rejection is thrown. */
+export function* awaited(promise: Promise<void>): Task {
+  const errors: unknown[] = [];
+  yield promise.catch((error: unknown) => void errors.push(error));
+  if (errors.length > 0) throw errors[0];
+}
+
+interface Job {
+  readonly task: Task;
+  readonly key: unknown;
+  kind: 'short' | 'long' | 'exclusive';
+  /** The next job with this key. */
+  successor: Job | null;
+  isAwaiting: boolean;
+}
+
+export class Scheduler {
+  private readonly short: Job[] = [];
+  /** Exclusive jobs come first. */
+  private long: Job[] = [];
+  private readonly lastByKey = new Map<unknown, Job>();
+  private spent = 0;
+  private isScheduled = false;
+  private isRunning = false;
+
+  /** @param key left out: the task waits for no other */
+  run(task: Task, key: unknown = task): void {
+    const job: Job = { task, key, kind: 'short', successor: null, isAwaiting: false };
+    const predecessor = this.lastByKey.get(key);
+    this.lastByKey.set(key, job);
+    if (predecessor === undefined) this.short.push(job);
+    else predecessor.successor = job;
+    this.runShort();
+  }
+
+  /** Starts the task in the next turn, before any other. */
+  runExclusively(task: Task): void {
+    this.long.unshift({ task, key: task, kind: 'exclusive', successor: null, isAwaiting: false });
+    this.schedule();
+  }
+
+  /** Charges this turn for work that the running task has done. */
+  spend(cost: number): void {
+    this.spent += cost;
+  }
+
+  private schedule(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
+    setImmediate(() => this.takeTurn());
+  }
+
+  private takeTurn(): void {
+    this.isScheduled = false;
+    this.spent = 0;
+    const job = this.long[0];
+    if (job?.isAwaiting === false) {
+      this.runSlice(job);
+      this.spent = job.kind === 'exclusive' ? TURN_COST_MAX : LONG_SLICE_COST;
+    }
+    this.runShort();
+  }
+
+  private runShort(): void {
+    if (this.isRunning) return;
+    while (this.short.length > 0 && this.spent < TURN_COST_MAX && this.long[0]?.kind !== 'exclusive')
+      this.runSlice(this.short.shift() as Job);
+  }
+
+  private runSlice(job: Job): void {
+    this.isRunning = true;
+    const { done, value } = job.task.next();
+    this.isRunning = false;
+    if (done) this.end(job);
+    else if (typeof value === 'object') this.await(job, value);
+    else if (value === 'exclusive') {
+      job.kind = 'exclusive';
+      this.long = [job, ...this.long.filter((other) => other !== job)];
+    } else if (job.kind === 'short') {
+      job.kind = 'long';
+      this.long.push(job);
+    }
+    this.schedule();
+  }
+
+  /** Short tasks pass meanwhile, so the index blocks of many requests are read side by side. */
+  private await(job: Job, ready: Promise<void>): void {
+    job.isAwaiting = true;
+    void ready.then(() => {
+      job.isAwaiting = false;
+      if (job.kind !== 'short') return this.schedule();
+      this.short.unshift(job);
+      this.runShort();
+    });
+  }
+
+  private end(job: Job): void {
+    if (job.kind !== 'short') this.long = this.long.filter((other) => other !== job);
+    if (job.successor === null) this.lastByKey.delete(job.key);
+    else this.short.push(job.successor);
+  }
+}
