@@ -16,6 +16,9 @@ const GROWTH_PERCENT = { master: 70, secondary: 150 } as const;
 
 /** Call it whenever the process takes a role. */
 export function steadyHeapGrowth(role: keyof typeof GROWTH_PERCENT): void {
+  // V8 otherwise allocates entries in the old generation once a few collections have found them alive. There
+  // they keep their messages until a full collection, although they die within milliseconds.
+  setFlagsFromString('--no-allocation-site-pretenuring');
   if (!process.execArgv.some((flag) => /^--heap.growing.percent/.test(flag)))
     setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT[role]}`);
 }

@@ -110,9 +110,9 @@ const AHEAD_BYTES = 256 * 1024;
 /**
  * Some thousand small records. Answers and tails find what was just appended here, and older
  * records in the kernel's cache. A larger cache keeps records alive until the garbage collector has
- * moved them twice, which took a quarter of a secondary's time at 8 MiB.
+ * moved them twice, which doubles a busy master's full collections at 2 MiB.
  */
-const CACHE_BYTES = 2 * 1024 * 1024;
+const CACHE_BYTES = 1024 * 1024;
 
 /**
  * Half a segment, which a start reads in some 60 ms. A checkpoint costs two syncs, which a full load

@@ -21,8 +21,11 @@ export type Task = Generator<undefined | Promise<void> | 'exclusive', void, void
 
 /** The budget of a turn: some 20 ms of work, and 60 ms when each entry is an event of its own. */
 export const TURN_COST_MAX = 2_048;
-/** Parsing so many bytes costs 1. */
-export const BYTES_PER_COST = 64;
+/**
+ * Parsing so many bytes costs 1. A busy master thus learns of finished syncs and acks after every 64 KiB, so
+ * that parsing, syncing and replicating overlap.
+ */
+export const BYTES_PER_COST = 32;
 /** Charged for a long task's slice, so that neither it nor the short tasks can starve. */
 const LONG_SLICE_COST = TURN_COST_MAX / 2;
 

@@ -18,7 +18,7 @@ const DROPPED_MAX = 1024;
 
 /** A contiguous range of records that ends at the end of the log. */
 export class TailCache {
-  private records: LogRecord[] = [];
+  private records: (LogRecord | undefined)[] = [];
   /** Slots at the front of `records` that are not used any more. */
   private dropped = 0;
   private bytes = 0;
@@ -47,6 +47,8 @@ export class TailCache {
     let first = this.firstIndex;
     while (this.bytes > this.bytesMax && first <= stableIndex) {
       this.bytes -= costOf(this.records[this.dropped] as LogRecord);
+      // A discarded array in the old generation would keep it alive until a full collection.
+      this.records[this.dropped] = undefined;
       this.dropped += 1;
       first += 1;
     }
@@ -81,7 +83,7 @@ export class TailCache {
  * The records from position `start` of the array on that the limits allow: at least one, if there
  * is one at or below `limits.to`.
  */
-export function withinLimits(records: readonly LogRecord[], start: number, limits: ReadLimits): LogRecord[] {
+export function withinLimits(records: readonly (LogRecord | undefined)[], start: number, limits: ReadLimits): LogRecord[] {
   const chosen: LogRecord[] = [];
   let bytes = 0;
   for (let at = start; at < records.length; at += 1) {

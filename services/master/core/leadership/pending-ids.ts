@@ -10,6 +10,9 @@
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 
+/** Keeps the cost of copying the map linear in the records. */
+const COPIED_PER_RECORD_MAX = 4;
+
 /** Ids that clients chose, each with its record, and the newest entry of each stream. */
 export class PendingIds {
   private byId = new Map<string, LogRecord>();
@@ -42,6 +45,8 @@ export class PendingIds {
   /** These records are durable, so the store knows their ids. */
   recordStored(records: readonly LogRecord[]): void {
     if (this.byId.size > 0) for (const { id } of records) if (id !== null) this.byId.delete(id);
+    // A map in V8's old generation keeps deleted records alive until a full collection. A copy is young.
+    if (this.byId.size <= COPIED_PER_RECORD_MAX * records.length) this.byId = new Map(this.byId);
     if (this.heads.size === 0) return;
     // A later version of the stream may still be pending.
     for (const { stream, index } of records)
