@@ -13,10 +13,7 @@ export interface KeyHash {
   readonly low: number;
 }
 
-/**
- * `salt` belongs to the log (`LogBase`), so all its nodes have the same hashes and can exchange them.
- * A master hashes an id to look it up and again to add it: a cache costs more than the second hash.
- */
+/** `salt` belongs to the log (`LogBase`), so all its nodes have the same hashes and can exchange them. */
 export function hashKey(salt: string, key: string): KeyHash {
   // A string as the digest takes half the time of a buffer.
   const digest = hash('sha256', salt + key, 'binary');

@@ -30,6 +30,7 @@ import type { BlockCache, RunBlock } from './block-cache';
 import { applyMarks, markDamaged, readMarks } from './damage-marks';
 import { hashKey, type KeyHash } from './hash';
 import { type Found, PLACE_BYTES, type Places, sorted } from './places';
+import { type PrefetchedKey, PrefetchedKeys } from './prefetched-keys';
 import { RecentPlaces } from './recent-places';
 import { type Run, runName, SALT_LENGTH } from './run';
 import { mergedPlaces, piecesOf, type RunPlan, writeRun } from './run-writer';
@@ -85,8 +86,8 @@ export class PlaceIndex {
   private flushingTo = 0;
   private queue: Promise<void> = Promise.resolve();
   private readonly readings = new Set<Promise<void>>();
-  /** The keys that will be looked up next, last first, with their hashes. */
-  private expected: { readonly key: string; readonly hash: KeyHash }[] = [];
+  /** Replaced by a flush, which puts keys into a run, and by a truncation, after which the salt may change. */
+  private prefetched = new PrefetchedKeys();
   private isClosing = false;
   private isFlushQueued = false;
   private readonly runIds: number;
@@ -171,21 +172,22 @@ export class PlaceIndex {
   }
 
   /** Consecutive entries often have one stream, so the last hash is kept. */
-  hashOf(key: string): KeyHash {
+  hashOf(key: string, known?: KeyHash): KeyHash {
     const { salt } = this;
-    if (this.last?.key === key && this.last.salt === salt) return this.last.hash;
-    const expected = this.expected.at(-1)?.key === key ? this.expected.pop() : undefined;
-    this.last = { salt, key, hash: expected?.hash ?? hashKey(salt, key) };
+    if (this.last?.key !== key || this.last.salt !== salt) this.last = { salt, key, hash: known ?? hashKey(salt, key) };
     return this.last.hash;
   }
 
-  /** As `BlockCache.prefetch`. Lookups of the keys in this order reuse the hashes. */
+  /** As `BlockCache.prefetch`. Lookups of the keys in this order reuse its work. */
   prefetch(keys: readonly string[]): Promise<void> | null {
     if (this.runs.length === 0 || keys.length === 0) return null;
     const { salt } = this;
-    const hashed = keys.map((key) => ({ key, hash: hashKey(salt, key) }));
-    this.expected = hashed.toReversed();
-    return this.options.blocks?.prefetch(hashed, ({ hash }) => this.findHash(hash)) ?? null;
+    const hashed = keys.map((key) => ({ key, hash: hashKey(salt, key), isInNoRun: false }));
+    this.prefetched.expect(hashed);
+    const find = (each: PrefetchedKey): void => {
+      each.isInNoRun = this.findHash(each.hash) === null;
+    };
+    return this.options.blocks?.prefetch(hashed, find) ?? null;
   }
 
   /** Lets `add` add the places of records that directly follow `index`, although later ones are in memory. */
@@ -198,8 +200,8 @@ export class PlaceIndex {
   }
 
   /** Adds a place, whose index must not be below any that was added before. */
-  add(key: string, found: Found, hash: KeyHash = this.hashOf(key)): void {
-    this.recent.add(hash, found);
+  add(key: string, found: Found, hash?: KeyHash): void {
+    this.recent.add(hash ?? this.prefetched.takeForInsertion(key) ?? this.hashOf(key), found);
   }
 
   /**
@@ -207,7 +209,9 @@ export class PlaceIndex {
    * `damaged` when a block of a run does not match its checksum, or `lost` if that run is lossy.
    */
   find(key: string, upTo = Number.POSITIVE_INFINITY): Found | null {
-    return this.findHash(this.hashOf(key), upTo);
+    const known = this.prefetched.takeForLookup(key);
+    const hash = this.hashOf(key, known?.hash);
+    return known?.isInNoRun === true ? this.recent.find(hash, upTo) : this.findHash(hash, upTo);
   }
 
   private findHash(hash: KeyHash, upTo = Number.POSITIVE_INFINITY): Found | null {
@@ -235,6 +239,7 @@ export class PlaceIndex {
 
   /** Removes the places after `index`, in memory. */
   cutAfter(index: number): void {
+    this.prefetched = new PrefetchedKeys();
     this.recent.cutAfter(index);
     this.flushingTo = Math.min(this.flushingTo, index);
     for (const run of this.runs) run.visibleTo = Math.min(run.visibleTo, index);
@@ -363,6 +368,7 @@ export class PlaceIndex {
       const run = await this.write(plan, piecesOf(places));
       run.visibleTo = Math.min(to, this.flushingTo);
       this.runs.push(run);
+      this.prefetched = new PrefetchedKeys();
       recent.dropUpTo(run.visibleTo);
     }
   }

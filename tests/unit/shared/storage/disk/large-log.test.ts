@@ -47,6 +47,26 @@ test('after a prefetch, the lookups of an append read no block on the event loop
   expect([counts.syncBytes, store.prefetch(entries)]).toEqual([0, null]);
 });
 
+test.each([
+  ['in memory', 0],
+  ['flushed to a run', 4],
+])('an id that is appended between its prefetch and its lookup is found: %s', async (_, thousands) => {
+  const { store, source } = await withStreams(4);
+  await store.prefetch([{ id: 'late' }]);
+  await store.append(source.entries(1, () => ({ id: 'late' })));
+  await appendTo(store, source, thousands);
+  expect(store.seqOfId('late')).toBe(4_001);
+});
+
+test('ids are indexed under their own hashes when a prefetched one is not appended', async () => {
+  const { store, source } = await withStreams(4);
+  const ids = ['a', 'refused', 'b', 'c'];
+  await store.prefetch(ids.map((id) => ({ id })));
+  expect(ids.map((id) => store.seqOfId(id))).toEqual([null, null, null, null]);
+  for (const id of 'abc') await store.append(source.entries(1, () => ({ id })));
+  expect(ids.map((id) => store.seqOfId(id))).toEqual([4_001, null, 4_002, 4_003]);
+});
+
 test('a snapshot is sent from a full disk, stays the same across merges, and is measured once', async () => {
   const { fileSystem, source, store, counts } = await withStreams(30);
   await store.dropUpTo(25_000, true);
