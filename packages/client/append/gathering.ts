@@ -17,11 +17,16 @@ import { RequestSize } from './request-size';
 const LINES_MAX = 1_000;
 /** Of one line: the limit of a node. */
 const LINE_ENTRIES_MAX = 1_000;
-/** While at most so many calls are open, requests overlap, as the master's batches do. */
-const WINDOW_CALLS = 6;
+/**
+ * While at most so many calls are open, each leaves at once. More are a sign of a busy log, where a request
+ * for each would lengthen the wait of all.
+ */
+const UNBATCHED_CALLS_MAX = 3;
+/** Of a new client, in requests. */
+const INITIAL_WINDOW = 6;
 /** Requests in flight beyond which the next one is held. */
 const OVERLAPPING_MAX = 64;
-/** So many overlapping requests, or units, fit into the bytes of one request. A larger one would be overtaken. */
+/** An overlapping request, or a unit, has at most 1/16 of the size limit. A larger one would be overtaken. */
 const OVERLAPPING_MIN = 16;
 /** After a forwarded request, so many must reach the master directly before requests overlap again. */
 const DIRECT_MIN = 16;
@@ -31,7 +36,7 @@ const OLD_MASTER_MS = 10_000;
 export class Gathering {
   readonly size: RequestSize = new RequestSize();
   /** So many requests may be in flight in close succession. It grows with each answer, as in slow start. */
-  window: number = WINDOW_CALLS;
+  window: number = INITIAL_WINDOW;
   private oldMasterUntil = 0;
 
   /** Whether the master is not known to refuse `atomic=lines`. */
@@ -76,7 +81,7 @@ export class Gathering {
     const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
     if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
     const open = inFlight.reduce((sum, { appends }) => sum + appends.length, queue.length);
-    return open <= WINDOW_CALLS || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+    return open <= UNBATCHED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
   /** Forwarded requests take different paths and overtake each other, which resends all later ones. */

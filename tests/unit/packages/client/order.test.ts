@@ -63,7 +63,7 @@ describe('the appends of a client are stored in call order', () => {
     expect(await master.messages()).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('when up to six single calls overlap, and arrive in reverse', async () => {
+  it('when up to three single calls overlap, and arrive in reverse', async () => {
     let held = null;
     const log = connect((send) => (held === null ? send() : new Promise((go) => held.push(go)).then(send)));
     await log.append('first');
@@ -80,7 +80,7 @@ describe('the appends of a client are stored in call order', () => {
     held = null;
     for (const go of sent) go();
     await Promise.all(calls);
-    expect([sent.length, await master.messages()]).toEqual([6, ['first', ...numbered(8)]]);
+    expect([sent.length, await master.messages()]).toEqual([3, ['first', ...numbered(8)]]);
   });
 
   it('when early requests overtake each other', async () => {
