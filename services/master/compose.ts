@@ -42,10 +42,9 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     start: (httpUrl) => driver.start(httpUrl),
     release: (why) => driver.release(why),
     stop: () => driver.stop(),
-    scheduler: parts.scheduler,
+    scheduler: requests.scheduler,
     submission: (runs, client, listener) => requests.submission(runs, client, listener),
-    append: (runs, client, listener) =>
-      parts.scheduler.run(requests.submission(runs, client, listener), runs[0]?.order?.producer),
+    append: (runs, client, listener) => requests.append(runs, client, listener),
     setBusy: (isBusy) => driver.setBusy(isBusy),
     awaitConcern: (request, client) => requests.awaitConcern(request, client),
     confirmRead: () => pending.ask<'readIndex'>((request) => ({ type: 'readIndex', request })),

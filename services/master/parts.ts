@@ -28,7 +28,6 @@ import { MasterLines } from './replication/replication-lines';
 import { AppendRequests } from './requests/append-requests';
 import { OperatorRequests } from './requests/operator-requests';
 import { PendingRequests } from './requests/pending-requests';
-import { Scheduler } from './requests/scheduler';
 import { StoreLookups } from './requests/store-lookups';
 import { lastInputBelow } from './retention/last-input';
 import { Retention } from './retention/retention';
@@ -69,8 +68,7 @@ export function createParts(context: Context) {
 function createCore(context: Context, late: Late) {
   const { settings, store, logger } = context;
   const { opened: outline, openedPart: lastPart, promised, checksum, baseIndex } = store;
-  const scheduler = new Scheduler();
-  const lookups = new StoreLookups(store, context.restart, scheduler);
+  const lookups = new StoreLookups(store, context.restart);
   const { seqOfId, headOf, hadText } = lookups;
   const history = new EntryHistory(Math.max(1, settings.historyEntries));
   const start = { outline, lastPart, promised, checksum, baseIndex, seqOfId, headOf, hadText };
@@ -89,17 +87,15 @@ function createCore(context: Context, late: Late) {
   const entryTime = () => clocks.stamp({ own: Date.now(), now: performance.now() }, view.members, tie);
   const tracing = MasterTracing.create(view, logger, topologyOf(settings.logName).entriesExchange);
   const lines = settings.logsReplication ? new MasterLines(view, new ReplicationLog(logger)) : null;
-  return { machine, view, history, scheduler, lookups, reader, leases, dispatch, clocks, entryTime, tracing, lines };
+  return { machine, view, history, lookups, reader, leases, dispatch, clocks, entryTime, tracing, lines };
 }
 
-function createRequests(core: Core, { settings }: Context, late: Late) {
-  const { view, scheduler, lookups, dispatch, tracing, entryTime } = core;
+function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, { settings }: Context, late: Late) {
   const appends = new AppendMeter(settings.defaultWriteConcern);
   const pending = new PendingRequests(dispatch);
   const requests = new AppendRequests({
     next: () => pending.next(),
     tracing,
-    scheduler,
     lookups,
     entryTime,
     meter: appends,

@@ -8,14 +8,12 @@ import type { Situation } from '../core/refusals';
 import { entryMessageBytes } from '../core/size-limit';
 import type { AppendMeter } from '../metrics/append-meter';
 import { AppendEvents, type AppendEventsOptions } from './append-events';
-import { awaited, oneSlice, type Task, TURN_COST_MAX } from './scheduler';
+import { oneSlice, Scheduler, type Task, TURN_COST_MAX } from './scheduler';
 import type { StoreLookups } from './store-lookups';
 import { Submission, type SubmissionParts } from './submission';
 import { WaitingRequests } from './waiting-requests';
 
-interface AppendRequestsOptions
-  extends AppendEventsOptions,
-    Pick<SubmissionParts, 'scheduler' | 'tracing' | 'isConfirming'> {
+interface AppendRequestsOptions extends AppendEventsOptions, Pick<SubmissionParts, 'tracing' | 'isConfirming'> {
   readonly lookups: StoreLookups;
   readonly meter: Pick<AppendMeter, 'ended' | 'left'>;
   /** What the broker takes, which is found out before an entry gets its seq. */
@@ -30,11 +28,16 @@ interface AppendRequestsOptions
 
 export class AppendRequests {
   readonly waiting: WaitingRequests;
+  readonly scheduler = new Scheduler();
   private readonly parts: SubmissionParts;
 
   constructor(private readonly options: AppendRequestsOptions) {
     this.waiting = new WaitingRequests(options.dispatch, options.meter);
-    this.parts = { ...options, waiting: this.waiting, events: new AppendEvents(options) };
+    this.parts = { ...options, waiting: this.waiting, events: new AppendEvents(options), scheduler: this.scheduler };
+  }
+
+  append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
+    this.scheduler.run(this.submission(runs, client, listener), runs[0]?.order?.producer);
   }
 
   /** As `MasterPort.submission`. */
@@ -43,8 +46,10 @@ export class AppendRequests {
     try {
       const submission = new Submission(this.parts, runs, client, listener);
       const largest = runs.reduce((most, { entries }) => Math.max(most, this.unknownSize(entries, submission.cost)), 0);
-      if (largest > 0) yield* awaited(this.options.limit.learn(largest));
-      yield* submission.task();
+      if (largest === 0) return yield* submission.task();
+      // The broker may take seconds to answer, so the request gives up its place.
+      const start = (): void => this.scheduler.run(submission.task(), runs[0]?.order?.producer);
+      this.options.limit.learn(largest).then(start, (error: unknown) => listener.failed(error));
     } catch (error) {
       listener.failed(error);
     }
@@ -86,8 +91,7 @@ export class AppendRequests {
 
   /** The core continues a large append in the next turn. Another append before it would undo its work. */
   private resume(request: number): void {
-    const { scheduler, dispatch } = this.options;
-    scheduler.runExclusively(oneSlice(() => dispatch({ type: 'loaded', request, records: [] })));
+    this.scheduler.runExclusively(oneSlice(() => this.options.dispatch({ type: 'loaded', request, records: [] })));
   }
 
   /**

@@ -5,7 +5,7 @@
  */
 import type { LogRecord } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
-import { oneSlice, type Scheduler, TURN_COST_MAX } from './scheduler';
+import { oneSlice, Scheduler, TURN_COST_MAX } from './scheduler';
 
 const READ_BYTES_MAX = 2 ** 20;
 /** Of a read besides its records, each of which costs 1. */
@@ -19,11 +19,10 @@ interface Run {
 export class RecordBatcher {
   /** The run that has not been started, and can still grow. */
   private open: Run | null = null;
+  /** Not that of the appends, where a retry's reads would wait behind later requests and behind its own rest. */
+  private readonly scheduler = new Scheduler();
 
-  constructor(
-    private readonly store: Pick<LogStore, 'read'>,
-    private readonly scheduler: Scheduler,
-  ) {}
+  constructor(private readonly store: Pick<LogStore, 'read'>) {}
 
   /** Resolves with the record, or with none beyond the end of the log. Rejects as `LogStore.read` does. */
   async read(index: number): Promise<readonly LogRecord[]> {

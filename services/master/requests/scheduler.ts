@@ -39,13 +39,6 @@ export function* oneSlice(work: () => void): Task {
   work();
 }
 
-/** Waits within a task, as `await` would: a rejection is thrown. */
-export function* awaited(promise: Promise<void>): Task {
-  const errors: unknown[] = [];
-  yield promise.catch((error: unknown) => void errors.push(error));
-  if (errors.length > 0) throw errors[0];
-}
-
 interface Job {
   readonly task: Task;
   readonly key: unknown;

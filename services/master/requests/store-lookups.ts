@@ -11,7 +11,6 @@ import type { HadText, SeqOfId } from '../core/admission/idempotency';
 import type { Check } from '../core/append';
 import { type Refused, refused, type Situation } from '../core/refusals';
 import { RecordBatcher } from './record-batcher';
-import type { Scheduler } from './scheduler';
 
 /** The entries of a turn. Hashing them takes some milliseconds. */
 const PREFETCH_MAX = 4_096;
@@ -27,9 +26,8 @@ export class StoreLookups {
   constructor(
     private readonly store: LogStore,
     private readonly onDamage: (error: StorageError) => void,
-    scheduler: Scheduler,
   ) {
-    this.records = new RecordBatcher(store, scheduler);
+    this.records = new RecordBatcher(store);
   }
 
   /** The store's look-up of ids, as the core wants it: a failure is an answer. */

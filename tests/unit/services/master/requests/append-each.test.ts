@@ -26,6 +26,7 @@ let events: MasterBrokerEvents | null = null;
 let published: EntriesMessage[] = [];
 /** Bytes of the largest message that the broker is known to take, and that it turns out to take. */
 let sizes = { known: Number.MAX_SAFE_INTEGER, taken: Number.MAX_SAFE_INTEGER };
+const sizeTrial = jest.fn(() => Promise.resolve());
 
 jest.mock('#master/broker/master-broker', () => ({
   MasterBroker: class {
@@ -38,7 +39,7 @@ jest.mock('#master/broker/master-broker', () => ({
     readonly sizes = {
       limit: { knownBytes: sizes.known, isKnown: (bytes: number) => bytes <= sizes.known },
     };
-    learnSize = async (): Promise<void> => events?.messageLimitChanged(sizes.taken);
+    learnSize = (): Promise<void> => sizeTrial().then(() => events?.messageLimitChanged(sizes.taken));
     readonly warnings = [];
     close = async (): Promise<void> => undefined;
     publishEntries = async (message: EntriesMessage): Promise<void> => {
@@ -673,6 +674,29 @@ describe('a large request', () => {
     const lines = appendSections();
     expect(await appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 4_097 });
     await lines;
+  });
+
+  it('passes another that waits for a size trial', async () => {
+    sizes = { known: 16_384, taken: 100_000 };
+    await start();
+    const trial = new Promise<() => void>((begun) => sizeTrial.mockImplementationOnce(() => new Promise(begun)));
+    const waiting = post([...entriesOf(1_500), 'x'.repeat(50_000)]);
+    const endTrial = await trial;
+    expect(linesOf(await post(entriesOf(1_500, 1_500)))[0]).toMatchObject({ seq: 1 });
+    endTrial();
+    expect(linesOf(await waiting)[0]).toMatchObject({ seq: 1_501 });
+  });
+
+  it('that is an ordered retry reads its first records before its last ids are looked up', async () => {
+    await start();
+    await appendSections();
+    const [reads, lookups] = [jest.spyOn(store, 'read'), jest.spyOn(store, 'seqOfId')];
+    await new Promise<void>((resolve, failed) => {
+      const runs = [0, 1_024, 2_048].map((at) => ({ at, entries: entriesOf(1_024, at), ...TERMS, order: ORDER }));
+      node.append(runs, CLIENT, { told: (at) => at === 3_071 && resolve(), failed });
+    });
+    const last = lookups.mock.calls.findIndex(([id]) => id === 'id-3071');
+    expect(reads.mock.invocationCallOrder[0]).toBeLessThan(lookups.mock.invocationCallOrder[last]);
   });
 
   it('with Rlog-Order is not overtaken by its successor', async () => {

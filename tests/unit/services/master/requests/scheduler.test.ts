@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
-import { awaited, oneSlice, Scheduler, type Task, TURN_COST_MAX } from '#master/requests/scheduler';
+import { oneSlice, Scheduler, type Task, TURN_COST_MAX } from '#master/requests/scheduler';
 
 let scheduler: Scheduler;
 let ran: string[];
@@ -92,12 +92,6 @@ test('a task that is added within a slice starts after that slice', () => {
   };
   scheduler.run(oneSlice(outer));
   expect(ran).toEqual(['outer', 'inner1']);
-});
-
-test('awaited throws a rejection into its task', async () => {
-  const waiting = awaited(Promise.reject(new Error('no broker')));
-  await waiting.next().value;
-  expect(() => waiting.next()).toThrow('no broker');
 });
 
 test('any mix of tasks ends, and those of one key run one after another', async () => {
