@@ -237,7 +237,7 @@ export class BenchCluster {
 /** Linux counts CPU time in ticks, a hundred a second. */
 const TICK_MICROS = 10_000;
 
-function cpuMicrosOf(pid: number): number {
+export function cpuMicrosOf(pid: number): number {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The name in parentheses may hold spaces; user and system time are the 12th and 13th field

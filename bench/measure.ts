@@ -10,6 +10,7 @@ import { allPlots } from './report/docs';
 import { describeCommit, describeMachine, type Run, systemLoad, tableOf } from './report/report';
 import type { Measurement, Row, RowResult, Series } from './row';
 import { amqpAppends, streamCost } from './rows/amqp';
+import { appendCpu } from './rows/append-cpu';
 import {
   batchedAppends,
   blockedClients,
@@ -90,6 +91,7 @@ const NAMED_ROWS: readonly Row[] = [
   filter,
   lists,
   sharing,
+  appendCpu,
 ];
 
 /** What was measured of one build. */

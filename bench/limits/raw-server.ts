@@ -6,7 +6,7 @@ import type { Target } from '../load/http-connection';
 import { countLines } from '../load/read-stream';
 import type { BenchContext, LimitMeasured } from '../row';
 
-type Use<T> = (target: Target) => Promise<T>;
+type Use<T> = (target: Target, pids: readonly number[]) => Promise<T>;
 
 export function rawStream(entries: number): Promise<LimitMeasured> {
   return withProcesses('server.ts', [[]], async (target) => {
@@ -29,7 +29,8 @@ async function withProcesses<T>(file: string, argLists: readonly (readonly strin
   );
   try {
     const [port] = await Promise.all(children.map(firstOutput));
-    return await use({ host: '127.0.0.1', port: Number(port) });
+    const pids = children.map(({ pid = 0 }) => pid);
+    return await use({ host: '127.0.0.1', port: Number(port) }, pids);
   } finally {
     for (const child of children) child.kill();
   }

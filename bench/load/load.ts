@@ -79,13 +79,14 @@ export async function warmUp(asks: readonly (() => Promise<unknown>)[], operatio
   );
 }
 
-/** @param perSecond the offered rate */
-export async function openLoop(load: Load, perSecond: number): Promise<Measured> {
+/** @param perSecond the offered rate @param gap as for `inOpenLoop` */
+export async function openLoop(load: Load, perSecond: number, gap?: () => number): Promise<Measured> {
   const { target, request, clients, expected = EXPECTED } = load;
   const connections = await openAll(target, clients);
   const measured = await inOpenLoop(
     connections.map((connection, client) => async () => check(await connection.ask(request(client)), expected)),
     { ...load, perSecond },
+    gap,
   );
   for (const connection of connections) connection.close();
   return measured;

@@ -37,7 +37,7 @@ const percentiles = (row: PeerRow): PeerRow[] => [
   { ...row, id: `${row.id}-p99`, title: `${row.title}, p99`, isP99: true },
 ];
 
-/** Independent requests, as a service sends them. The docs show them only with a slower disk. */
+/** Independent requests, as a service sends them. */
 export const PACED_ROWS: readonly PeerRow[] = [
   library('append-300', 'at300', `\`append()\` at 300/s ${BATCHED}`),
   http('http-300', 'at300', 'HTTP appends at 300/s'),

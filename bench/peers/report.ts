@@ -5,7 +5,7 @@
 
 import { notesOf, shown, tableLines, tableOf } from '../report/report';
 import type { RowResult } from '../row';
-import { LARGE_LOG, LOADS, OTHER_BUILD, type PeersRun, type SystemResult } from './peer';
+import { LARGE_LOG, LOADS, type LoadName, OTHER_BUILD, type PeersRun, type SystemResult } from './peer';
 import { BASELINE, BATCHED, buildRatiosOf, medianOf, ratiosOf } from './ratios';
 import { EVENTS_PER_STREAM } from './workload';
 
@@ -75,7 +75,8 @@ export function otherPeersOf({ systems: [, ...others] }: PeersRun): SystemResult
 
 /** A row for each way to append to each system. */
 export function peersTable({ systems }: PeersRun): string {
-  const head = ['System', 'Through', ...APPEND_LOADS.map((load) => LOADS[load].title), 'Before the response'];
+  const titleOf = (load: LoadName): string => LOADS[load].title + (load === 'one' ? '' : ', entries/s');
+  const head = ['System', 'Through', ...APPEND_LOADS.map(titleOf), 'Before the response'];
   const rows = systems.flatMap(({ title, version, accesses }) =>
     accesses.flatMap((access) => {
       const numbers = APPEND_LOADS.map((load) => medianOf(access, load));

@@ -29,6 +29,7 @@ const HOSTS_PLACE = ['<!-- hosts: written by npm run bench -- --hosts … --docs
 const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… --docs -->', '<!-- /scale -->'] as const;
 /** The rows with a block of their own, and the ids of their results. */
 const OWN_BLOCKS = {
+  'append-cpu': /^append-cpu/,
   lists: /^lists-/,
   sharing: /^sharing-/,
   backup: /^(backup|restore)/,
@@ -45,6 +46,8 @@ const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs
 
 /** HTTP and the client library do about the same in these. */
 const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
+/** Of the rows with independent arrivals, these are also shown without a slower disk. */
+const EVERYDAY_ROWS = ['append-300', 'append-300-p99'];
 const TURNS_SHOWN = 3;
 
 /**
@@ -123,7 +126,9 @@ export function writePeersDocs(run: PeersRun, root: string): void {
   const isDelayed = run.syncDelayMs !== undefined;
   const paced = PACED_ROWS.map(({ id }) => id);
   // Reads do not sync.
-  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !(isDelayed ? id.startsWith('read') : paced.includes(id)));
+  const isLeftOut = (id: string): boolean =>
+    isDelayed ? id.startsWith('read') : paced.includes(id) && !EVERYDAY_ROWS.includes(id);
+  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !isLeftOut(id));
   const ids = all.filter((id) => !NOT_IN_DOCS.includes(id));
   const missing = (isDelayed ? ids : all).filter((id) => !rows.some((row) => row.id === id));
   if (missing.length > 0)
@@ -184,8 +189,8 @@ function factsOf(run: Run | HostsRun): string {
 const COMPARED_RATES = ['single', 'bulk'];
 const SEE_COMPARISON = 'in the comparison';
 
-function isCompared({ id, title }: RowResult): boolean {
-  return COMPARED_RATES.includes(id) || title.startsWith('one `append()`');
+function isCompared({ id }: RowResult): boolean {
+  return COMPARED_RATES.includes(id);
 }
 
 function isOwnFigure({ id }: RowResult): boolean {

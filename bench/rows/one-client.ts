@@ -38,7 +38,7 @@ export const oneClient: Row = {
 };
 
 /** As in the comparison with peers: 20,000 appends by 64 clients, then 3,000 by one. */
-async function warmAppends(target: Target, share: number): Promise<void> {
+export async function warmAppends(target: Target, share: number): Promise<void> {
   const connections = await openAll(target, 64);
   const next = appendRequests({ w: 2 });
   const asks = connections.map((connection, client) => () => connection.ask(next(client)));

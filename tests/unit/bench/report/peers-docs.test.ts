@@ -9,7 +9,18 @@ const PAGES = ['README.md', 'docs/performance.md'];
 const BLOCK = /(?<=<!-- peers:.*?-->).*(?=<!-- \/peers )/s;
 
 const access = (name: string, round: RoundMeasured) => ({ name, durable: 'synced', rounds: [round] });
-const OURS = { read: 500, readLong: 90, readOne: 2, update: 3_000, updateOne: 1, single: 8_000, one: 2, bulk: 40_000 };
+const OURS = {
+  read: 500,
+  readLong: 90,
+  readOne: 2,
+  update: 3_000,
+  updateOne: 1,
+  single: 8_000,
+  one: 2,
+  bulk: 40_000,
+  at300: 4,
+  'at300 p99': 20,
+};
 const THEIRS = {
   read: 5_000,
   readLong: 60,
@@ -19,6 +30,8 @@ const THEIRS = {
   single: 4_000,
   one: 2,
   bulk: 50_000,
+  at300: 2,
+  'at300 p99': 5,
 };
 const ours = {
   title: 'replicated-log',
@@ -68,6 +81,8 @@ test('both pages get their rows against PostgreSQL, the losses too, and keep the
     '| `append()`, 64 callers † | 8,000 entries/s | 4,000 | 2.00, faster |',
     '| HTTP appends, 64 clients | 3,000 entries/s | 4,000 | 0.75, slower |',
     '| `append()`, one caller, p50 | 2 ms | 2 | 1.00, level |',
+    '| `append()` at 300/s †, p50 | 4 ms | 2 | 0.50, slower |',
+    '| `append()` at 300/s †, p99 | 20 ms | 5 | 0.25, slower |',
     expect.stringMatching(/^† Our client library can combine/),
   ]);
   expect(tableIn(readme)).toEqual(table);
