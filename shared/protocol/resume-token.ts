@@ -73,8 +73,7 @@ export interface ResumeToken {
 
 /** The position from which a reader wants to continue: a whole token, or only a seq. */
 export type ResumePoint =
-  | { readonly kind: 'token'; readonly token: ResumeToken }
-  | { readonly kind: 'seq'; readonly seq: number };
+  { readonly kind: 'token'; readonly token: ResumeToken } | { readonly kind: 'seq'; readonly seq: number };
 
 /** The position of a node in its log. */
 export interface ResumePlace {

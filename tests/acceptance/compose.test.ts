@@ -170,7 +170,7 @@ describe('docker compose up', () => {
         expect(limits).toBe(`${512 * 2 ** 20} unless-stopped`);
       }
       const modules = await project.run('master', 'ls', 'node_modules');
-      for (const development of ['typescript', 'jest', 'eslint'])
+      for (const development of ['typescript', 'jest', 'oxlint'])
         expect(modules).not.toMatch(new RegExp(`^${development}$`, 'm'));
       // A map has the sources in it.
       expect(await project.run('master', 'find', 'dist', '-name', '*.ts', '-o', '-name', '*.map')).toBe('');

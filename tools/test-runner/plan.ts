@@ -57,10 +57,11 @@ export const SECOND_BROKER_TESTS = ['walkthroughs-replication', 'amqp/odd-input'
 /** TypeScript 6 is installed too, for the tools that call its API. */
 const TSC = 'node_modules/typescript-7/bin/tsc';
 export const BUILD = check('build', 'tools/run.js', 'tools/build.ts');
-const OXLINT = check('oxlint', 'node_modules/oxlint/bin/oxlint');
+const OXLINT = 'node_modules/oxlint/bin/oxlint';
+const TYPED_LINT = check('oxlint with types', OXLINT, '--type-aware');
 const CHECKS = [
   check('biome', 'node_modules/@biomejs/biome/bin/biome', 'check', '.'),
-  check('eslint', 'node_modules/eslint/bin/eslint.js', '.'),
+  check('oxlint', OXLINT),
   check('types', TSC, '-p', 'tsconfig.json', '--noEmit'),
   check('types of the console', TSC, '-p', 'packages/console'),
 ];
@@ -98,7 +99,7 @@ export function planOf(request: PlanRequest): readonly Stage[] {
       const sample = sampleOnSecondBroker(hasDocker ? null : rabbitmq4Path);
       return [
         [[BUILD]],
-        [pool('system'), extras(...partOf('integration', sample), ...partOf('pure', OXLINT))],
+        [pool('system'), extras(...partOf('integration', sample), ...partOf('pure', TYPED_LINT))],
         // One process plays every client and link of a chaos run, and starves beside other clusters.
         ...inOrder(...extras(...partOf('integration', chaos(1, CHAOS_SEED))), ...alone('hosts', 'system')),
       ];

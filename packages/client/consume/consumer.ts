@@ -37,8 +37,7 @@ export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
 }
 
 export type ConsumeArguments<Handle, Retry = RetryOptions> =
-  | [handler: Handle]
-  | [options: ConsumeOptions<Retry>, handler: Handle];
+  [handler: Handle] | [options: ConsumeOptions<Retry>, handler: Handle];
 
 const CONSUME: Names<ConsumeOptions> = {
   ...RUN,

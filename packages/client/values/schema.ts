@@ -18,8 +18,7 @@ export interface StandardSchema<Value = unknown, Input = Value> {
 
 /** A function returns the parsed value, or throws. Both kinds may be async. */
 export type Schema<Value = unknown, Input = Value> =
-  | StandardSchema<Value, Input>
-  | ((value: unknown) => Awaitable<Value>);
+  StandardSchema<Value, Input> | ((value: unknown) => Awaitable<Value>);
 
 /** What a schema gives to readers. */
 export type ValueOf<Of> =

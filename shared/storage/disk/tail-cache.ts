@@ -83,7 +83,11 @@ export class TailCache {
  * The records from position `start` of the array on that the limits allow: at least one, if there
  * is one at or below `limits.to`.
  */
-export function withinLimits(records: readonly (LogRecord | undefined)[], start: number, limits: ReadLimits): LogRecord[] {
+export function withinLimits(
+  records: readonly (LogRecord | undefined)[],
+  start: number,
+  limits: ReadLimits,
+): LogRecord[] {
   const chosen: LogRecord[] = [];
   let bytes = 0;
   for (let at = start; at < records.length; at += 1) {

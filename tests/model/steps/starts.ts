@@ -8,13 +8,7 @@ import type { Setup } from '../setups';
 import type { State } from '../state';
 
 export type Start =
-  | 'empty'
-  | 'young'
-  | 'grown'
-  | 'taken over'
-  | 'an entry on two nodes'
-  | 'trimmed'
-  | 'a trimmed branch';
+  'empty' | 'young' | 'grown' | 'taken over' | 'an entry on two nodes' | 'trimmed' | 'a trimmed branch';
 
 /** By the real rules, under `auto`, whatever the search itself has. */
 export function startAt(start: Start, setup: Setup): State {

@@ -6,9 +6,14 @@ import { dirname, join, resolve } from 'node:path';
 
 const ROOT = resolve(__dirname, '../../..');
 const PROJECTS = ['.', 'tests', 'packages/console', 'tests/integration/console', 'tests/unit/packages/console'];
-const CONFIGURATION = ['package.json', '.gitignore', 'biome.json', 'eslint.config.mjs', '.oxlintrc.json'].concat(
-  PROJECTS.map((folder) => `${folder}/tsconfig.json`),
-);
+const CONFIGURATION = [
+  'package.json',
+  '.gitignore',
+  'biome.json',
+  'tools/lint/no-clock.grit',
+  'tools/lint/shipped-imports.grit',
+  '.oxlintrc.jsonc',
+].concat(PROJECTS.map((folder) => `${folder}/tsconfig.json`));
 const CORES = ['services/master/core', 'services/secondary/core/voting', 'services/promotable/core', 'shared/protocol'];
 const PURE = [...CORES, 'packages/simulator'];
 const TESTS = ['tests/unit', 'tests/unit/packages/console', 'tests/integration/console'];
@@ -33,7 +38,7 @@ const VIOLATIONS = [
   plant('prefer-promise-reject-errors', ['tests'], "void Promise.reject('text');"),
 
   plant('no-restricted-properties', PURE, 'Date.now();', 'Math.random();'),
-  plant('no-restricted-syntax', PURE, 'new Date();', 'Date();'),
+  plant('plugin', PURE, 'new Date();', 'Date();'),
   plant('no-restricted-globals', PURE, 'crypto.randomUUID();', 'globalThis.Date.now();'),
   plant(
     'no-restricted-globals',
@@ -49,7 +54,10 @@ const VIOLATIONS = [
   plant('no-restricted-globals', ['packages/client', 'packages/console/model'], 'process', 'Buffer', 'require'),
   plant('no-restricted-properties', [...CORES, 'services/node', 'shared/http'], "logger.info('text');"),
 
-  ...[...PURE, 'packages/console/lab'].map((folder) => imports(folder, 'node:fs', 'fs', 'amqplib')),
+  ...[...PURE, 'packages/console/lab'].map((folder) =>
+    imports(folder, 'amqplib', 'amqplib/callback_api', '@koa/router'),
+  ),
+  plant('no-nodejs-modules', [...PURE, 'packages/console/lab'], "import 'node:fs';", "import 'fs';"),
   ...CORES.map((folder) => imports(folder, '#storage/a')),
   ...ANYWHERE.map((folder) => imports(folder, '../../a')),
   plant('no-restricted-imports', TESTS, "import { a } from '../../a';", "export * from '../../a';"),
@@ -66,7 +74,13 @@ const VIOLATIONS = [
   imports('services/master/broker/appends', '#master/http/append/a'),
   imports('services/master/core', '../a'),
   imports('services/master/core/election', '../members/a', '../phases/a'),
-  imports('packages/cli', '#tools/a'),
+  plant(
+    'plugin',
+    ['packages/cli'],
+    "import '#tools/a';",
+    "import type { A } from '#tools/a';",
+    "export * from '#tools/a';",
+  ),
   imports('packages/launcher', '#master/a'),
   imports('packages/testing', '#cli/a'),
   imports('packages/emmett', '#cli/a'),
@@ -74,8 +88,8 @@ const VIOLATIONS = [
   imports('packages/client/read', '../../cli/a'),
   imports('packages/console/page', '#client/a', '../live/a'),
 
-  plant('no-restricted-syntax', SHIPPED, "import { a } from '#tests/support/a';", "import { a } from '../tools/a';"),
-  plant('no-restricted-syntax', SHIPPED, "void import('#tools/a');", "const a = require('#bench/a');"),
+  plant('plugin', SHIPPED, "import { a } from '#tests/support/a';", "import { a } from '../tools/a';"),
+  plant('plugin', SHIPPED, "void import('#tools/a');", "const a = require('#bench/a');"),
   plant('noNonNullAssertion', ['tests'], 'export const a = [1][0]!;'),
   plant('useImportType', ['tests'], "import { A } from './a'; export let a: A;"),
   plant('noExplicitAny', ['tests'], 'export let a: any;'),
@@ -124,9 +138,7 @@ beforeAll(() => {
   for (const file of CONFIGURATION) write(file, readFileSync(join(ROOT, file), 'utf8'));
   for (const { file, code } of VIOLATIONS) write(file, code);
   for (const [file, code] of Object.entries(FILES)) write(file, code);
-  for (const { filePath, messages } of lint('eslint/bin/eslint.js', '--quiet', '--format=json', '.'))
-    for (const { ruleId, message } of messages) findings.push({ file: filePath, rule: ruleId ?? message });
-  for (const { filename, code } of lint('oxlint/bin/oxlint', '--format=json').diagnostics)
+  for (const { filename, code } of lint('oxlint/bin/oxlint', '--type-aware', '--format=json').diagnostics)
     findings.push({ file: filename, rule: code.replace(/.*\((.*)\)/, '$1') });
   const biome = lint('@biomejs/biome/bin/biome', 'lint', '--reporter=json', '--diagnostic-level=error', '.');
   for (const { location, category } of biome.diagnostics) findings.push({ file: location.path, rule: category });

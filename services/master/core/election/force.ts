@@ -26,12 +26,7 @@ import type { HeardLog } from './heard-logs';
 
 /** Why a force is refused; clients see it as the problem's name. */
 export type ForceRefusal =
-  | 'not-recovering'
-  | 'standby'
-  | 'nothing-to-force'
-  | 'ambiguous'
-  | 'log-exists'
-  | 'plan-changed';
+  'not-recovering' | 'standby' | 'nothing-to-force' | 'ambiguous' | 'log-exists' | 'plan-changed';
 
 /** The facts that a force is decided by. */
 export interface ForceFacts {

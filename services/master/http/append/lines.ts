@@ -14,8 +14,7 @@ export const FAULTS_EXPLAINED_MAX = 1_000;
  * line that has a position, with its line feed.
  */
 export type ParsedLine =
-  | { readonly value: string | object; readonly positionBytes?: number }
-  | { readonly fault: string };
+  { readonly value: string | object; readonly positionBytes?: number } | { readonly fault: string };
 
 const ARRAY_HINT = "send one element per line, as jq -c '.[]' prints them";
 const SNIFFED_BYTES = 4_096;

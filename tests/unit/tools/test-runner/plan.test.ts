@@ -46,7 +46,7 @@ test.each([
 
 test('the two tiers of CI run every linter', () => {
   const titles = [plan({}), plan({ selection: 'system' })].flat(3).map(({ title }) => title);
-  expect(titles).toEqual(expect.arrayContaining(['biome', 'eslint', 'oxlint']));
+  expect(titles).toEqual(expect.arrayContaining(['biome', 'oxlint', 'oxlint with types']));
 });
 
 test('the release tier runs quorum queues and the files that CI leaves out, with no fresh seed', () => {
