@@ -60,7 +60,10 @@ export function writeDocs(run: Run, saved: Run | null, root: string): void {
     const own = rest.filter(({ id }) => ids.test(id));
     if (own.length === 0) continue;
     const place = [`<!-- ${name}: written by npm run bench -- --rows ${name} --docs -->`, `<!-- /${name} -->`] as const;
-    replace(join(root, 'docs', 'performance.md'), place, [factsOf(run), resultsTable(own)]);
+    replace(join(root, 'docs', 'performance.md'), place, [
+      factsOf(run),
+      name === 'lists' ? layoutsTable(own) : resultsTable(own),
+    ]);
     rest = rest.filter((row) => !own.includes(row));
   }
   if (rest.length > 0 || allPlots(run, saved).length > 0) writeSharedBlock({ ...run, rows: rest }, saved, root);
@@ -85,6 +88,17 @@ function writeSharedBlock(run: Run, saved: Run | null, root: string): void {
     ...budget,
     ...(pictures === '' ? [] : [pictures]),
   ]);
+}
+
+/** A column for each layout of the streams, which ends a row's title. */
+function layoutsTable(rows: readonly RowResult[]): string {
+  const lines = new Map<string, string[]>();
+  for (const row of rows) {
+    const title = row.title.replace(/, \w+$/, '');
+    const line = lines.get(title) ?? [`${title}, ${row.unit}`, row.limit?.what ?? ''];
+    lines.set(title, [...line, `${shown(row.value)} (${speedOf(row)})`]);
+  }
+  return tableLines(['Measurement', 'Baseline', 'Adjacent (speed)', 'Interleaved (speed)'], [...lines.values()]);
 }
 
 function withWorstTurns(rows: readonly RowResult[]): RowResult[] {

@@ -45,6 +45,27 @@ test('rates that the comparison with peers gives are not written a second time',
   }
 });
 
+test('the two layouts of a list share a line', () => {
+  const root = mkdtempSync(join(tmpdir(), 'rlog-bench-docs-'));
+  const path = join(root, 'docs/performance.md');
+  const common = { id: 'lists-all', unit: 'ms', lessIsBetter: true, limit: { what: 'a scan', value: 4 } };
+  const rows = [
+    { ...common, title: 'all streams, adjacent', value: 2, ratio: 0.5 },
+    { ...common, title: 'all streams, interleaved', value: 8, ratio: 2 },
+  ];
+  const facts = { at: '2026-01-02T03:04Z', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
+  try {
+    mkdirSync(join(root, 'docs'));
+    writeFileSync(path, PAGE);
+    writeDocs({ ...facts, load: [0.1, 2], rows, series: [] }, null, root);
+    expect(readFileSync(path, 'utf8').replace(/ +/g, ' ')).toContain(
+      '| all streams, ms | a scan | 2 (2.00) | 8 (0.50) |',
+    );
+  } finally {
+    rmSync(root, { recursive: true });
+  }
+});
+
 test.each([
   ['backup', 'restore', 'relay', 'lists-all'],
   ['relay', 'lists-all', 'backup', 'restore'],
@@ -54,7 +75,7 @@ test.each([
   const rows = ids.map((id) => ({ id, title: `row:${id}`, value: 1, unit: '/s' }));
   const facts = { at: '2026-01-02T03:04Z', isQuick: true, machine: '2 cores', broker: 'RabbitMQ 4' };
   const rowsIn = (block) =>
-    new RegExp(`<!-- ${block}:.*<!-- /${block} `, 's').exec(readFileSync(path, 'utf8'))?.[0].match(/(?<=row:)\S+/g);
+    new RegExp(`<!-- ${block}:.*<!-- /${block} `, 's').exec(readFileSync(path, 'utf8'))?.[0].match(/(?<=row:)[\w-]+/g);
   try {
     mkdirSync(join(root, 'docs'));
     writeFileSync(path, PAGE);
