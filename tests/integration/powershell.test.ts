@@ -1,4 +1,4 @@
-/** The requests of the README and the tutorial, typed into PowerShell after the tutorial's set-up for Windows. */
+/** The requests of the README and the tutorial, typed into PowerShell after the manual's set-up for Windows. */
 import { execFile, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,8 +8,10 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
 import { typedLines } from '#tools/transcripts/replay';
 
-const [README, TUTORIAL] = ['README.md', 'docs/tutorial.md'].map((page) => readFileSync(join(ROOT, page), 'utf8'));
-const SET_UP = /```powershell\n(.*?)```/s.exec(TUTORIAL)[1];
+const [README, TUTORIAL, INSTALL] = ['README.md', 'docs/tutorial.md', 'docs/install.md'].map((page) =>
+  readFileSync(join(ROOT, page), 'utf8'),
+);
+const SET_UP = /```powershell\n(.*?)```/s.exec(INSTALL)[1];
 const env = { ...process.env, POWERSHELL_TELEMETRY_OPTOUT: '1', POWERSHELL_UPDATECHECK: 'Off' };
 const hasPwsh = process.env.REQUIRE_POWERSHELL === '1' || spawnSync('pwsh', ['--version'], { env }).status === 0;
 

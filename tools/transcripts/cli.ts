@@ -8,14 +8,10 @@ const PROGRAM = 'npx rlog';
 
 const COMMANDS = [
   'append hello --w all',
-  'list',
-  'status',
   'stop secondary-1',
-  'append again --w 2',
   'append waits --w all --timeout 1000',
   'start',
-  'await 3 --w all',
-  'verify',
+  'await 2 --w all',
 ];
 /** These talk to the launcher. */
 const LOCAL = ['stop', 'start'];

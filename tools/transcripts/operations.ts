@@ -4,13 +4,11 @@
  */
 import { join } from 'node:path';
 import { ROOT } from '../build';
-import { health, post, removeVolume, startCluster, untilAllVote } from './cluster';
+import { post, removeVolume, startCluster, untilAllVote } from './cluster';
 import { type Place, type Running, run, type Terminal, transcribe, until } from './terminal';
 
 const append = (message: string) => post(`{"message": "${message}"}`);
 const PAID = post('{"message": "paid", "id": "order-1"}');
-const fields = (port: number, names: string) =>
-  `curl -s localhost:${port}/health | node -pe 'const {${names}} = JSON.parse(fs.readFileSync(0)); ({${names}})'`;
 
 /** @param home an empty folder. Resolves with the transcripts by the names of their marks. */
 export function operations(home: string): Promise<Record<string, string>> {
@@ -39,12 +37,10 @@ class Operations {
   }
 
   async run(): Promise<Record<string, string>> {
-    const transcript = (use: (terminal: Terminal) => Promise<void>) => transcribe(this.place, use.bind(this));
     const typed = (use: (terminal: Terminal) => Promise<void>) =>
       transcribe({ ...this.place, isTerminal: true }, use.bind(this));
     try {
       return {
-        inspect: await transcript(this.inspect),
         force: await typed(this.force),
         backup: await typed(this.backup),
         trim: await typed(this.trim),
@@ -56,33 +52,25 @@ class Operations {
     }
   }
 
-  private async start(): Promise<Running> {
+  private async start(): Promise<void> {
     const cluster = await startCluster(this.place, 'node tools/run.js tools/start.ts --data ./data');
     this.started.push(cluster);
-    return cluster;
   }
 
   private async stop(): Promise<void> {
     await this.started.at(-1)?.stop();
   }
 
-  private async inspect(terminal: Terminal): Promise<void> {
+  private async force(terminal: Terminal): Promise<void> {
     await this.start();
     await run(this.place, append('one'));
     await run(this.place, append('two'));
     await this.stop();
-    await terminal.type('npx rlog inspect ./data/secondary-1');
-    await terminal.type('npx rlog inspect ./data/secondary-1 --entries 2> /dev/null');
-  }
-
-  private async force(terminal: Terminal): Promise<void> {
     terminal.say('two of three folders are lost');
     await terminal.type('rm -r ./data/secondary-1 ./data/secondary-2');
-    const cluster = await this.start();
-    terminal.show('npm start', `…\n${this.said(cluster, 'The master is recovering', '\nWatch it')}`);
+    await this.start();
+    terminal.show('npm start', '…');
     await terminal.type('npx rlog force rlog --yes');
-    await untilAllVote();
-    await terminal.type(fields(8000, 'status, log, branch, forcedEpoch, voters'));
   }
 
   /** A log of its own, of which everything is lost. */
@@ -99,14 +87,6 @@ class Operations {
     terminal.say('all nodes and the broker are lost');
     await terminal.type('rm -r ./data');
     await terminal.type('npx rlog restore ./log.backup --data ./data/master');
-    await this.start();
-    await untilAllVote();
-    terminal.show('npm start', '…');
-    terminal.say('a retry is still deduplicated');
-    await terminal.type(PAID);
-    await terminal.type(append('next'));
-    await terminal.type('curl -s localhost:8001/messages');
-    await this.stop();
   }
 
   /** A log of three files, of which the last one is kept. */
@@ -127,13 +107,6 @@ class Operations {
     await terminal.type("curl -s 'localhost:8000/messages?from=1'");
     terminal.say('the id outlives its entry');
     await terminal.type(PAID);
-    terminal.say('a node that has lost its disk fetches the retained entries');
-    await terminal.type('npx rlog stop secondary-2 --data ./data');
-    await terminal.type('rm -r ./data/secondary-2');
-    await terminal.type('npx rlog start secondary-2 --data ./data');
-    await untilAllVote();
-    await until('secondary-2 knows of the trim', async () => (await health(8002)).first === 3990);
-    await terminal.type('npx rlog verify');
   }
 
   private async erase(terminal: Terminal): Promise<void> {
@@ -143,26 +116,14 @@ class Operations {
     await untilAllVote();
     await run(this.place, "npx rlog append 'password: hunter2' --stream user-7");
     await run(this.place, 'npx rlog append paid --stream order-1');
-    await terminal.type('npx rlog list');
-    for (const node of ['secondary-1', 'secondary-2']) await terminal.type(`npx rlog stop ${node} --data ./data`);
-    await terminal.type('npx rlog backup ./log.backup --allow-stale');
+    await run(this.place, 'npx rlog stop secondary-1 secondary-2 --data ./data');
+    await run(this.place, 'npx rlog backup ./log.backup --allow-stale');
     await this.stop();
-    terminal.say('after Ctrl+C in the terminal of npm start');
     await terminal.type('mv ./data ./data-old');
     await terminal.type('npx rlog restore ./log.backup --data ./data/master --erase-stream user-7');
     await this.start();
     await untilAllVote();
     terminal.show('npm start', '…');
     await terminal.type('npx rlog list');
-    await terminal.type('npx rlog verify');
-    await terminal.type('npx rlog backup ./log.backup --overwrite');
-    await terminal.type('rm -r ./data-old');
-  }
-
-  /** A part of what the cluster has printed. */
-  private said({ text }: Running, from: string, to: string): string {
-    const start = text.indexOf(from);
-    if (start < 0) throw new Error(`npm start did not say: ${from}`);
-    return this.place.shown(text.slice(start, text.indexOf(to, start)));
   }
 }
