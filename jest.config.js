@@ -11,7 +11,7 @@ for (const name of Object.keys(process.env))
 
 /** Pure tests are quick, except these: searches, scenarios, and tests that wait, run many programs or write many files. */
 const PURE_SYSTEM = [
-  'contract/(generated-|log-store-properties)',
+  'contract/(generated-|log-store-properties|releases/compatibility)',
   'model/(?!damage/quick)',
   'simulation/planted/',
   'simulation/(sweep|failed-seeds|playback)',
@@ -27,10 +27,11 @@ const PURE_SYSTEM = [
   'unit/services/master/requests/append-each',
   'unit/services/node/peers/mutual-tls',
   'unit/shared/http/grants/(isolation|programs|requests)',
+  'unit/shared/http/(limits|reading/stream-pages)\\.test',
   'unit/shared/storage/inspect',
   'unit/shared/storage/backup/',
-  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes))',
-  'unit/shared/storage/disk/(large-log|segments/frame-search)',
+  'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes|read-errors))',
+  'unit/shared/storage/disk/(indexes\\.test|large-log|segments/frame-search)',
   'unit/shared/storage/disk/(checkpoint\\.test|exact-drop|lock/lock-namespaces|snapshots/snapshot\\.test)',
 ];
 /** Integration tests are system tests, except these. */
