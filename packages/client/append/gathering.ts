@@ -18,10 +18,11 @@ const LINES_MAX = 1_000;
 /** Of one line: the limit of a node. */
 const LINE_ENTRIES_MAX = 1_000;
 /**
- * While at most so many calls are open, each leaves at once. More are a sign of a busy log, where a request
- * for each would lengthen the wait of all.
+ * While at most so many calls are in flight, the queue leaves at once. More are a sign of a busy log, where a
+ * request for each call would lengthen the wait of all. Queued calls do not count: after a burst they would
+ * wait for every response, instead of the first.
  */
-const UNBATCHED_CALLS_MAX = 3;
+const OVERLAPPED_CALLS_MAX = 3;
 /** Of a new client, in requests. */
 const INITIAL_WINDOW = 6;
 /** Requests in flight beyond which the next one is held. */
@@ -80,8 +81,8 @@ export class Gathering {
     const next = queue[0] as PendingAppend;
     const count = Math.max(OVERLAPPING_MIN, inFlight.length + 1);
     if (count > OVERLAPPING_MAX || last.length * count > this.size.lengthMax || !this.isLine(next, true)) return false;
-    const open = inFlight.reduce((sum, { appends }) => sum + appends.length, queue.length);
-    return open <= UNBATCHED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
+    const sent = inFlight.reduce((sum, { appends }) => sum + appends.length, 0);
+    return sent <= OVERLAPPED_CALLS_MAX || !next.canShareWith(last.first) || this.countOf(queue, true) < queue.length;
   }
 
   /** Forwarded requests take different paths and overtake each other, which resends all later ones. */

@@ -2,6 +2,7 @@
  * The client's appends against whole masters, over a link that delays, drops and refuses requests. No
  * secondary answers, so an append with w=3 waits for ever.
  */
+import { EventEmitter, once } from 'node:events';
 import { RlogClient } from '#client/client';
 import { entryOf } from '#protocol/record';
 import { SeededRandom } from '#simulator/seeded-random';
@@ -63,7 +64,7 @@ describe('the appends of a client are stored in call order', () => {
     expect(await master.messages()).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('when up to three single calls overlap, and arrive in reverse', async () => {
+  it('when up to four single calls overlap, and arrive in reverse', async () => {
     let held = null;
     const log = connect((send) => (held === null ? send() : new Promise((go) => held.push(go)).then(send)));
     await log.append('first');
@@ -80,7 +81,33 @@ describe('the appends of a client are stored in call order', () => {
     held = null;
     for (const go of sent) go();
     await Promise.all(calls);
-    expect([sent.length, await master.messages()]).toEqual([3, ['first', ...numbered(8)]]);
+    expect([sent.length, await master.messages()]).toEqual([4, ['first', ...numbered(8)]]);
+  });
+
+  it('when a held batch leaves at the first response, beside three open requests', async () => {
+    const links = new EventEmitter();
+    const held = [];
+    const log = connect((send, number) => {
+      if (number === 1) return send();
+      if (number === 6) links.emit('batch');
+      return new Promise((go) => held.push(go)).then(send);
+    });
+    await log.append('first');
+    const clock = jest.spyOn(performance, 'now').mockReturnValue(performance.now());
+    const calls = [];
+    for (const message of numbered(8)) {
+      calls.push(log.append(message));
+      for (const _ of [1, 2]) await new Promise(setImmediate);
+    }
+    held.shift()();
+    await once(links, 'batch', { signal: AbortSignal.timeout(10_000) }).finally(() => clock.mockRestore());
+    expect(held).toHaveLength(4);
+    for (const [at, go] of held.entries()) {
+      go();
+      await calls[at + 1];
+    }
+    await Promise.all(calls);
+    expect(await master.messages()).toEqual(['first', ...numbered(8)]);
   });
 
   it('when early requests overtake each other', async () => {
