@@ -89,8 +89,8 @@ export class Submission {
     while (left.length > 0 && (order === null || spent < TURN_COST_MAX)) spent += this.submit(left.pop() as Run);
     scheduler.spend(spent);
     events.flushSoon();
-    client.onLeave(() => scheduler.run(this.leave()));
-    if (client.hasLeft) scheduler.run(this.leave());
+    client.onLeave(() => this.leave());
+    if (client.hasLeft) this.leave();
   }
 
   /** Returns the cost of the units that the core took. */
@@ -130,15 +130,11 @@ export class Submission {
     listener.told(at, count, { ...answer, problem, detail, retryAfterS });
   }
 
-  private *leave(): Task {
-    const { waiting, scheduler } = this.parts;
-    for (;;) {
-      const some = this.requests.splice(-TURN_COST_MAX);
-      for (const request of some) if (waiting.has(request)) waiting.leave(request);
-      scheduler.spend(some.length);
-      if (this.requests.length === 0) return;
-      yield;
-    }
+  /** Not a task: that would wait until the core has finished a large append, which leaving cancels. */
+  private leave(): void {
+    const { waiting } = this.parts;
+    for (const request of this.requests.splice(-TURN_COST_MAX)) if (waiting.has(request)) waiting.leave(request);
+    if (this.requests.length > 0) setImmediate(() => this.leave());
   }
 }
 

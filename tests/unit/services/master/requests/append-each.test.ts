@@ -669,6 +669,16 @@ describe('a large request', () => {
     expect(node.history(5_000)?.requestId).toBe('large');
   });
 
+  it('that is atomic is dropped when its client leaves', async () => {
+    await start();
+    let leave = (): void => undefined;
+    const client = { hasLeft: false, onLeave: (listener) => (leave = listener) };
+    const all = appendUnit(node, { entries: entriesOf(5_000), ...TERMS }, client);
+    leave();
+    await all;
+    expect(await appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 1 });
+  });
+
   it('with atomic=false lets other appends pass', async () => {
     await start();
     const lines = appendSections();
