@@ -5,7 +5,7 @@
  * - Tasks start in order of arrival, while the turn has budget left. Normally that is within the call.
  *   The others wait as bytes, which take a fraction of the memory of their entries.
  * - A task that yields is long. Long tasks continue one at a time, with one slice per turn.
- * - Tasks with the same key never overlap, which keeps a producer's order.
+ * - Tasks that share a key never overlap, which keeps the order of a producer and of a connection.
  */
 import type { NewEntry } from '#protocol/entry';
 
@@ -41,11 +41,17 @@ export function* oneSlice(work: () => void): Task {
 
 interface Job {
   readonly task: Task;
-  readonly key: unknown;
+  readonly keys: readonly unknown[];
   kind: 'short' | 'long' | 'exclusive';
-  /** The next job with this key. */
-  successor: Job | null;
+  /** For each key, the next job that has it. */
+  readonly successors: Job[];
+  /** The number of keys that an earlier job still holds. */
+  heldKeys: number;
   isAwaiting: boolean;
+}
+
+function jobOf(task: Task, kind: Job['kind'], keys: Job['keys'] = []): Job {
+  return { task, keys, kind, successors: [], heldKeys: 0, isAwaiting: false };
 }
 
 export class Scheduler {
@@ -57,19 +63,23 @@ export class Scheduler {
   private isScheduled = false;
   private isRunning = false;
 
-  /** @param key left out: the task waits for no other */
-  run(task: Task, key: unknown = task): void {
-    const job: Job = { task, key, kind: 'short', successor: null, isAwaiting: false };
-    const predecessor = this.lastByKey.get(key);
-    this.lastByKey.set(key, job);
-    if (predecessor === undefined) this.short.push(job);
-    else predecessor.successor = job;
+  /** @param keys distinct; an undefined one is ignored */
+  run(task: Task, ...keys: unknown[]): void {
+    const job = jobOf(task, 'short', keys);
+    for (const key of keys) {
+      if (key === undefined) continue;
+      const predecessor = this.lastByKey.get(key);
+      this.lastByKey.set(key, job);
+      predecessor?.successors.push(job);
+      if (predecessor !== undefined) job.heldKeys += 1;
+    }
+    if (job.heldKeys === 0) this.short.push(job);
     this.runShort();
   }
 
   /** Starts the task in the next turn, before any other. */
   runExclusively(task: Task): void {
-    this.long.unshift({ task, key: task, kind: 'exclusive', successor: null, isAwaiting: false });
+    this.long.unshift(jobOf(task, 'exclusive'));
     this.schedule();
   }
 
@@ -130,7 +140,7 @@ export class Scheduler {
 
   private end(job: Job): void {
     if (job.kind !== 'short') this.long = this.long.filter((other) => other !== job);
-    if (job.successor === null) this.lastByKey.delete(job.key);
-    else this.short.push(job.successor);
+    for (const key of job.keys) if (this.lastByKey.get(key) === job) this.lastByKey.delete(key);
+    for (const successor of job.successors) if (--successor.heldKeys === 0) this.short.push(successor);
   }
 }

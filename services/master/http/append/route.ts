@@ -60,9 +60,9 @@ async function readAndSubmit(ctx: Context, head: Head, options: AppendOptions): 
     : readLines(req, head, options));
   if ('problem' in body) return body.problem;
   // Pipelined requests keep their order too.
-  const key = head.order?.producer ?? req.socket;
+  const keys = [head.order?.producer, req.socket];
   return new Promise((resolve, reject) =>
-    options.master.scheduler.run(appendTask({ ctx, head, body: body.bytes, resolve, reject }, options), key),
+    options.master.scheduler.run(appendTask({ ctx, head, body: body.bytes, resolve, reject }, options), ...keys),
   );
 }
 

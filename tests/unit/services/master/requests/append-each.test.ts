@@ -620,6 +620,17 @@ describe('appends to streams', () => {
   });
 });
 
+test('pipelined requests keep their order while one with Rlog-Order waits for the disk', async () => {
+  await start();
+  jest.spyOn(store, 'prefetch').mockImplementationOnce(() => new Promise((fetched) => setTimeout(fetched, 20)));
+  const head = 'POST /messages HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 15\r\n';
+  const socket = await service.connect();
+  socket.write(`${head}Rlog-Order: producer=p, request=1\r\n\r\n{"message":"a"}${head}\r\n{"message":"b"}`);
+  await eventually('both are appended', () => expect(node.reader.position().head).toBe(2));
+  socket.destroy();
+  expect(await messages()).toEqual(['a', 'b']);
+});
+
 describe('a large request', () => {
   const CLIENT = { hasLeft: false, onLeave: () => undefined };
   const TERMS = { writeConcern: 1, timeoutMs: null } as const;

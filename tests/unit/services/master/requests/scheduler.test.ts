@@ -63,6 +63,14 @@ test('a task waits for the one before it with its key, and only while that runs'
   expect(ran).toEqual(['c1']);
 });
 
+test('a task with two keys waits for both, and holds both', async () => {
+  scheduler.run(task('a', [SLICE]), 'p');
+  scheduler.run(task('b', [SLICE]), 'q');
+  scheduler.run(task('c', [SLICE]), 'p', 'q');
+  scheduler.run(task('d'), undefined, 'p');
+  expect(await turns()).toEqual(['a1 b1', 'a2', 'b2 c1', 'c2 d1']);
+});
+
 test('a wait for the disk holds back only tasks with the same key', async () => {
   const { read, finish } = diskRead();
   scheduler.run(task('a', [read]), 'p');
