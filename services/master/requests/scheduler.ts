@@ -42,6 +42,8 @@ export function* oneSlice(work: () => void): Task {
 interface Job {
   readonly task: Task;
   readonly keys: readonly unknown[];
+  /** Its place among the short jobs. */
+  readonly arrival: number;
   kind: 'short' | 'long' | 'exclusive';
   /** For each key, the next job that has it. */
   readonly successors: Job[];
@@ -50,8 +52,8 @@ interface Job {
   isAwaiting: boolean;
 }
 
-function jobOf(task: Task, kind: Job['kind'], keys: Job['keys'] = []): Job {
-  return { task, keys, kind, successors: [], heldKeys: 0, isAwaiting: false };
+function jobOf(task: Task, kind: Job['kind'], arrival = 0, keys: Job['keys'] = []): Job {
+  return { task, keys, arrival, kind, successors: [], heldKeys: 0, isAwaiting: false };
 }
 
 export class Scheduler {
@@ -59,13 +61,14 @@ export class Scheduler {
   /** Exclusive jobs come first. */
   private long: Job[] = [];
   private readonly lastByKey = new Map<unknown, Job>();
+  private arrivals = 0;
   private spent = 0;
   private isScheduled = false;
   private isRunning = false;
 
   /** @param keys distinct; an undefined one is ignored */
   run(task: Task, ...keys: unknown[]): void {
-    const job = jobOf(task, 'short', keys);
+    const job = jobOf(task, 'short', ++this.arrivals, keys);
     for (const key of keys) {
       if (key === undefined) continue;
       const predecessor = this.lastByKey.get(key);
@@ -86,6 +89,12 @@ export class Scheduler {
   /** Charges this turn for work that the running task has done. */
   spend(cost: number): void {
     this.spent += cost;
+  }
+
+  /** A job that has waited keeps its place. Otherwise each request of a producer would wait out the backlog anew. */
+  private enqueue(job: Job): void {
+    const at = this.short.findIndex(({ arrival }) => arrival > job.arrival);
+    this.short.splice(at < 0 ? this.short.length : at, 0, job);
   }
 
   private schedule(): void {
@@ -133,7 +142,7 @@ export class Scheduler {
     void ready.then(() => {
       job.isAwaiting = false;
       if (job.kind !== 'short') return this.schedule();
-      this.short.unshift(job);
+      this.enqueue(job);
       this.runShort();
     });
   }
@@ -141,6 +150,6 @@ export class Scheduler {
   private end(job: Job): void {
     if (job.kind !== 'short') this.long = this.long.filter((other) => other !== job);
     for (const key of job.keys) if (this.lastByKey.get(key) === job) this.lastByKey.delete(key);
-    for (const successor of job.successors) if (--successor.heldKeys === 0) this.short.push(successor);
+    for (const successor of job.successors) if (--successor.heldKeys === 0) this.enqueue(successor);
   }
 }

@@ -63,6 +63,11 @@ test('a task waits for the one before it with its key, and only while that runs'
   expect(ran).toEqual(['c1']);
 });
 
+test('a task that has waited for its key keeps its place in a backlog', async () => {
+  for (const [name, key] of ['a', 'bp', 'cp', 'dp', 'e', 'f']) scheduler.run(task(name, [], TURN_COST_MAX), key);
+  expect(await turns()).toEqual(['a1', 'b1', 'c1', 'd1', 'e1', 'f1']);
+});
+
 test('a task with two keys waits for both, and holds both', async () => {
   scheduler.run(task('a', [SLICE]), 'p');
   scheduler.run(task('b', [SLICE]), 'q');
