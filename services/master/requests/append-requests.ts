@@ -37,7 +37,9 @@ export class AppendRequests {
   }
 
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
-    this.scheduler.run(this.submission(runs, client, listener), runs[0]?.order?.producer);
+    const task = this.submission(runs, client, listener);
+    if (client.turn === undefined) this.scheduler.run(task, runs[0]?.order?.producer);
+    else this.scheduler.runUrgently(task);
   }
 
   /** As `MasterPort.submission`. */

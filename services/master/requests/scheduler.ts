@@ -6,6 +6,7 @@
  *   The others wait as bytes, which take a fraction of the memory of their entries.
  * - A task that yields is long. Long tasks continue one at a time, with one slice per turn.
  * - Tasks that share a key never overlap, which keeps the order of a producer and of a connection.
+ * - Urgent tasks pass the waiting ones, on a budget of their own.
  */
 import type { NewEntry } from '#protocol/entry';
 
@@ -28,6 +29,10 @@ export const TURN_COST_MAX = 2_048;
 export const BYTES_PER_COST = 32;
 /** Charged for a long task's slice, so that neither it nor the short tasks can starve. */
 const LONG_SLICE_COST = TURN_COST_MAX / 2;
+/** The budget of a turn's urgent tasks. It is separate, so that neither they nor the others can starve. */
+const URGENT_COST_MAX = TURN_COST_MAX / 2;
+/** The `arrival` of an urgent job. */
+const URGENT = 0;
 
 /** One for each entry, and one for each 1,024 UTF-16 units of its message. */
 export function costOf(entries: readonly NewEntry[]): number {
@@ -52,7 +57,7 @@ interface Job {
   isAwaiting: boolean;
 }
 
-function jobOf(task: Task, kind: Job['kind'], arrival = 0, keys: Job['keys'] = []): Job {
+function jobOf(task: Task, kind: Job['kind'], arrival = URGENT, keys: Job['keys'] = []): Job {
   return { task, keys, arrival, kind, successors: [], heldKeys: 0, isAwaiting: false };
 }
 
@@ -63,6 +68,7 @@ export class Scheduler {
   private readonly lastByKey = new Map<unknown, Job>();
   private arrivals = 0;
   private spent = 0;
+  private spentUrgently = 0;
   private isScheduled = false;
   private isRunning = false;
 
@@ -77,6 +83,12 @@ export class Scheduler {
       if (predecessor !== undefined) job.heldKeys += 1;
     }
     if (job.heldKeys === 0) this.short.push(job);
+    this.runShort();
+  }
+
+  /** For a source that has one task at a time, each of which would otherwise wait for the whole backlog. */
+  runUrgently(task: Task): void {
+    this.enqueue(jobOf(task, 'short'));
     this.runShort();
   }
 
@@ -106,6 +118,7 @@ export class Scheduler {
   private takeTurn(): void {
     this.isScheduled = false;
     this.spent = 0;
+    this.spentUrgently = 0;
     const job = this.long[0];
     if (job?.isAwaiting === false) {
       this.runSlice(job);
@@ -116,8 +129,15 @@ export class Scheduler {
 
   private runShort(): void {
     if (this.isRunning) return;
-    while (this.short.length > 0 && this.spent < TURN_COST_MAX && this.long[0]?.kind !== 'exclusive')
+    while (this.short.length > 0 && this.long[0]?.kind !== 'exclusive') {
+      const { spent } = this;
+      const isUrgent = this.short[0]?.arrival === URGENT;
+      if (isUrgent ? this.spentUrgently >= URGENT_COST_MAX : spent >= TURN_COST_MAX) return;
       this.runSlice(this.short.shift() as Job);
+      if (!isUrgent) continue;
+      this.spentUrgently += this.spent - spent;
+      this.spent = spent;
+    }
   }
 
   private runSlice(job: Job): void {

@@ -697,6 +697,18 @@ describe('a large request', () => {
     await lines;
   });
 
+  it('does not hold back the deliveries of a queue while it waits in a backlog', async () => {
+    await start();
+    const message = 'x'.repeat(2 ** 21);
+    const backlog = [1, 2, 3].map(() => appendUnit(node, { id: null, message, ...TERMS }, CLIENT));
+    for (let count = 0; count < 100; count += 1)
+      await new Promise((pass) => {
+        const client = { ...CLIENT, turn: { isLost: () => false, pass } };
+        void appendUnit(node, { id: null, message: '', ...TERMS }, client);
+      });
+    expect(await Promise.all(backlog)).toMatchObject([{ seq: 1 }, { seq: 102 }, { seq: 103 }]);
+  });
+
   it('passes another that waits for a size trial', async () => {
     sizes = { known: 16_384, taken: 100_000 };
     await start();

@@ -68,6 +68,12 @@ test('a task that has waited for its key keeps its place in a backlog', async ()
   expect(await turns()).toEqual(['a1', 'b1', 'c1', 'd1', 'e1', 'f1']);
 });
 
+test('urgent tasks pass a backlog, on a budget of their own', async () => {
+  for (const name of 'abc') scheduler.run(task(name, [], TURN_COST_MAX));
+  for (const name of 'uvw') scheduler.runUrgently(task(name, [], TURN_COST_MAX / 4));
+  expect(await turns()).toEqual(['a1 u1 v1', 'w1 b1', 'c1']);
+});
+
 test('a task with two keys waits for both, and holds both', async () => {
   scheduler.run(task('a', [SLICE]), 'p');
   scheduler.run(task('b', [SLICE]), 'q');
