@@ -38,6 +38,7 @@ export class AppendRequests {
 
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
     const task = this.submission(runs, client, listener);
+    // Only the append queue takes turns: it submits a delivery once the previous one has passed.
     if (client.turn === undefined) this.scheduler.run(task, runs[0]?.order?.producer);
     else this.scheduler.runUrgently(task);
   }
