@@ -622,7 +622,9 @@ describe('appends to streams', () => {
 
 test('pipelined requests keep their order while one with Rlog-Order waits for the disk', async () => {
   await start();
-  jest.spyOn(store, 'prefetch').mockImplementationOnce(() => new Promise((fetched) => setTimeout(fetched, 20)));
+  const scheduled = jest.spyOn(node.scheduler, 'run');
+  const fetched = eventually('both are scheduled', () => expect(scheduled).toHaveBeenCalledTimes(2));
+  jest.spyOn(store, 'prefetch').mockReturnValueOnce(fetched);
   const head = 'POST /messages HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 15\r\n';
   const socket = await service.connect();
   socket.write(`${head}Rlog-Order: producer=p, request=1\r\n\r\n{"message":"a"}${head}\r\n{"message":"b"}`);
