@@ -42,11 +42,16 @@ export class TailCache {
     this.lastIndex += records.length;
   }
 
-  /** Drops the oldest records down to the bound, but none above `stableIndex`. */
+  /**
+   * Drops the oldest records down to the bound, but none above `stableIndex`. The record that crosses the
+   * bound stays: a large entry would otherwise be gone before its receipt is formed.
+   */
   evict(stableIndex: number): void {
     let first = this.firstIndex;
     while (this.bytes > this.bytesMax && first <= stableIndex) {
-      this.bytes -= costOf(this.records[this.dropped] as LogRecord);
+      const rest = this.bytes - costOf(this.records[this.dropped] as LogRecord);
+      if (rest < this.bytesMax) break;
+      this.bytes = rest;
       // A discarded array in the old generation would keep it alive until a full collection.
       this.records[this.dropped] = undefined;
       this.dropped += 1;

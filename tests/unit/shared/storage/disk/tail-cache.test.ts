@@ -12,6 +12,16 @@ test('the oldest are dropped past the bound, but none that is not on the disk', 
   expect(cache.read(cache.firstIndex, NO_LIMITS).at(-1)?.index).toBe(20);
 });
 
+test('a record larger than the cache stays until newer ones fill the cache', () => {
+  const cache = new TailCache(1, 0);
+  const source = new RecordSource();
+  for (const index of [1, 2]) {
+    cache.add(source.entries(1));
+    cache.evict(index);
+    expect(cache.firstIndex).toBe(index);
+  }
+});
+
 test('it answers the same however much was dropped and cut', () => {
   const cache = new TailCache(5_000, 0);
   const source = new RecordSource();
