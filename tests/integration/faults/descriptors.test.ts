@@ -53,3 +53,26 @@ withPrlimit(
     await expectConverged(cluster, clients);
   }),
 );
+
+withPrlimit(
+  'without a free descriptor, a large append gets its receipt, and a retry that must be read gets 503',
+  onCluster({ secondaries: [] }, async (cluster) => {
+    const master = await cluster.start();
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const append = (id, message) => master.post({ id, message, w: 1 }, { agent });
+    expect((await append('small', 'x')).status).toBe(201);
+
+    limitFiles(master, STANDARD_STREAMS);
+    for (const id of ['a', 'b', 'c']) expect((await append(id, 'x'.repeat(MIB))).status).toBe(201);
+    expect((await append('small', 'x')).json()).toMatchObject({
+      status: 503,
+      type: '/problems/storage',
+      stored: 'unknown',
+      detail: expect.stringContaining('no file descriptor is free'),
+    });
+
+    limitFiles(master, LIMIT);
+    expect((await append('small', 'x')).status).toBe(200);
+    agent.destroy();
+  }),
+);

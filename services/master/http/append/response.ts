@@ -59,7 +59,7 @@ export class AppendResponse implements UnitListener {
   }
 
   failed(cause: unknown): void {
-    this.failure = this.isLine ? new Error('the outcome of a line is unknown', { cause }) : (cause as Error);
+    this.failure = cause as Error;
     this.wake?.();
   }
 

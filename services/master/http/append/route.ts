@@ -45,7 +45,7 @@ async function answerAppend(ctx: Context, options: AppendOptions): Promise<void>
     await response.send(ctx);
     if (head.framing !== 'single' && head.order?.isFailStop === true) setHeadToken(ctx, options.master);
   } catch (cause) {
-    throw new ProblemError(isStoreClosed(cause) ? ROLE_ENDED : appendFailed(ctx), { cause });
+    throw new ProblemError(cause instanceof StorageError ? storeFailed(cause) : appendFailed(ctx), { cause });
   } finally {
     // The first receipts can be streamed long before the last lines are appended.
     if (ctx.body instanceof Readable) finished(ctx.body, () => options.busy.leave(ctx.req));
@@ -92,11 +92,13 @@ function* appendTask({ ctx, head, body, resolve, reject }: ReadRequest, options:
   }
 }
 
-/** A shutdown or a change of role closed the store before the receipt was read. */
-function isStoreClosed(error: unknown): boolean {
-  return error instanceof StorageError && error.code === 'closed';
+/** A read failed, of the receipt or of an earlier attempt's entry. A failed write is an outcome instead. */
+function storeFailed({ code, message }: StorageError): Problem {
+  if (code === 'closed') return ROLE_ENDED;
+  return { ...ROLE_ENDED, kind: PROBLEM_KINDS.storage, detail: `${message}; retry with the same id` };
 }
 
+/** A shutdown or a change of role closed the store before the receipt was read. */
 const ROLE_ENDED: Problem = {
   kind: PROBLEM_KINDS.shuttingDown,
   detail: 'this master stopped before it could answer; retry with the same id',

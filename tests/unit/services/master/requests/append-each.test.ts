@@ -378,7 +378,7 @@ describe('a line of a request with atomic=false', () => {
       { message: 'a', id: 'a' },
       { message: 'b', id: 'b' },
     ]);
-    expect(answer.json()).toMatchObject({ status: 500, stored: 'unknown' });
+    expect(answer.json()).toMatchObject({ status: 503, type: '/problems/storage', stored: 'unknown' });
   });
 
   it('stays when its client leaves, and nobody waits for it any more', async () => {

@@ -2,6 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { ServerResponse } from 'node:http';
 import type { Outcome, Refusal } from '#master/core/append';
 import { type Answered, answered } from '#process/steps';
+import { closedFault, fullFault } from '#storage/storage-fault';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { type HttpService, LogLines } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
@@ -147,6 +148,20 @@ describe('the answer to an append', () => {
     const unresolved = { seq: 4, id: 'x-4', w: 3, acks: ['master'], stored: true } as const;
     const answer = await answerTo({ outcome: 'unresolved', problem: 'write-concern-timeout', ...unresolved });
     expect(answer.json()).toMatchObject({ stored: true, committed, detail: expect.stringContaining(said) });
+  });
+
+  describe.each([
+    ['/messages', 'application/json'],
+    ['/messages?atomic=false', 'application/x-ndjson'],
+  ])('to %s', (path, type) => {
+    it.each([
+      ['storage', fullFault('the log could not be read', { code: 'EMFILE' })],
+      ['shutting-down', closedFault()],
+    ])('is 503 %s with an unknown outcome when a read of the store fails', async (problem, fault) => {
+      master.onAppend = () => Promise.reject(fault);
+      const answer = await service.send('POST', path, { message: 'hi' }, { 'Content-Type': type });
+      expect(answer.json()).toMatchObject({ status: 503, type: `/problems/${problem}`, stored: 'unknown' });
+    });
   });
 
   it('is 500 without the reason when the master fails, and the log has it', async () => {
