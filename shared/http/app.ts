@@ -68,6 +68,8 @@ interface HttpAppOptions {
  * shows them.
  */
 const REQUEST_ID_PATTERN = /^[A-Za-z0-9._:/+=@~-]{1,128}$/;
+/** Of a response. Koa's pipeline adds most of the ten at which Node warns of a leak, and routes add theirs. */
+const LISTENERS_MAX = 32;
 
 /**
  * The app; `HttpServer.listen` serves it. An error that no handler caught is answered with 500 and
@@ -144,6 +146,7 @@ export function setCommonHeaders(ctx: Context): void {
 async function answer(edge: Edge, ctx: Context, next: Next): Promise<void> {
   const { logger, basePath } = edge;
   if (basePath !== '') enterBasePath(ctx, basePath, edge.router);
+  ctx.res.setMaxListeners(LISTENERS_MAX);
   ctx.state.requestId = requestIdFor(ctx);
   ctx.state.common = edge.headers.for(ctx);
   if (logger.isLevelEnabled('debug')) logWhenDone(logger, ctx);

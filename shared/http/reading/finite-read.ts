@@ -22,7 +22,6 @@ import { type EntryFormat, entriesBody } from './stream';
 
 /** Retention can overtake a long scan again and again. */
 const SCAN_ATTEMPTS_MAX = 3;
-const LISTENERS_MAX = 32;
 
 interface PageParts {
   readonly reader: LogReader;
@@ -180,8 +179,6 @@ function sendBody(ctx: Context, headers: readonly string[], body: Buffer | Reada
   if (Buffer.isBuffer(body)) return answerText(ctx, { status: 200, headers, text: body });
   setHeaders(ctx, headers);
   ctx.status = 200;
-  // Koa's pipeline adds most of the ten listeners at which Node warns of a leak, and a read's waits add theirs.
-  ctx.res.setMaxListeners(LISTENERS_MAX);
   ctx.body = body;
 }
 

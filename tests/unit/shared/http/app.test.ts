@@ -1,4 +1,4 @@
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import Router from '@koa/router';
 import { createHttpApp } from '#http/app';
 import { createJsonBodyReader } from '#http/body/json';
@@ -41,6 +41,25 @@ async function serve(log: LogLines, token: string | null = null): Promise<HttpSe
     });
   });
 }
+
+test("a streamed response has room for its route's listeners, so Node warns of no leak", async () => {
+  let spare = 0;
+  const router = new Router().get('/', (ctx) => {
+    for (let at = 0; at < 5; at += 1) ctx.res.once('close', () => undefined);
+    ctx.body = new Readable({
+      read() {
+        spare = ctx.res.getMaxListeners() - ctx.res.listenerCount('close');
+        this.push(null);
+      },
+    });
+  });
+  const service = await HttpService.start(({ stopping }) =>
+    createHttpApp({ logger: new LogLines().logger, router, stopping }),
+  );
+  await service.ask({ path: '/' });
+  await service.stop();
+  expect(spare).toBeGreaterThan(0);
+});
 
 describe('every service', () => {
   let log: LogLines;
