@@ -63,6 +63,7 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
     .waitFor();
 
   await page.goto(`${base}#/messages`);
+  await page.getByRole('cell', { name: 'other prefix' }).waitFor();
   await page.getByLabel('Header').fill('tenant=acme');
   await page.keyboard.press('Enter');
   await page.getByRole('cell', { name: 'other prefix' }).waitFor({ state: 'detached' });

@@ -80,6 +80,17 @@ async function operate(page: Page, node: string, [action, verb]: [string, string
   await dialog.waitFor({ state: 'detached' });
 }
 
+/** Either survivor can win the election, but a tab without a token can only use secondary-1 as its master. */
+async function untilOpenNodeLeads(cluster): Promise<void> {
+  const headers = { Authorization: 'Bearer operator', 'Content-Type': 'application/json' };
+  const transfer = { method: 'POST', path: '/members/transfer', headers, body: '{"to":"secondary-1"}' };
+  await eventually('secondary-1 leads', async () => {
+    // A secondary only redirects it.
+    await cluster.node('secondary-2').ask(transfer);
+    expect(await cluster.node('secondary-1').health()).toMatchObject({ role: 'master', readOnly: false });
+  });
+}
+
 /** Streams a backup to disk. A file of the origin stands in for the native dialog, which no test can operate. */
 async function backUpToFile(page: Page): Promise<Buffer> {
   await page.reload();
@@ -151,6 +162,7 @@ testInBrowser(
       await cardOf(tabs[1], 'master').getByText('Leads the log').waitFor();
 
       await master.kill();
+      await untilOpenNodeLeads(cluster);
       await cardOf(tabs[1], 'master').getByText('Leads the log').waitFor({ state: 'detached' });
       await tabs[1].getByText('Accepts appends').waitFor();
       expect(await tabs[1].getByLabel('Write concern').inputValue()).toBe('majority');
