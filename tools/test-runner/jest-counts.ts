@@ -1,7 +1,11 @@
 /** What a run of jest came to, from the file that its --json option writes. */
 import { existsSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { ROOT } from '../build';
+
+const REASON_LINES_MAX = 6;
+const REASON_COLUMNS_MAX = 160;
 
 export interface Timing {
   readonly name: string;
@@ -18,6 +22,7 @@ export interface Counts {
 interface Test {
   readonly status: string;
   readonly fullName: string;
+  readonly failureMessages?: readonly string[];
 }
 
 interface Suite {
@@ -57,7 +62,15 @@ function namesOf(suite: Suite, statuses: readonly string[]): string[] {
   const file = relative(ROOT, suite.name);
   return suite.assertionResults
     .filter(({ status }) => statuses.includes(status))
-    .map(({ fullName }) => `${file}: ${fullName}`);
+    .map(({ fullName, failureMessages }) => [`${file}: ${fullName}`, ...reasonOf(failureMessages?.[0])].join('\n'));
+}
+
+/** The start of the error, and its place in the tests. A CI service may keep only the end of a long log. */
+function reasonOf(message = ''): string[] {
+  const lines = stripVTControlCharacters(message).replaceAll(ROOT, '.').match(/\S.*/g) ?? [];
+  const text = lines.filter((line) => !line.startsWith('at ')).slice(0, REASON_LINES_MAX);
+  const frames = lines.filter((line) => /^at .*\.[/\\]tests[/\\]/.test(line)).slice(0, 2);
+  return [...text, ...frames].map((line) => `    ${line.slice(0, REASON_COLUMNS_MAX)}`);
 }
 
 function timingOf({ name, startTime, endTime }: Suite): Timing {

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { ROOT } from '#tools/build';
 import { readCounts } from '#tools/test-runner/jest-counts';
 
@@ -41,6 +41,17 @@ test('counts what passed, names what failed or was skipped, and times each file'
     skips: ['a.test.ts: left out'],
     files: [{ name: 'a.test.ts', ms: 81_000 }],
   });
+});
+
+test('a failure has the start of its error and its place in the tests', () => {
+  const place = join('tests', 'a.test.ts:3:1');
+  const error = `\u001b[31mError: wrong\u001b[39m\n\n${'more\n'.repeat(50)}`;
+  const failureMessages = [`${error}    at ${join(ROOT, 'node_modules', 'b.js')}\n    at ${join(ROOT, place)}`];
+  const assertionResults = [{ ...ran('sum', 1, 'failed'), failureMessages }];
+  write([{ name: join(ROOT, 'a.test.ts'), status: 'failed', assertionResults }]);
+  expect(readCounts(file, 'exit code 1').failures).toEqual([
+    `a.test.ts: sum\n    Error: wrong\n${'    more\n'.repeat(5)}    at .${sep}${place}`,
+  ]);
 });
 
 test('a file that did not load is one failure, and so is a run without results', () => {
