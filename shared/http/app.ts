@@ -68,7 +68,7 @@ interface HttpAppOptions {
  * shows them.
  */
 const REQUEST_ID_PATTERN = /^[A-Za-z0-9._:/+=@~-]{1,128}$/;
-/** Of a response. Koa's pipeline adds most of the ten at which Node warns of a leak, and routes add theirs. */
+/** Per response. Koa adds most of the ten at which Node warns of a leak, and routes add theirs. */
 const LISTENERS_MAX = 32;
 
 /**
