@@ -148,12 +148,16 @@ it(
     const [pinned, moving] = [read(slow.url), read(slow.url, cluster.master.url)];
     expect(await moving).toEqual(['late']);
     await eventually('it lags', async () => expect(await stateOf(slow)).toEqual(['lagging', 200]));
-    // A deadline can pass before a copy is answered.
+    // A deadline can pass before a copy is answered. Probes wait too, or one could move the read first.
     let losesCopies = true;
-    const losing = (url, init) =>
-      losesCopies && !url.startsWith(slow.url) && url.includes('minSeq')
-        ? Promise.reject(new Error('lost'))
-        : fetch(url, init);
+    let timedOut = Promise.resolve();
+    const losing = (url, init) => {
+      if (!url.includes('minSeq')) return timedOut.then(() => fetch(url, init));
+      if (!url.startsWith(slow.url)) return losesCopies ? Promise.reject(new Error('lost')) : fetch(url, init);
+      const response = fetch(url, init);
+      timedOut = Promise.allSettled([response]);
+      return response;
+    };
     const hasty = new RlogClient({ urls: [slow.url, cluster.master.url], fetch: losing });
     await expect(all(hasty.read({ minSeq, timeoutMs: 400 }))).rejects.toMatchObject({ problem: { stale: 'lagging' } });
     losesCopies = false;
