@@ -51,9 +51,13 @@ export function decide(
   waiting: readonly (Waiting | Seeking)[],
   { now, connectionsMax }: { readonly now: number; readonly connectionsMax: number },
 ): Decision[] {
+  // Appends are resent only once all of their requests have ended, so later ones move with the first.
+  const formerMasters = new Map<string, MovedError>();
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
     const { base, since, needs, remedy, patienceMs } = each;
+    const move = needs === 'master' ? formerMasters.get(base) : undefined;
+    if (move !== undefined) return { end: move };
     const probeMs = Math.min(Math.max(needs === 'master' ? PROMPT_MS : patienceMs, cluster.doubtMs), CALM_MS);
     const overdueAt = since + (remedy === 'resume' ? patienceMs : probeMs);
     if (now < overdueAt) return { nextAt: overdueAt };
@@ -62,6 +66,7 @@ export function decide(
     if (isSilent && waiting.length < connectionsMax)
       return { end: lostError(base, new Error(`it has not answered a probe for ${PROBE_MS_MAX} ms`)) };
     const end = moveOf(cluster, each, now);
+    if (needs === 'master' && end instanceof MovedError) formerMasters.set(base, end);
     if (end !== null) return { end };
     const hedge = remedy === 'hedge' && 2 * waiting.length < connectionsMax ? hedgeOf(cluster, each, now) : undefined;
     return { probes: probesOf(cluster, each, now), nextAt: now + DOUBT_MS / 2, hedge };

@@ -17,11 +17,12 @@ const read = (log, signal) => log.read({ minSeq: 5, signal }).next();
  * itself, without the copies that are sent beside it.
  */
 function waiting(nodes, { call = append, delayMs = 1, urls = ['a', 'b', 'c'] } = {}) {
-  const [probed, sent] = [[], []];
+  const [probed, sent, signalsAtA] = [[], [], []];
   let original = AbortSignal.abort();
   const fetch = (url, { signal }) => {
     const { host } = new URL(url);
     const isProbe = url.endsWith('/livez') || url.endsWith(`from=${Number.MAX_SAFE_INTEGER}`);
+    if (!isProbe && host === 'a') signalsAtA.push(signal);
     if (isProbe) probed.push(host);
     else if (original.aborted) {
       sent.push(host);
@@ -34,7 +35,8 @@ function waiting(nodes, { call = append, delayMs = 1, urls = ['a', 'b', 'c'] } =
   };
   const stopper = new AbortController();
   call(new RlogClient({ urls, fetch }), stopper.signal).catch(() => undefined);
-  return { probed, sent, stop: () => stopper.abort() };
+  const openAtA = () => signalsAtA.filter(({ aborted }) => !aborted).length;
+  return { probed, sent, openAtA, stop: () => stopper.abort() };
 }
 
 test('a request that ends within 300 ms costs no probe, and leaves no timer', async () => {
@@ -59,6 +61,20 @@ test.each([
   stop();
   await jest.advanceTimersByTimeAsync(10);
   expect(jest.getTimerCount()).toBe(0);
+});
+
+test.each([600, 625, 650, 675])('later appends move with the first one, after an election at %d ms', async (ms) => {
+  const nodes = { b: SECONDARY, c: SECONDARY };
+  const steadily = (log, signal) => {
+    setInterval(() => append(log, signal).catch(() => undefined), 50);
+    return append(log, signal);
+  };
+  const { openAtA } = waiting(nodes, { call: steadily });
+  await jest.advanceTimersByTimeAsync(ms);
+  expect(openAtA()).toBeGreaterThan(4);
+  nodes.c = MASTER;
+  await jest.advanceTimersByTimeAsync(100);
+  expect(openAtA()).toBe(0);
 });
 
 test('a silent node among the others does not delay it', async () => {
