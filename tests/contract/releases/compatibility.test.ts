@@ -1,5 +1,5 @@
 /** Programs written for a release keep working, and its stores and backups open whole. */
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Entry } from '#protocol/entry';
@@ -7,14 +7,14 @@ import { entryRecord } from '#protocol/record';
 import { openLogStore } from '#storage/open';
 import { runRlog } from '#tests/support/run-rlog';
 import { readAll } from '../log-store';
+import { loadStore } from './ballast';
 import { RECORDED, RECORDED_VERSIONS } from './recording';
+import { releasedNames } from './released-names';
 import { publicSurface } from './surface';
 
 /** These recordings have only a store and wire messages (releases.test.ts). */
 const PARTIAL = ['0.1.0', '0.2.0'];
 
-/** Listed once for all releases, because it takes seconds. */
-let surface: Promise<string[]> | undefined;
 let dataDir: string;
 beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'rlog-release-'));
@@ -44,6 +44,11 @@ async function expectStore(kept: readonly Entry[], trimmed: readonly Entry[]) {
   }
 }
 
+test('no public name of any release was removed', async () => {
+  const current = new Set(await publicSurface());
+  expect(releasedNames().filter((name) => !current.has(name))).toEqual([]);
+});
+
 describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))('release %s', (version) => {
   const pathOf = (name: string) => join(RECORDED, version, name);
   const linesOf = (name: string) => readFileSync(pathOf(name), 'utf8').trimEnd().split('\n');
@@ -52,18 +57,12 @@ describe.each(RECORDED_VERSIONS.filter((version) => !PARTIAL.includes(version)))
   const formats = version === '0.2.0-4f3fc41' ? { whole: 1, trimmed: 2 } : { whole: 3, trimmed: 3 };
   const entries: Entry[] = linesOf('entries.ndjson').map((line) => JSON.parse(line));
 
-  test('no public name was removed', async () => {
-    surface ??= publicSurface();
-    const current = new Set(await surface);
-    expect(linesOf('surface.txt').filter((line) => !current.has(line))).toEqual([]);
-  });
-
   test.each([
     { name: 'store-whole', format: formats.whole, from: 0, to: 4 },
     { name: 'store-trimmed', format: formats.trimmed, from: 6, to: 7 },
   ])('a store of format $format opens', async ({ name, format, from, to }) => {
     expect(headerOf(`${name}/store.json`)).toMatchObject({ format });
-    cpSync(pathOf(name), dataDir, { recursive: true });
+    loadStore({ recorded: pathOf(name), dataDir });
     await expectStore(entries.slice(from, to), entries.slice(0, from));
   });
 

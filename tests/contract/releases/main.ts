@@ -1,11 +1,11 @@
 /** `npm run record`: a part of each release. */
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineProgram } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
 import { VERSION } from '#process/version';
 import { build } from '#tools/build';
 import { RECORDED, record } from './recording';
+import { addReleasedNames } from './released-names';
 import { recordRunningLog } from './running-log';
 import { publicSurface } from './surface';
 
@@ -14,14 +14,15 @@ const PROGRAM = defineProgram({
   synopsis: ['npm run record -- [NAME]'],
   options: {},
   operands: { min: 0, max: 1, rule: 'Give at most one name.' },
-  notes: 'The recording is in tests/contract/releases/recorded/NAME; NAME defaults to the version.',
+  notes: `The recording is in tests/contract/releases/recorded/NAME; NAME defaults to the version.
+New public names are added to tests/contract/releases/released-names.txt.`,
 });
 
 void runProgram(PROGRAM, async ({ operands: [name = VERSION] }) => {
   if (!/^\d[\w.-]*$/.test(name)) throw new RangeError(`"${name}" is not a version`);
   if (!(await build())) return 1;
   await record(name);
-  writeFileSync(join(RECORDED, name, 'surface.txt'), `${(await publicSurface()).join('\n')}\n`);
+  addReleasedNames(await publicSurface());
   await recordRunningLog(join(RECORDED, name));
   return 0;
 });

@@ -6,7 +6,7 @@
 import { ok } from 'node:assert';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -14,6 +14,7 @@ import { RlogClient } from '#client/client';
 import { provideBroker } from '#launcher/broker/provide';
 import { retry } from '#launcher/broker/retry';
 import { freePortRow } from '#testing/free-port-row';
+import { saveStore } from './ballast';
 
 const RLOG = join(__dirname, '../../../dist/packages/cli/main.js');
 const SEGMENT = 'master/0000000000000001.log';
@@ -34,7 +35,7 @@ export async function recordRunningLog(folder: string): Promise<void> {
     for await (const line of createInterface({ input: launcher.stdout })) if (line.startsWith('Ctrl-C')) break;
     const keepStore = (name: string): void => {
       rlog('stop', 'master', '--data', data);
-      cpSync(join(data, 'master'), join(folder, name), { recursive: true });
+      saveStore({ dataDir: join(data, 'master'), recorded: join(folder, name) });
     };
     rlog('append', 'hello');
     for (const [at, message] of ['Привіт 👋', 'two\nlines', '{"seq":1}'].entries())

@@ -1,0 +1,14 @@
+/** Keeps released-names.txt: every public name (surface.ts) that any release has had, one per line. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const FILE = join(__dirname, 'released-names.txt');
+
+export function releasedNames(): string[] {
+  return readFileSync(FILE, 'utf8').trimEnd().split('\n');
+}
+
+/** Only adds: a name that a release has lost stays in the list, and fails the test. */
+export function addReleasedNames(names: readonly string[]): void {
+  writeFileSync(FILE, `${[...new Set([...releasedNames(), ...names])].sort().join('\n')}\n`);
+}
