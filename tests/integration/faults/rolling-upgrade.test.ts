@@ -16,6 +16,7 @@ const RELEASE_0_3 = 'c9158b94';
 const RELEASE_0_4 = '92c4f64e';
 const RELEASE_0_5 = 'f943f7ec';
 const RELEASE_0_6 = '6e71cdae';
+const RELEASE_0_7 = 'e1d63d89';
 /** The last commit whose nodes do not support trims. */
 const BEFORE_TRIMS = '401ab62d4';
 /** Unpaced, the load takes a whole core while the test waits for a restart. */
@@ -151,7 +152,7 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 
-it.each([...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5), RELEASE_0_6])(
+it.each([...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6), RELEASE_0_7])(
   'a cluster of %s is upgraded under load, and can roll back',
   (commit) =>
     onClusterOf(commit, async (cluster, former) => {
@@ -168,7 +169,7 @@ it.each([...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5), RELEASE_0_6])
     })(),
 );
 
-it.each([RELEASE_0_2, ...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5), RELEASE_0_6])(
+it.each([RELEASE_0_2, ...beyondCiSample(RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6), RELEASE_0_7])(
   'promotable nodes of %s are upgraded under load, and fail over in every mix',
   (commit) =>
     onClusterOf(
