@@ -9,7 +9,7 @@ import { addressOf, HOSTS, type Host, otherHosts, run } from '#tests/support/hos
 import { type Nodes, urlOf } from '#tests/support/hosts/nodes';
 import type { Folders } from '#tests/support/hosts/sandbox/sandbox';
 import { findBinary, versionIn } from '../peers/peer-sandbox';
-import type { HangSample } from './report';
+import type { HangSample } from './samples';
 
 const POLL_MS = 20;
 const FAILOVER_MS_MAX = 30_000;

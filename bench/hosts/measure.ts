@@ -6,8 +6,9 @@ import { buildNameOf, inOrderOf } from '../load/builds';
 import { say } from '../measure';
 import type { Options } from '../options';
 import { describeCommit, describeMachine, systemLoad } from '../report/report';
-import type { HostRowResult, HostsRun, Sample } from './report';
+import type { HostRowResult, HostsRun } from './report';
 import { HOST_ROWS, type HostRow } from './rows';
+import type { Sample } from './samples';
 import type * as sandboxed from './sandboxed';
 
 type Hosts = Sandbox<typeof sandboxed>;

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import type { Nodes } from '#tests/support/hosts/nodes';
 import { EVENT } from '../load/events';
-import type { OverloadSample } from './report';
+import type { OverloadSample } from './samples';
 
 const CLIENTS = 64;
 const BULK_CLIENTS = 4;

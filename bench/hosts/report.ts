@@ -2,29 +2,7 @@
 import { median } from '../load/builds';
 import { markOf, type Run, tableLines } from '../report/report';
 import type { HostRow } from './rows';
-
-/** The longest time without an ack while the fault lasts, and from its end on. */
-export interface OutageSample {
-  readonly downMs: number;
-  readonly backMs: number;
-}
-
-/** The time until the next write succeeds. */
-export interface HangSample {
-  readonly ownMs: number;
-  readonly etcdMs: number;
-  readonly etcdVersion: string;
-}
-
-export interface OverloadSample {
-  readonly elections: number;
-  readonly minutes: number;
-  readonly entries: number;
-  readonly bulks: number;
-  readonly failedCalls: number;
-}
-
-export type Sample = OutageSample | HangSample | OverloadSample;
+import type { HangSample, OutageSample, OverloadSample, Sample } from './samples';
 
 export interface HostRowResult extends Omit<HostRow, 'outage'> {
   readonly samples: readonly Sample[];

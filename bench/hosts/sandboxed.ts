@@ -7,7 +7,7 @@ import type { Folders } from '#tests/support/hosts/sandbox/sandbox';
 import { compareHangs } from './hung-leader';
 import { mountDisk, NODE_FAULTS, STALLING_SYNC } from './node-faults';
 import { countElections, RETENTION } from './overload';
-import type { HangSample, OutageSample, OverloadSample } from './report';
+import type { HangSample, OutageSample, OverloadSample } from './samples';
 
 const FAULTS = { ...HOST_FAULTS, ...NODE_FAULTS };
 

@@ -2,7 +2,6 @@
 
 import { median } from '../load/histogram';
 import { medianRound } from '../load/pairs';
-import type { Options } from '../options';
 import type { RowResult } from '../row';
 import {
   type AccessResult,
@@ -65,8 +64,14 @@ const LARGE_ROW: PeerRow = {
   isLarge: true,
 };
 
+interface RowSelection {
+  /** Ids; empty: all. */
+  readonly rows: readonly string[];
+  readonly hasLargeLog: boolean;
+}
+
 /** The rows to measure. @throws Error for the name of a row that does not exist */
-export function peerRowsOf({ rows, hasLargeLog }: Pick<Options, 'rows' | 'hasLargeLog'>): PeerRow[] {
+export function peerRowsOf({ rows, hasLargeLog }: RowSelection): PeerRow[] {
   const ids = PEER_ROWS.map(({ id }) => id);
   const unknown = rows.filter((name) => !ids.includes(name));
   if (unknown.length > 0)

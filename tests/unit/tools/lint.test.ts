@@ -106,6 +106,8 @@ const FILES = {
   'shared/http/value-b.ts': "import { a } from '#http/value-a'; export const b = () => a;",
   'shared/http/type-a.ts': "import type { B } from './type-b'; export type A = B[];",
   'shared/http/type-b.ts': "import type { A } from '#http/type-a'; export type B = A[];",
+  'bench/type-a.ts': "import type { B } from './type-b'; export type A = B[];",
+  'bench/type-b.ts': "import type { A } from './type-a'; export type B = A[];",
 };
 
 let project: string;
@@ -149,8 +151,12 @@ test.each(VIOLATIONS)('$rule rejects $code in $folder', ({ file, rule }) => {
   expect(rulesBrokenBy(file)).toContain(rule);
 });
 
-test.each(['value', 'type'])('a cycle of %s imports is rejected', (kind) => {
-  expect(rulesBrokenBy(`shared/http/${kind}-a.ts`)).toContain('noImportCycles');
+test.each([
+  ['value', 'shared/http'],
+  ['type', 'shared/http'],
+  ['type', 'bench'],
+])('a cycle of %s imports in %s is rejected', (kind, folder) => {
+  expect(rulesBrokenBy(`${folder}/${kind}-a.ts`)).toContain('noImportCycles');
 });
 
 test('a pure file passes', () => {
