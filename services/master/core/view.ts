@@ -21,6 +21,9 @@ import type { SizeLimit } from './size-limit';
 /**
  * State of a master, as clients see it. standby: another process has the lock. recovering: no
  * appends yet. reigning: appends are accepted unless another gate refuses them.
+ *
+ * These values are released, and are not the phases of raft.ts. `standby` is reported in any phase that
+ * needs the lock and lacks it, even by a `Leader`. The phase `Standby` otherwise reports `recovering`.
  */
 type PhaseName = 'standby' | 'recovering' | 'reigning';
 
