@@ -11,8 +11,9 @@ export function checkReads(node: StoreNode, { log, first, random }: World): Prom
   return node.attempt(async ({ store }) => {
     const { name, acked, disk } = node;
     const held = log.slice(0, acked);
-    // A patch that ran out of room has left intact records in its hole, until the next repair round.
-    if (node.wasFull) await store.reread();
+    // A hole can include intact records until the next repair round: if a patch ran out of room, or if the
+    // copy of a segment has read a sector that failed before.
+    if (node.wasFull || hasOriginal(disk)) await store.reread();
     assert.ok((log[store.baseIndex - 1]?.seq ?? 0) < first, `dropped: ${name} begins after ${store.baseIndex}`);
     for (const path of segmentsOf(disk))
       assert.ok(!disk.contentOf(path).includes('"message":"!'), `false copy: ${name}`);
@@ -118,6 +119,14 @@ export function checkHealed(nodes: readonly StoreNode[], { log, first }: World):
 function awaitsOperator(loss: string, losses: readonly string[]): boolean {
   const [, folder] = /^damage blocks a purge.*: (\S+) has an unreadable file/.exec(loss) ?? [];
   return folder !== undefined && losses.some((each) => each.includes(`The intact ones are in ${folder},`));
+}
+
+/** A segment was replaced by a copy, and its original is in a set-aside folder. */
+function hasOriginal(disk: StoreNode['disk']): boolean {
+  const segments = segmentsOf(disk);
+  return disk
+    .paths()
+    .some((path) => !segments.includes(path) && segments.includes(path.replace(/damaged-[^/]+\//, '')));
 }
 
 /** Until a copy settles it, the store cannot know where its holes end. */

@@ -55,6 +55,10 @@ test.each([
   widen.mockRestore();
 });
 
+test('a store heals when the copy of a segment reads a sector that failed before', async () => {
+  await expect(runHistory(201_448)).resolves.toContain('*.log');
+});
+
 test.each(PLANTED)('the planted bug is detected: %s', async (_, finding, plant) => {
   const restore = plant();
   let found = '';
