@@ -36,8 +36,14 @@ const PURE_SYSTEM = [
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];
-/** Each starts and breaks clusters of three brokers. */
-const RELEASE = ['hosts/every-fault', 'hosts/lock', 'acceptance/compose-(profiles|append-order)'];
+const RELEASE = [
+  // Each starts and breaks clusters of three brokers.
+  'hosts/every-fault',
+  'hosts/lock',
+  'acceptance/compose-(profiles|append-order)',
+  // The model search takes minutes, and the rules that it calls rarely change.
+  'model/(?!damage/)',
+];
 const PURE = ['unit', 'scenario', 'simulation', 'model', 'contract'];
 const QUICK = [`(?!${PURE_SYSTEM.join('|')})(${PURE.join('|')})`, ...INTEGRATION_QUICK];
 

@@ -3,10 +3,12 @@
  * SIGTERM and SIGHUP stop everything that the run has started.
  */
 import { randomInt } from 'node:crypto';
+import { join } from 'node:path';
 import { endWithNpm } from '#launcher/end-with-npm';
 import { defineProgram, option } from '#process/cli/program';
 import { runProgram, terminate } from '#process/cli/run-program';
 import { textField } from '#process/setting-fields';
+import { ROOT } from '../build';
 import { HAS_SIGNALS } from '../signal-process';
 import { whyNoDocker } from './docker-tests';
 import { PROJECTS, type Project, planOf, SELECTIONS, type Selection, wantsCompose } from './plan';
@@ -24,13 +26,13 @@ const PROGRAM = defineProgram({
   operands: { min: 0, max: Number.POSITIVE_INFINITY, rule: '', hasRest: true },
   notes: `(no name)    build, lint, types, unit, and the walk-throughs and failovers on a real broker
 unit         the quick unit, contract and simulation tests; needs no broker
-system       the rest of CI: scenarios, model, planted bugs, oxlint, faults, browser, package, chaos, compose, hosts
-release      every integration test on a private broker with quorum queues, compose profiles, host faults
+system       the rest of CI: scenarios, damage, planted bugs, oxlint, faults, browser, package, chaos, compose, hosts
+release      model search, every integration test with quorum queues, compose profiles, host faults
 long         random runs: fresh seeds, long simulation, long chaos
 integration  every integration test, and a minute of chaos
 compose      the acceptance tests on containers
 
-After "system", any of ${PROJECTS.join(', ')} selects those parts; after "release", any but pure.
+After "system" or "release", any of ${PROJECTS.join(', ')} selects those parts.
 Without a name or with "unit", a path or -t also finds system tests. Running no test is a failure.
 
 Tests ignore AMQP_URL. RLOG_TEST_BROKER_URL and RLOG_TEST_BROKER_MANAGEMENT_URL name a disposable
@@ -74,7 +76,7 @@ async function main(operands: readonly string[], jestOptions: readonly string[])
     say('\nInterrupted; nothing is left running.');
     return EXIT_INTERRUPTED;
   }
-  run.report();
+  run.report(join(ROOT, '.cache/test-times', `${selection ?? 'quick'}.txt`));
   return run.failures.length === 0 ? 0 : 1;
 }
 

@@ -107,6 +107,7 @@ export function planOf(request: PlanRequest): readonly Stage[] {
     case 'release':
       return inOrder(
         BUILD,
+        ...partOf('pure', jest(['pure'], 'release', jestArgs)),
         ...partOf('integration', onSecondBroker(jestArgs)),
         ...alone('compose', 'release'),
         ...alone('hosts', 'release'),

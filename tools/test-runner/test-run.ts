@@ -1,8 +1,9 @@
 /** Runs the steps of a plan, cleans up after them, and reports times, skips and failures. */
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
+import { ROOT } from '../build';
 import { endLeftBrokers, endLeftProjects, hasEngine } from './docker-tests';
 import { readCounts, type Timing } from './jest-counts';
 import { awaitNoneLeft, endLeft, RUN_VARIABLE } from './leftovers';
@@ -84,9 +85,11 @@ export class TestRun {
     for (const name of await endLeftProjects(this.id)) this.failures.push(`left running: compose project ${name}`);
   }
 
-  report(): void {
-    const slowest = this.files.toSorted((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN);
-    list('Slowest files', slowest.map(timingLine));
+  /** @param timesFile receives the time of every test file, unless none ran */
+  report(timesFile: string): void {
+    const files = this.files.toSorted((a, b) => b.ms - a.ms);
+    if (files.length > 0) saveTimes(timesFile, files);
+    list(`Slowest files (all are in ${relative(ROOT, timesFile)})`, files.slice(0, SLOWEST_SHOWN).map(timingLine));
     const total = elapsedLine('total (some steps overlap)', this.elapsed());
     list("Wall time, and the machine's CPU time meanwhile", [...this.stepTimes, total]);
     list('Skipped', this.skips);
@@ -94,6 +97,12 @@ export class TestRun {
     const skipped = this.skips.length === 0 ? '' : `, ${this.skips.length} skipped`;
     say(`\n${this.passed} passed, ${this.failures.length} failed${skipped}`);
   }
+}
+
+/** In tenths of a second, because most files take less than one. */
+function saveTimes(path: string, files: readonly Timing[]): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, files.map(({ name, ms }) => `${(ms / 1000).toFixed(1).padStart(6)} s ${name}\n`).join(''));
 }
 
 function timingLine({ name, ms }: Timing): string {

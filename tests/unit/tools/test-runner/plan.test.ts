@@ -52,6 +52,7 @@ test('the two tiers of CI run every linter', () => {
 test('the release tier runs quorum queues and the files that CI leaves out, with no fresh seed', () => {
   const [, ...steps] = plan({ selection: 'release' }).flat(2);
   expect(steps.map(({ args, env }) => [args[2], env])).toEqual([
+    ['pure', { RLOG_TEST_TIER: 'release' }],
     ['integration', { RLOG_TEST_TIER: 'all', RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' }],
     ['compose', { RLOG_TEST_TIER: 'release' }],
     ['hosts', { RLOG_TEST_TIER: 'release' }],

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 
@@ -20,7 +20,7 @@ test('every test file is in exactly one tier', () => {
   const tiers = [
     ...filesOf('quick', 'pure', 'integration'),
     ...filesOf('system', 'pure', 'integration', 'compose', 'hosts'),
-    ...filesOf('release', 'compose', 'hosts'),
+    ...filesOf('release', 'pure', 'compose', 'hosts'),
   ];
   expect(tiers.sort()).toEqual(all.sort());
 });
@@ -44,6 +44,16 @@ test('a folder with special characters in its name has the same quick tier', () 
 test('a run without tests fails', () => {
   const { status, stdout } = node(['tools/run.js', 'tools/test-runner/main.ts', 'unit', 'no-such-test']);
   expect([status, stdout]).toEqual([1, expect.stringMatching(/no test was run\s+0 passed, 1 failed\n$/)]);
+});
+
+test('a run leaves the time of each test file in the file that it names', () => {
+  const { stdout } = node(['tools/run.js', 'tools/test-runner/main.ts', 'unit', 'test-runner/(plan|jest-counts)']);
+  const [, file] = /Slowest files \(all are in (.*)\)/.exec(stdout);
+  const lines = readFileSync(join(ROOT, file), 'utf8').trimEnd().split('\n');
+  expect(lines.map((line) => /^ *\d+\.\d s tests.*\W([a-z]+)\.test\.ts$/.exec(line)?.[1]).sort()).toEqual([
+    'counts',
+    'plan',
+  ]);
 });
 
 test('the jest configuration hides an exported broker, but not the one for tests', () => {
