@@ -7,7 +7,7 @@ import type { MembersControl } from '#protocol/record';
 import { readBase } from '#storage/disk/base';
 import { nodeFileSystem } from '#storage/disk/file-system';
 import { readManifest } from '#storage/disk/files';
-import { readControls } from '#storage/disk/repair/safeguards';
+import { readControls } from '#storage/disk/segments/controls';
 import { DATA_DIR } from './commands';
 import { hasRunBefore } from './kept-log';
 import { PROGRAM, SECONDARIES_DEFAULT, SECONDARIES_MAX } from './options';

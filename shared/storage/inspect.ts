@@ -20,13 +20,23 @@ import { toleratingBadSectors } from './disk/bad-sectors';
 import { NO_BASE, readBase } from './disk/base';
 import { readCheckpoint } from './disk/checkpoint';
 import type { FileSystem } from './disk/file-system';
-import { BASE, isRenewalAsked, MANIFEST, MARKER, readManifest, readPromise, type StorePlace } from './disk/files';
+import {
+  BASE,
+  IDS,
+  isRenewalAsked,
+  MANIFEST,
+  MARKER,
+  readManifest,
+  readPromise,
+  STREAMS,
+  type StorePlace,
+} from './disk/files';
 import { readMarks } from './disk/ids/damage-marks';
-import { IDS, idsUpTo, STREAMS } from './disk/ids/runs';
+import { idsUpTo } from './disk/ids/runs';
 import { runningHolderOf } from './disk/lock/lock-holder';
 import { readRepair } from './disk/repair/plan';
-import { readControls } from './disk/repair/safeguards';
 import { readSalvage, type Salvage } from './disk/salvage';
+import { readControls } from './disk/segments/controls';
 import { firstIndexOf } from './disk/segments/segment';
 import { readSplit } from './disk/segments/split';
 import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/segments/sync-marker';

@@ -14,7 +14,7 @@
  */
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
 import { isDamage, unlessDamaged } from '../storage-fault';
-import type { StorePlace } from './files';
+import { CHECKPOINT, type StorePlace } from './files';
 import type { SavedIndexes } from './indexes';
 import type { CoveredLog } from './segments/covered-log';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from './small-file';
@@ -25,8 +25,6 @@ const FORMAT_VERSION = 3;
 const PARTIAL_VERSION = 4;
 const BASE_CONTROLS_MAX = 1_024;
 const READABLE_VERSIONS: readonly unknown[] = [2, FORMAT_VERSION, PARTIAL_VERSION];
-/** File name of the checkpoint. */
-export const CHECKPOINT = 'checkpoint.json';
 
 /**
  * A log of less than this fraction of the interval is read faster than a checkpoint is worth: none

@@ -43,6 +43,11 @@ const PROMISE = 'promise.json';
 export const MARKER = 'synced';
 /** File name of the request for a new store id. */
 export const RENEW = 'renew';
+/** File name of the checkpoint. */
+export const CHECKPOINT = 'checkpoint.json';
+/** The folders of the indexes, in that of their store. */
+export const IDS = 'ids';
+export const STREAMS = 'streams';
 
 /** The folder of a store, and the file system that it is on. */
 export interface StorePlace {

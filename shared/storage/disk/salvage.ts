@@ -16,8 +16,17 @@ import { LogOutline } from '#protocol/log/outline';
 import { NO_PROMISE } from '#protocol/promised';
 import { unlessDamaged } from '../storage-fault';
 import { identityOfRecords } from '../store-identity';
-import { createStore, isRenewalAsked, MANIFEST, readManifest, readPromise, StoreFiles, type StorePlace } from './files';
-import { IDS, STREAMS } from './ids/runs';
+import {
+  createStore,
+  IDS,
+  isRenewalAsked,
+  MANIFEST,
+  readManifest,
+  readPromise,
+  STREAMS,
+  StoreFiles,
+  type StorePlace,
+} from './files';
 import type { Belongings, Finding } from './repair/plan';
 import { placeOf, removeFolder } from './set-aside/folder';
 import { readSmallFile, removeSmallFile, replaceSmallFile } from './small-file';

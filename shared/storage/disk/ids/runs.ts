@@ -5,10 +5,6 @@ import type { StorePlace } from '../files';
 import { Run, stretchOf } from './run';
 import { TEMPORARY_RUN } from './run-writer';
 
-/** The folders of the indexes, in that of their store. */
-export const IDS = 'ids';
-export const STREAMS = 'streams';
-
 /** Places in memory that become a run: 400 kB, and as many entries to parse at open. */
 export const RUN_IDS = 16_384;
 

@@ -6,9 +6,7 @@
  */
 import { unlessDamaged } from '#storage/storage-fault';
 import { readBase } from '../base';
-import { CHECKPOINT } from '../checkpoint';
-import { readManifest, type StorePlace } from '../files';
-import { IDS, STREAMS } from '../ids/runs';
+import { CHECKPOINT, IDS, readManifest, STREAMS, type StorePlace } from '../files';
 import { segmentName } from '../segments/segment';
 import { placeOf, removeFolder } from '../set-aside/folder';
 import { removeSmallFile } from '../small-file';

@@ -10,6 +10,7 @@ import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../base';
 import { errorCode, type OpenFile, readRange } from '../file-system';
+import { trimmedIndexOf } from '../segments/controls';
 import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
 import type { Segment } from '../segments/segment';
 import { findStretches, intactParts, type Stretch } from '../segments/stretches';
@@ -17,7 +18,6 @@ import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
 import { missingFault } from './patch';
 import { isHole } from './remedy';
-import { trimmedIndexOf } from './safeguards';
 
 /** Damage that a second read does not confirm so often in a row needs a reopen. */
 export const REREADS_MAX = 8;

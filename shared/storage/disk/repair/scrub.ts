@@ -9,8 +9,6 @@ import { nullIfMissing } from '#process/system-error';
 import type { ScrubSource } from '#storage/log-store';
 import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/storage-fault';
 import { baseAt, isBaseIntact, keepSpare, writeBase } from '../base';
-import { CHECKPOINT } from '../checkpoint';
-import type { Dropping } from '../dropping';
 import {
   type FileSystem,
   isSameFile,
@@ -20,9 +18,8 @@ import {
   withFile,
   withOperations,
 } from '../file-system';
-import { BASE, MANIFEST, type StorePlace } from '../files';
+import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StorePlace } from '../files';
 import type { Run } from '../ids/run';
-import { IDS, STREAMS } from '../ids/runs';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
 import { COPY } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
@@ -38,9 +35,16 @@ const FS_READ_BYTES = 512;
 /** A segment that changes under so many attempts is left to the next pass. */
 const ATTEMPTS_MAX = 3;
 
+/** What a scrub needs of the store's drops. */
+interface ScrubDropping {
+  between<T>(work: () => Promise<T>): Promise<T>;
+  keepConsumers(baseIndex: number, place: StorePlace): Promise<void>;
+  replaceCheckpoint(): Promise<void>;
+}
+
 interface ScrubParts extends StoreParts {
   readonly holes: Holes;
-  readonly dropping: Dropping;
+  readonly dropping: ScrubDropping;
   readonly safeguards: Safeguards;
   /** Changes small files after the changes before it. */
   readonly keep: (fails: string, change: () => Promise<void>) => Promise<void>;

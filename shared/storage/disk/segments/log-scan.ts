@@ -11,7 +11,7 @@ import type { LogPoint } from '../base';
 import { type OpenFile, readRange, withFile } from '../file-system';
 import type { StorePlace } from '../files';
 import { isHole } from '../repair/remedy';
-import { bridgeHole, type KnownControls } from '../repair/safeguards';
+import { bridgeHole, type KnownControls } from './controls';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from './frame';
 import { type ScanEnd, type ScanPlace, scanBuffer, scanFile } from './frame-scan';
 import { spacingFor } from './read-points';

@@ -7,9 +7,9 @@
  * Each step can be repeated after a crash, and the kept frames can be verified at every moment.
  */
 import { join } from 'node:path';
-import { CHECKPOINT } from '../checkpoint';
 import { withFile } from '../file-system';
 import type { StorePlace } from '../files';
+import { CHECKPOINT } from '../files';
 import { FRAME_HEADER_BYTES } from '../segments/frame';
 import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
 import { isZero } from '../segments/tail-verdict';

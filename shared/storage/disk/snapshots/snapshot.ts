@@ -21,10 +21,10 @@ import { damagedFault } from '#storage/storage-fault';
 import { type LogBase, writeBase } from '../base';
 import { parseMetadata } from '../checked-line';
 import { type OpenFile, readRange, withFile } from '../file-system';
-import { isUpgraded, type StorePlace } from '../files';
+import { IDS, isUpgraded, STREAMS, type StorePlace } from '../files';
 import { PLACE_BYTES, type Places } from '../ids/places';
 import { writeRun } from '../ids/run-writer';
-import { IDS, levelOf, STREAMS } from '../ids/runs';
+import { levelOf } from '../ids/runs';
 
 /** The snapshot that this node takes. */
 export const SNAPSHOT_IN = 'snapshot-in';

@@ -8,7 +8,7 @@ import { nullIfMissing } from '#process/system-error';
 import type { LogOutline } from '#protocol/log/outline';
 import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
 import { baseAt, type LogBase } from '../base';
-import { trimmedIndexOf } from '../repair/safeguards';
+import { trimmedIndexOf } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
 import { OutgoingSnapshot } from './outgoing';
 import { checkSnapshot, openSnapshot, SNAPSHOT_IN, withSnapshot } from './snapshot';
