@@ -31,8 +31,8 @@ const PURE_SYSTEM = [
   'unit/shared/storage/inspect',
   'unit/shared/storage/backup/',
   'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes|read-errors))',
-  'unit/shared/storage/disk/(indexes\\.test|large-log|segments/frame-search)',
-  'unit/shared/storage/disk/(checkpoint\\.test|exact-drop|lock/lock-namespaces|snapshots/snapshot\\.test)',
+  'unit/shared/storage/disk/(indexes/indexes\\.test|large-log|format/frame-search)',
+  'unit/shared/storage/disk/(indexes/checkpoint\\.test|exact-drop|io/lock/lock-namespaces|snapshots/snapshot\\.test)',
 ];
 /** Integration tests are system tests, except these. */
 const INTEGRATION_QUICK = ['integration/walkthroughs-', 'integration/faults/succession'];

@@ -4,8 +4,8 @@
  */
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { TEMPORARY_RUN } from '#storage/disk/ids/run-writer';
-import { FRAME_MAGIC } from '#storage/disk/segments/frame';
+import { FRAME_MAGIC } from '#storage/disk/format/frame';
+import { TEMPORARY_RUN } from '#storage/disk/indexes/runs/run-writer';
 import { type BenchCluster, eventually } from '../cluster';
 import { digits } from '../digits';
 import { appendLines } from '../load/fill';

@@ -14,10 +14,10 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
-import { nodeFileSystem } from '#storage/disk/file-system';
-import { MANIFEST } from '#storage/disk/files';
-import { firstIndexOf } from '#storage/disk/segments/segment';
-import { readSmallFile, removeSmallFile, replaceSmallFile } from '#storage/disk/small-file';
+import { MANIFEST } from '#storage/disk/format/files';
+import { firstIndexOf } from '#storage/disk/format/segment';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
+import { readSmallFile, removeSmallFile, replaceSmallFile } from '#storage/disk/io/small-file';
 import { StorageError } from '#storage/log-store';
 import { RESTORE_NOTE, readRestoreNote } from '#storage/restore-note';
 import { writeBeginPermission } from '#storage/write-begin-permission';

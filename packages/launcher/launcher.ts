@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileReason } from '#process/file-error';
-import { type StoreLock, takeStoreLock } from '#storage/disk/lock/lock';
+import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
 import { LaunchError, messageOf } from './broker/launch-error';
 import { OwnBroker } from './broker/own-broker';

@@ -7,8 +7,8 @@
  * permission too, so no restart with an empty folder can begin a second log.
  */
 import { join } from 'node:path';
-import type { FileSystem } from './disk/file-system';
-import { removeSmallFile, replaceSmallFile } from './disk/small-file';
+import type { FileSystem } from './disk/io/file-system';
+import { removeSmallFile, replaceSmallFile } from './disk/io/small-file';
 
 const BEGIN = 'begin';
 

@@ -16,10 +16,7 @@ import type { LogOutline } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { entryOf, type LogFormat } from '#protocol/record';
 import { hasBeginPermission } from './begin-permission';
-import { toleratingBadSectors } from './disk/bad-sectors';
-import { NO_BASE, readBase } from './disk/base';
-import { readCheckpoint } from './disk/checkpoint';
-import type { FileSystem } from './disk/file-system';
+import { NO_BASE, readBase } from './disk/format/base';
 import {
   BASE,
   IDS,
@@ -30,16 +27,19 @@ import {
   readPromise,
   STREAMS,
   type StorePlace,
-} from './disk/files';
-import { readMarks } from './disk/ids/damage-marks';
-import { idsUpTo } from './disk/ids/runs';
-import { runningHolderOf } from './disk/lock/lock-holder';
+} from './disk/format/files';
+import { firstIndexOf } from './disk/format/segment';
+import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/format/sync-marker';
+import { readCheckpoint } from './disk/indexes/checkpoint';
+import { readMarks } from './disk/indexes/runs/damage-marks';
+import { idsUpTo } from './disk/indexes/runs/runs';
+import { toleratingBadSectors } from './disk/io/bad-sectors';
+import type { FileSystem } from './disk/io/file-system';
+import { runningHolderOf } from './disk/io/lock/lock-holder';
 import { readRepair } from './disk/repair/plan';
-import { readSalvage, type Salvage } from './disk/salvage';
+import { readSalvage, type Salvage } from './disk/repair/salvage';
 import { readControls } from './disk/segments/controls';
-import { firstIndexOf } from './disk/segments/segment';
 import { readSplit } from './disk/segments/split';
-import { NOTHING_SYNCED, readSynced, type SyncedUpTo } from './disk/segments/sync-marker';
 import { setAsideAmong } from './disk/set-aside/folder';
 import { segmentsAmong } from './disk/set-aside/parts';
 import { inspectUnreached, type Unreached } from './inspect-set-aside';

@@ -48,7 +48,7 @@ export interface EntryBytes {
   readonly count: number;
 }
 
-/** Consecutive records as they are in a segment file (disk/segments/frame.ts). */
+/** Consecutive records as they are in a segment file (disk/format/frame.ts). */
 export interface FrameBytes {
   readonly bytes: Uint8Array;
   readonly lastIndex: number;

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import type { Part } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import { entryOf, type Voter } from '#protocol/record';
-import { type LogBase, pointOf } from './disk/base';
-import { type OpenFile, withOperations } from './disk/file-system';
-import type { StorePlace } from './disk/files';
-import { FrameKind } from './disk/segments/frame';
+import { type LogBase, pointOf } from './disk/format/base';
+import type { StorePlace } from './disk/format/files';
+import { FrameKind } from './disk/format/frame';
+import { type OpenFile, withOperations } from './disk/io/file-system';
 import { LogScan, type ScanTerms } from './disk/segments/log-scan';
 import type { Split } from './disk/segments/split';
 

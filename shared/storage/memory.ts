@@ -14,12 +14,12 @@ import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
 import { ConsumerNames } from './consumer-names';
-import { type LogBase, NO_BASE } from './disk/base';
-import type { Found } from './disk/ids/places';
-import { messageHashOf, textHashOf } from './disk/ids/text-hash';
-import { crcOf } from './disk/segments/crc';
-import { encodeGroup, FrameKind } from './disk/segments/frame';
-import { joinEntries, withinLimits } from './disk/tail-cache';
+import { type LogBase, NO_BASE } from './disk/format/base';
+import { crcOf } from './disk/format/crc';
+import { encodeGroup, FrameKind } from './disk/format/frame';
+import type { Found } from './disk/indexes/runs/places';
+import { messageHashOf, textHashOf } from './disk/indexes/text-hash';
+import { joinEntries, withinLimits } from './disk/segments/reading/tail-cache';
 import {
   type EntryBytes,
   type FrameBytes,

@@ -8,15 +8,15 @@ import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import type { LogEvent } from '#protocol/log-events';
 import type { StoreKind } from '#protocol/store-kind';
-import { ballastIn } from './disk/ballast';
-import { errorCode, nodeFileSystem } from './disk/file-system';
-import type { KeptLock } from './disk/lock/kept-lock';
-import { type LockOptions, takeStoreLock } from './disk/lock/lock';
+import { ballastIn } from './disk/io/ballast';
+import { errorCode, nodeFileSystem } from './disk/io/file-system';
+import type { KeptLock } from './disk/io/lock/kept-lock';
+import { type LockOptions, takeStoreLock } from './disk/io/lock/lock';
+import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/io/room';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
-import type { RepairReport } from './disk/repair/patch';
-import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/room';
-import type { SalvageReason } from './disk/salvage';
+import type { SalvageReason } from './disk/repair/salvage';
 import type { ScanProgress } from './disk/segments/log-scan';
+import type { RepairReport } from './disk/segments/patch';
 import { DiskLogStore } from './disk/store';
 import type { LogStore, Shortage } from './log-store';
 import { MemoryLogStore } from './memory';
@@ -145,7 +145,7 @@ export function logOpened(logger: Logger, store: LogStore, report: OpenReport): 
 }
 
 /**
- * Opens the store, and repairs it as disk/repair/remedy.ts decides.
+ * Opens the store, and repairs it as disk/segments/remedy.ts decides.
  * Rejects with a `StorageError`: `locked`, `full`, `failed`,
  * `unknown-format`, `unfinished`; or with a `ForeignStoreError`.
  */

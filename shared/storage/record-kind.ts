@@ -6,7 +6,7 @@
 import { isGeneratedId, parseGeneratedId } from '#protocol/entry';
 import type { LogOutline } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
-import { FrameKind } from './disk/segments/frame';
+import { FrameKind } from './disk/format/frame';
 
 /**
  * Appends the records to the outline and returns the `FrameKind` of each. Throws when a record does

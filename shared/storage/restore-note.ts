@@ -4,8 +4,8 @@
  * nothing that could be taken for a log. Afterwards it has the id of the log, by which a launcher
  * knows that this folder is meant, whatever log its nodes had before.
  */
-import type { FileSystem } from './disk/file-system';
-import { readSmallFile, replaceSmallFile } from './disk/small-file';
+import type { FileSystem } from './disk/io/file-system';
+import { readSmallFile, replaceSmallFile } from './disk/io/small-file';
 import { StorageError } from './log-store';
 
 export const RESTORE_NOTE = 'restore.json';

@@ -7,7 +7,7 @@
  *
  * `what` is in each function the operation or finding that the error's message begins with.
  */
-import { errorCode } from './disk/file-system';
+import { errorCode } from './disk/io/file-system';
 import { type Shortage, StorageError } from './log-store';
 
 const OUT_OF_DESCRIPTORS = new Set(['EMFILE', 'ENFILE']);

@@ -3,7 +3,7 @@
  * start of a node that is to begin a log.
  */
 import { createBeginPermission } from './begin-permission';
-import { nodeFileSystem } from './disk/file-system';
+import { nodeFileSystem } from './disk/io/file-system';
 import { giveToFolderOwner } from './folder-owner';
 import { inspectStore } from './inspect';
 

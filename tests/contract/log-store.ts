@@ -2,8 +2,8 @@
 import { crc32 } from 'node:zlib';
 import { NO_PROMISE } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
-import { FrameKind } from '#storage/disk/segments/frame';
-import { scanBuffer } from '#storage/disk/segments/frame-scan';
+import { FrameKind } from '#storage/disk/format/frame';
+import { scanBuffer } from '#storage/disk/format/frame-scan';
 import { type LogStore, type ReadLimits, StorageError } from '#storage/log-store';
 import { NO_LIMITS, RecordSource } from './log-records';
 import { checkStreams } from './stream-oracle';

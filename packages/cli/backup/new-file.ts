@@ -7,7 +7,7 @@ import { type FileHandle, open, readlink, realpath, rename, stat } from 'node:fs
 import { dirname, resolve } from 'node:path';
 import { RlogError } from '#client/errors';
 import { FileError } from '#process/file-error';
-import { errorCode, nodeFileSystem } from '#storage/disk/file-system';
+import { errorCode, nodeFileSystem } from '#storage/disk/io/file-system';
 import { removedAfter } from '../files/temporary';
 
 /** Only its user may read it: it has every message of the log. */

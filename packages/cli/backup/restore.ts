@@ -5,7 +5,7 @@ import { type BackupFile, readBackups } from '#storage/backup/file';
 import type { BackupHeader } from '#storage/backup/format';
 import { type Restored, RestoreRefused, restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { Host } from '../host';
 import { readEraseList } from './erase-list';
 

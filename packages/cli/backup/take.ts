@@ -11,7 +11,7 @@ import { RefusedError, RlogError } from '#client/errors';
 import { pause } from '#client/transport/retries';
 import { BackupError, type BackupFile, checkFollows, readBackup, scanBackup } from '#storage/backup/file';
 import { type BackupHeader, sinceText } from '#storage/backup/format';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import type { Context } from '../command';
 import { isSink, writeThrough } from '../files/sink';
 import type { SeenNode } from '../nodes';

@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import { RlogError } from '#client/errors';
 import { BackupError, readBackup, scanBackup } from '#storage/backup/file';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import type { Local } from '../command';
 import { EXIT } from '../outcome';

@@ -3,7 +3,7 @@ import { RlogError } from '#client/errors';
 import { defineProgram, flag } from '#process/cli/program';
 import { fileReason } from '#process/file-error';
 import { hasBeginPermission } from '#storage/begin-permission';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import { defineLocal } from '../command';
 import { summaryOf } from '../inspect/summary';

@@ -8,7 +8,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type StoreLock, takeStoreLock } from '#storage/disk/lock/lock';
+import { type StoreLock, takeStoreLock } from '#storage/disk/io/lock/lock';
 import { StorageError } from '#storage/log-store';
 import { runCommand } from './command';
 import { CURRENT, createCache } from './download/cache';

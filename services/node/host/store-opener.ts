@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { logEvent } from '#process/logger';
 import { type NodeSettings, namedLogId } from '#process/node-settings';
-import { KeptLock } from '#storage/disk/lock/kept-lock';
+import { KeptLock } from '#storage/disk/io/lock/kept-lock';
 import { DiskLogStore } from '#storage/disk/store';
 import type { LogStore } from '#storage/log-store';
 import { logOpened, openLogStore } from '#storage/open';

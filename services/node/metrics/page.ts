@@ -9,7 +9,7 @@ import type { LogReader } from '#http/reading/log-reader';
 import type { Distribution } from '#process/distribution';
 import type { NodeSettings } from '#process/node-settings';
 import { VERSION } from '#process/version';
-import { freeBytesOf } from '#storage/disk/room';
+import { freeBytesOf } from '#storage/disk/io/room';
 import type { LogStore } from '#storage/log-store';
 import {
   METRICS,

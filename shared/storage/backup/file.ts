@@ -5,10 +5,10 @@
 
 import { LogOutline } from '#protocol/log/outline';
 import { decodeRecord } from '#protocol/record';
-import type { LogBase } from '../disk/base';
-import { errorCode, type FileSystem, type OpenFile } from '../disk/file-system';
-import { type Frame, FrameKind } from '../disk/segments/frame';
-import { scanFile } from '../disk/segments/frame-scan';
+import type { LogBase } from '../disk/format/base';
+import { type Frame, FrameKind } from '../disk/format/frame';
+import { scanFile } from '../disk/format/frame-scan';
+import { errorCode, type FileSystem, type OpenFile } from '../disk/io/file-system';
 import { openSnapshot, type Snapshot, verifySnapshot } from '../disk/snapshots/snapshot';
 import { StorageError } from '../log-store';
 import { type BackupEnd, type BackupHeader, type BackupPlace, decodeEnd, decodeHeader, LINE_BYTES_MAX } from './format';

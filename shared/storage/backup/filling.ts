@@ -12,7 +12,7 @@ import {
   trimControl,
   type Voter,
 } from '#protocol/record';
-import type { Frame } from '../disk/segments/frame';
+import type { Frame } from '../disk/format/frame';
 import type { LogStore } from '../log-store';
 import type { BackupPlace } from './format';
 import { movedEntry } from './moved-entry';

@@ -3,7 +3,7 @@
  *
  *     {"format":"rlog-backup","version":1,…}     what it is a copy of; a checked line (checked-line.ts)
  *     snapshot                                   only if the log was trimmed (disk/snapshots)
- *     frames                                     the records as segment files have them (segments/frame.ts)
+ *     frames                                     the records as segment files have them (format/frame.ts)
  *     {"records":…,"end":{…}}                    what must have come; a checked line after a line feed
  *
  * The running checksum goes on from frame to frame, the header and the end have their own, so every
@@ -18,7 +18,7 @@
 import { z } from 'zod';
 import type { Identity } from '#protocol/identity';
 import type { LogFormat } from '#protocol/record';
-import { checkedLine, parseCheckedLine } from '../disk/checked-line';
+import { checkedLine, parseCheckedLine } from '../disk/io/checked-line';
 
 const FORMAT = 'rlog-backup';
 /** Of a log with its first record, and of an increment; every release reads it. */

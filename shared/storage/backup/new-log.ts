@@ -13,7 +13,7 @@ import { randomBytes } from 'node:crypto';
 import { REIGN_LENGTH } from '#protocol/entry';
 import { LogOutline } from '#protocol/log/outline';
 import type { Control, EpochControl, Voter } from '#protocol/record';
-import { type Places, withIndexes } from '../disk/ids/places';
+import { type Places, withIndexes } from '../disk/indexes/runs/places';
 import type { Snapshot } from '../disk/snapshots/snapshot';
 
 /** What the first record of a new log says of its past. */

@@ -6,7 +6,7 @@
  * made by then. Otherwise they are *undated*, and left out: a trim can be repeated, but not undone.
  */
 import { type Control, decodeRecord, entryOf, type LogRecord } from '#protocol/record';
-import { type Frame, FrameKind } from '../disk/segments/frame';
+import { type Frame, FrameKind } from '../disk/format/frame';
 import type { BackupFile } from './file';
 
 /**

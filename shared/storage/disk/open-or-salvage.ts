@@ -8,20 +8,20 @@ import { type Identity, logIdOf } from '#protocol/identity';
 import { StorageError } from '../log-store';
 import { damagedFault, fatalFault, isFailedSync, isOutOfSpace, storageFault, unlessDamaged } from '../storage-fault';
 import { ForeignStoreError } from '../store-identity';
-import { toleratingBadSectors } from './bad-sectors';
-import { NO_BASE, readBase } from './base';
-import { isRenewalAsked, readManifest, readRenewal, type StorePlace } from './files';
+import { NO_BASE, readBase } from './format/base';
+import { isRenewalAsked, readManifest, readRenewal, type StorePlace } from './format/files';
+import { NOTHING_SYNCED } from './format/sync-marker';
+import { toleratingBadSectors } from './io/bad-sectors';
 import { type DiskOptions, type OpenedDiskStore, openDiskLogStore, TornUnit } from './open';
 import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
-import { finishPatch } from './repair/patch';
 import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
-import { finishRewrite } from './repair/rewrite';
+import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './repair/salvage';
 import { findPrefix } from './repair/survey';
-import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './salvage';
 import { trimmedIndexOf } from './segments/controls';
+import { finishPatch } from './segments/patch';
+import { finishRewrite } from './segments/rewrite';
 import { finishSplit } from './segments/split';
-import { NOTHING_SYNCED } from './segments/sync-marker';
 import { removeSnapshots } from './snapshots/snapshot';
 
 /** One that keeps the store id if it can, and one that does not. Beyond that the disk is failing. */

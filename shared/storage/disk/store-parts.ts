@@ -1,10 +1,10 @@
 /** Names the components of an open store that its reads, drops, repairs and snapshots work with. */
 import type { LogOutline } from '#protocol/log/outline';
-import type { CheckpointKeeper } from './checkpoint';
-import type { StoreFiles, StorePlace } from './files';
-import type { StoreIndexes } from './indexes';
-import type { RepairReport } from './repair/patch';
-import type { OpenSegments } from './segments/open-segments';
+import type { StoreFiles, StorePlace } from './format/files';
+import type { CheckpointKeeper } from './indexes/checkpoint';
+import type { StoreIndexes } from './indexes/indexes';
+import type { RepairReport } from './segments/patch';
+import type { OpenSegments } from './segments/reading/open-segments';
 import type { SegmentedLog } from './segments/segmented-log';
 import type { SetAsideKeeper } from './set-aside/keeper';
 

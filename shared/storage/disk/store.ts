@@ -6,30 +6,30 @@
  *               damage is found ─────┤  └── patched, or dropped ── open with holes (repair/holes.ts)
  *                                    └──▶ if it is no hole: the node closes the store, and the open repairs it
  *
- * An open store may also be short of room (room.ts), or have a lossy index (ids/place-index.ts).
+ * An open store may also be short of room (io/room.ts), or have a lossy index (indexes/place-index.ts).
  *
  * Invariants:
  * 1. The *appended* view (outline, tail cache, indexes) changes within the call, except for the indexes
- *    of a large unit (index-backlog.ts). The *durable* view (segments) follows through the writer's
+ *    of a large unit (indexes/index-backlog.ts). The *durable* view (segments) follows through the writer's
  *    queue. When the disk refuses a group, the appended view goes back to the durable one.
  * 2. The cache holds every record that is not durable.
  * 3. base ≤ saved commit index ≤ durable index. Nothing up to the commit index is ever truncated, and
  *    only such records are dropped, moved by a split, or patched.
- * 4. The runs reach the base, and hold no place from the first gap on (indexes.ts).
+ * 4. The runs reach the base, and hold no place from the first gap on (indexes/indexes.ts).
  *
  * These operations span several files. Each leaves a note, from which the next open resumes it, in this order:
  *
  * | Note | Operation | Can be there beside |
  * | --- | --- | --- |
  * | 1 `restore.json` | A restore. No node opens the folder, and nothing is resumed. | 3, if the restore trims |
- * | 2 `patch.json` | Bytes of a segment are overwritten (repair/patch.ts). | 4, 6, 7 |
+ * | 2 `patch.json` | Bytes of a segment are overwritten (segments/patch.ts). | 4, 6, 7 |
  * | 3 `split.json` | A segment is split (segments/split.ts). | 4, 6, 7 |
- * | 4 `salvage.json` | A snapshot replaces the log (salvage.ts). | 2, 3, 5, 6, 7 |
+ * | 4 `salvage.json` | A snapshot replaces the log (repair/salvage.ts). | 2, 3, 5, 6, 7 |
  * | 5 `repair.json` | The end of the log is set aside (repair/plan.ts). It wins over 4, which it follows. | 4, 6, 7 |
  * | 6 `snapshot-indexes` | A snapshot replaces the indexes (repair/adopt-indexes.ts); discarded if 4 or 5 has outdated it. | 2 to 5, 7 |
  * | 7 `renew` | The store gets a new id, by 5. | 2 to 6 |
  *
- * Before 2, the open completes the copy `<segment>.new` of an unreadable segment (repair/rewrite.ts).
+ * Before 2, the open completes the copy `<segment>.new` of an unreadable segment (segments/rewrite.ts).
  * A patch and a split exclude each other, because both take a turn of the writer and of the drops.
  */
 
@@ -70,32 +70,32 @@ import {
   storageFault,
 } from '../storage-fault';
 import { checkExtends } from '../store-identity';
-import { onUnreadable, Unreadable } from './bad-sectors';
-import { type Checkpoint, outlineToSave } from './checkpoint';
-import { Dropping } from './dropping';
-import { STREAMS_FORMAT, type StoreFiles, TRIMMED_FORMAT } from './files';
-import type { Gatherer } from './gathering/gatherer';
-import { messageHashOf } from './ids/text-hash';
-import { IndexBacklog } from './index-backlog';
-import type { StoreLock } from './lock/lock';
-import { probeDisk } from './probe';
+import { STREAMS_FORMAT, type StoreFiles, TRIMMED_FORMAT } from './format/files';
+import { probeDisk } from './format/probe';
+import { SEGMENT_HEADER_BYTES, type Segment } from './format/segment';
+import { type Checkpoint, outlineToSave } from './indexes/checkpoint';
+import { IndexBacklog } from './indexes/index-backlog';
+import { messageHashOf } from './indexes/text-hash';
+import { onUnreadable, Unreadable } from './io/bad-sectors';
+import type { Gatherer } from './io/gathering/gatherer';
+import type { StoreLock } from './io/lock/lock';
+import type { Room } from './io/room';
+import type { SyncCount } from './io/sync-count';
+import { Dropping } from './operations/dropping';
+import { StoreReads } from './operations/store-reads';
 import { ADOPTED } from './repair/adopt-indexes';
 import { Filling } from './repair/filling';
 import { Holes } from './repair/holes';
-import { patchSegment } from './repair/patch';
 import { Safeguards } from './repair/safeguards';
+import { beginInstallation } from './repair/salvage';
 import { Scrub } from './repair/scrub';
-import type { Room } from './room';
-import { beginInstallation } from './salvage';
-import { SEGMENT_HEADER_BYTES, type Segment } from './segments/segment';
+import { patchSegment } from './segments/patch';
+import { TailCache } from './segments/reading/tail-cache';
 import type { Stretch } from './segments/stretches';
+import { type GroupTarget, GroupWriter } from './segments/writer';
 import { checkRoomToUnpack } from './snapshots/snapshot';
 import { Snapshots } from './snapshots/snapshots';
 import type { StoreParts } from './store-parts';
-import { StoreReads } from './store-reads';
-import type { SyncCount } from './sync-count';
-import { TailCache } from './tail-cache';
-import { type GroupTarget, GroupWriter } from './writer';
 
 export interface DiskLogStoreParts extends StoreParts {
   readonly syncs: SyncCount;

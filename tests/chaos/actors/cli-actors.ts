@@ -4,8 +4,8 @@ import { readFile, rm } from 'node:fs/promises';
 import type { Receipt } from '#client/answers';
 import type { Entry } from '#protocol/entry';
 import { readBackup, scanBackup } from '#storage/backup/file';
-import { nodeFileSystem } from '#storage/disk/file-system';
-import { FrameKind } from '#storage/disk/segments/frame';
+import { FrameKind } from '#storage/disk/format/frame';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { type Call, hasSucceeded, type Told } from '../answers/call';
 import type { Actor, ActorParts } from './actor';
 

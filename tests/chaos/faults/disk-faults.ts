@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Violation } from '#simulator/checks/violation';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import type { FolderCopy } from '../chaos-cluster';
 import type { ChaosParts, ChaosView } from '../view';

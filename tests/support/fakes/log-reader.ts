@@ -8,7 +8,7 @@ import { LogOutline } from '#protocol/log/outline';
 import { entryRecord } from '#protocol/record';
 import { StreamLookup } from '#protocol/stream-lookup';
 import { ConsumerNames } from '#storage/consumer-names';
-import { joinEntries } from '#storage/disk/tail-cache';
+import { joinEntries } from '#storage/disk/segments/reading/tail-cache';
 
 const FIRST_REIGN = '1a';
 

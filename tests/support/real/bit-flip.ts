@@ -1,8 +1,8 @@
 /** Turns one bit in one record of a node's log, as a disk does that grows old. */
 import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { Frame, FrameKind, readFrameHeader } from '#storage/disk/segments/frame';
-import { firstIndexOf, SEGMENT_HEADER_BYTES } from '#storage/disk/segments/segment';
+import { Frame, FrameKind, readFrameHeader } from '#storage/disk/format/frame';
+import { firstIndexOf, SEGMENT_HEADER_BYTES } from '#storage/disk/format/segment';
 
 /** Damages the last entry of the log or the one in its middle. Returns its seq. */
 export function flipBit(dataDir: string, which: 'last' | 'middle'): number {

@@ -13,7 +13,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { takeStoreLock } from '#storage/disk/lock/lock';
+import { takeStoreLock } from '#storage/disk/io/lock/lock';
 import { runCommand } from '../command';
 import { messageOf } from '../launch-error';
 import { retry } from '../retry';

@@ -5,13 +5,13 @@
  * last; it then indexes the retained records from the log.
  */
 import { unlessDamaged } from '#storage/storage-fault';
-import { readBase } from '../base';
-import { CHECKPOINT, IDS, readManifest, STREAMS, type StorePlace } from '../files';
-import { segmentName } from '../segments/segment';
+import { readBase } from '../format/base';
+import { CHECKPOINT, IDS, readManifest, STREAMS, type StorePlace } from '../format/files';
+import { segmentName } from '../format/segment';
+import { removeSmallFile } from '../io/small-file';
+import type { RepairReport } from '../segments/patch';
 import { placeOf, removeFolder } from '../set-aside/folder';
-import { removeSmallFile } from '../small-file';
 import { beginWithSnapshot, openSnapshot, verifySnapshot, withSnapshot } from '../snapshots/snapshot';
-import type { RepairReport } from './patch';
 
 /** Older releases ignore it. */
 export const ADOPTED = 'snapshot-indexes';

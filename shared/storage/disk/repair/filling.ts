@@ -14,14 +14,14 @@ import { decodeRecord, type LogRecord, RecordError } from '#protocol/record';
 import type { Abandonment } from '#storage/log-store';
 import { kindOf } from '#storage/record-kind';
 import { isPassing } from '#storage/storage-fault';
-import { hasFiller } from '../bad-sectors';
-import { type OpenFile, readRange, withFile } from '../file-system';
-import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../segments/frame';
-import { type ScanPlace, scanBuffer } from '../segments/frame-scan';
-import type { Segment } from '../segments/segment';
+import { encodeGroup, FRAME_HEADER_BYTES, Frame, type KindedRecords, readFrameHeader } from '../format/frame';
+import { type ScanPlace, scanBuffer } from '../format/frame-scan';
+import type { Segment } from '../format/segment';
+import { hasFiller } from '../io/bad-sectors';
+import { type OpenFile, readRange, withFile } from '../io/file-system';
+import type { TailCache } from '../segments/reading/tail-cache';
 import { intactParts, stretchesIn } from '../segments/stretches';
 import type { StoreParts } from '../store-parts';
-import type { TailCache } from '../tail-cache';
 import type { Holes, OpenHole } from './holes';
 
 interface FillingParts extends StoreParts {

@@ -8,16 +8,16 @@
 import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
-import type { LogPoint } from '../base';
-import { errorCode, type OpenFile, readRange } from '../file-system';
+import type { LogPoint } from '../format/base';
+import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../format/frame-scan';
+import type { Segment } from '../format/segment';
+import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
-import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../segments/frame-scan';
-import type { Segment } from '../segments/segment';
+import { missingFault } from '../segments/patch';
+import { isHole } from '../segments/remedy';
 import { findStretches, intactParts, type Stretch } from '../segments/stretches';
 import type { Between, Pace, SegmentFiles } from '../segments/verifier';
 import type { StoreParts } from '../store-parts';
-import { missingFault } from './patch';
-import { isHole } from './remedy';
 
 /** Damage that a second read does not confirm so often in a row needs a reopen. */
 export const REREADS_MAX = 8;

@@ -6,7 +6,7 @@
  * - The places of trimmed and of damaged entries, in the runs. No node may have those entries any more.
  */
 import { isOutOfRoom, isPassing } from '#storage/storage-fault';
-import type { StorePlace } from '../files';
+import type { StorePlace } from '../format/files';
 import { controlsOf, readControls, trimmedIndexOf, writeControls } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
 

@@ -8,7 +8,10 @@ import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import type { ScrubSource } from '#storage/log-store';
 import { damagedFault, isDamage, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { baseAt, isBaseIntact, keepSpare, writeBase } from '../base';
+import { baseAt, isBaseIntact, keepSpare, writeBase } from '../format/base';
+import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StorePlace } from '../format/files';
+import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
+import type { Run } from '../indexes/runs/run';
 import {
   type FileSystem,
   isSameFile,
@@ -17,17 +20,14 @@ import {
   readWhole,
   withFile,
   withOperations,
-} from '../file-system';
-import { BASE, CHECKPOINT, IDS, MANIFEST, STREAMS, type StorePlace } from '../files';
-import type { Run } from '../ids/run';
-import { SEGMENT_HEADER_BYTES, type Segment } from '../segments/segment';
+} from '../io/file-system';
+import { readSmallFile } from '../io/small-file';
+import { rewriteFile } from '../segments/rewrite';
 import { COPY } from '../segments/split';
 import type { Pace, SegmentFiles } from '../segments/verifier';
 import { placeOf } from '../set-aside/folder';
-import { readSmallFile } from '../small-file';
 import type { StoreParts } from '../store-parts';
 import type { Holes } from './holes';
-import { rewriteFile } from './rewrite';
 import type { Safeguards } from './safeguards';
 
 /** The unit of `fsRead`. */

@@ -7,10 +7,10 @@ import { LogOutline } from '#protocol/log/outline';
 import { wholeIndexAt } from '#protocol/log/units';
 import { decodeRecord } from '#protocol/record';
 import { identityOfRecords } from '#storage/store-identity';
-import { type LogBase, pointOf } from '../base';
+import { type LogBase, pointOf } from '../format/base';
+import { segmentName } from '../format/segment';
+import type { SyncedUpTo } from '../format/sync-marker';
 import { LogScan, type ScanProgress, type ScanTerms, segmentSizes } from '../segments/log-scan';
-import { segmentName } from '../segments/segment';
-import type { SyncedUpTo } from '../segments/sync-marker';
 
 export interface Prefix {
   readonly outline: LogOutline;

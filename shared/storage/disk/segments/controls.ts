@@ -5,8 +5,8 @@
 import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
 import type { Promised } from '#protocol/promised';
 import { unlessDamaged } from '#storage/storage-fault';
-import { readControlCount, type StorePlace } from '../files';
-import { readSmallFile, replaceSmallFile } from '../small-file';
+import { readControlCount, type StorePlace } from '../format/files';
+import { readSmallFile, replaceSmallFile } from '../io/small-file';
 
 const CONTROLS = 'controls.json';
 

@@ -1,14 +1,14 @@
 /**
- * Describes the segments of a log for a checkpoint (../checkpoint.ts), and confirms at open that the
+ * Describes the segments of a log for a checkpoint (indexes/checkpoint.ts), and confirms at open that the
  * files are still the described ones: names, sizes, headers, which hold the running CRC of
  * everything before them, and the last frames. The frames before those are not read.
  */
 import { join } from 'node:path';
-import type { LogPoint } from '../base';
-import { type OpenFile, readRange, withFile } from '../file-system';
-import type { StorePlace } from '../files';
-import { type ScanPlace, scanFile } from './frame-scan';
-import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
+import type { LogPoint } from '../format/base';
+import type { StorePlace } from '../format/files';
+import { type ScanPlace, scanFile } from '../format/frame-scan';
+import { decodeSegmentHeader, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
+import { type OpenFile, readRange, withFile } from '../io/file-system';
 
 /** A log up to a durable record, the last one of the last segment. */
 export interface CoveredLog {

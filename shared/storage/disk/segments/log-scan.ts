@@ -7,18 +7,18 @@ import { join } from 'node:path';
 import type { LogOutline } from '#protocol/log/outline';
 import { decodeRecord, UnknownControlError } from '#protocol/record';
 import { laterVersionFault, unlessDamaged } from '#storage/storage-fault';
-import type { LogPoint } from '../base';
-import { type OpenFile, readRange, withFile } from '../file-system';
-import type { StorePlace } from '../files';
-import { isHole } from '../repair/remedy';
+import type { LogPoint } from '../format/base';
+import type { StorePlace } from '../format/files';
+import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from '../format/frame';
+import { type ScanEnd, type ScanPlace, scanBuffer, scanFile } from '../format/frame-scan';
+import { spacingFor } from '../format/read-points';
+import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
+import type { SyncedUpTo } from '../format/sync-marker';
+import { hasUnwrittenSector, judgeTail } from '../format/tail-verdict';
+import { type OpenFile, readRange, withFile } from '../io/file-system';
 import { bridgeHole, type KnownControls } from './controls';
-import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from './frame';
-import { type ScanEnd, type ScanPlace, scanBuffer, scanFile } from './frame-scan';
-import { spacingFor } from './read-points';
-import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from './segment';
+import { isHole } from './remedy';
 import { type FramesEnd, findStretches, type Stretch, seqBefore } from './stretches';
-import type { SyncedUpTo } from './sync-marker';
-import { hasUnwrittenSector, judgeTail } from './tail-verdict';
 
 /** Progress of the verification: records so far, and bytes of the segment files. */
 export interface ScanProgress {

@@ -8,10 +8,10 @@
  */
 import { join } from 'node:path';
 import { damagedFault } from '#storage/storage-fault';
-import { readRange, withFile } from '../file-system';
+import { firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from '../format/segment';
+import { readRange, withFile } from '../io/file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
 import { type LogFault, LogScan, type ScanTerms, segmentSizes } from './log-scan';
-import { firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from './segment';
 
 interface RecoveryOptions extends Omit<ScanTerms, 'sizes' | 'covered' | 'onFault'> {
   readonly storeId: string;

@@ -3,7 +3,7 @@
  * promises, queues or ids.
  *
  * One writer calls `appendGroup`, `truncateAfter` and `split`, never two at once. Reads may come at any
- * moment (segment-reader.ts, scattered-reader.ts).
+ * moment (reading/segment-reader.ts, reading/scattered-reader.ts).
  *
  * A segment is made for the first group that needs it, and only after the last group of the segment
  * before was synced; so only the last segment can have a torn tail. While groups are small the last
@@ -24,23 +24,23 @@ import { partitionPoint } from '#protocol/partition-point';
 import type { LogRecord } from '#protocol/record';
 import { type DropPoint, type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
 import { fatalFault, fullFault, isOutOfRoom, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { Unreadable } from '../bad-sectors';
-import type { LogPoint } from '../base';
-import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from '../file-system';
-import type { Gatherer } from '../gathering/gatherer';
-import type { RecordSink } from '../record-sinks';
-import { type Rewrite, rewriteFile } from '../repair/rewrite';
-import { openDirectory } from '../small-file';
+import type { LogPoint } from '../format/base';
+import type { EncodedGroup } from '../format/frame';
+import type { ScanPlace } from '../format/frame-scan';
+import { spacingFor } from '../format/read-points';
+import { Segment } from '../format/segment';
+import type { SyncMarker } from '../format/sync-marker';
+import { Unreadable } from '../io/bad-sectors';
+import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from '../io/file-system';
+import type { Gatherer } from '../io/gathering/gatherer';
+import { openDirectory } from '../io/small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
-import type { EncodedGroup } from './frame';
-import type { ScanPlace } from './frame-scan';
-import type { OpenSegments } from './open-segments';
-import { spacingFor } from './read-points';
-import { ScatteredReader, type Within } from './scattered-reader';
-import { Segment } from './segment';
-import { SegmentReader } from './segment-reader';
+import type { OpenSegments } from './reading/open-segments';
+import type { RecordSink } from './reading/record-sinks';
+import { ScatteredReader, type Within } from './reading/scattered-reader';
+import { SegmentReader } from './reading/segment-reader';
+import { type Rewrite, rewriteFile } from './rewrite';
 import { type Piece, splitSegment } from './split';
-import type { SyncMarker } from './sync-marker';
 import { type Between, type Pace, type SegmentFiles, type VerifiedLog, verifyFrames } from './verifier';
 
 /**

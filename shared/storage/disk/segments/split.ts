@@ -11,14 +11,14 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { fatalFault, storageFault, unlessDamaged } from '#storage/storage-fault';
-import { onUnreadable } from '../bad-sectors';
-import { type OpenFile, withFile } from '../file-system';
-import type { StorePlace } from '../files';
-import { rewriteFile } from '../repair/rewrite';
+import type { StorePlace } from '../format/files';
+import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
+import { SEGMENT_HEADER_BYTES, Segment } from '../format/segment';
+import { onUnreadable } from '../io/bad-sectors';
+import { type OpenFile, withFile } from '../io/file-system';
+import { openDirectory, readSmallFile, replaceSmallFile } from '../io/small-file';
 import { nextFolderName, placeOf } from '../set-aside/folder';
-import { openDirectory, readSmallFile, replaceSmallFile } from '../small-file';
-import { DamagedFrame, type ScanPlace, scanBuffer } from './frame-scan';
-import { SEGMENT_HEADER_BYTES, Segment } from './segment';
+import { rewriteFile } from './rewrite';
 import { intactParts, type Stretch } from './stretches';
 
 const NOTE = 'split.json';

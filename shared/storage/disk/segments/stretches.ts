@@ -4,11 +4,11 @@
  * the most bytes in ascending order. A stretch is what lies between two of them.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type OpenFile, readRange } from '../file-system';
-import { FRAME_HEADER_BYTES, FrameKind } from './frame';
-import type { ScanPlace } from './frame-scan';
-import { type FoundFrame, foundIn } from './frame-search';
-import { framesIn, runningAcross } from './resync';
+import { FRAME_HEADER_BYTES, FrameKind } from '../format/frame';
+import type { ScanPlace } from '../format/frame-scan';
+import { type FoundFrame, foundIn } from '../format/frame-search';
+import { framesIn, runningAcross } from '../format/resync';
+import { type OpenFile, readRange } from '../io/file-system';
 import type { Between } from './verifier';
 
 /** Consecutive frames that cannot be verified, between two known checksums. */

@@ -4,9 +4,10 @@
  * A truncation may change the bytes under a scan. A scan counts only if its segment is there and
  * was not truncated meanwhile; bytes that look damaged are judged after the truncation under way.
  */
-import type { OpenFile } from '../file-system';
-import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPlace, scanFile } from './frame-scan';
-import type { Segment } from './segment';
+
+import { DamagedFrame, type FrameVisitor, type ScanEnd, type ScanPlace, scanFile } from '../format/frame-scan';
+import type { Segment } from '../format/segment';
+import type { OpenFile } from '../io/file-system';
 
 /** Bytes that are verified at a time: half a millisecond. */
 const CHUNK_BYTES = 256 * 1024;

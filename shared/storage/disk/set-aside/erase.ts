@@ -7,12 +7,12 @@
  * Each step can be repeated after a crash, and the kept frames can be verified at every moment.
  */
 import { join } from 'node:path';
-import { withFile } from '../file-system';
-import type { StorePlace } from '../files';
-import { CHECKPOINT } from '../files';
-import { FRAME_HEADER_BYTES } from '../segments/frame';
-import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../segments/segment';
-import { isZero } from '../segments/tail-verdict';
+import type { StorePlace } from '../format/files';
+import { CHECKPOINT } from '../format/files';
+import { FRAME_HEADER_BYTES } from '../format/frame';
+import { firstIndexOf, SEGMENT_HEADER_BYTES } from '../format/segment';
+import { isZero } from '../format/tail-verdict';
+import { withFile } from '../io/file-system';
 import { framesOf, stubOf } from './frames';
 import { type LoadedSegment, loadSegment, moveTail, segmentsAmong, UNFINISHED_PART } from './parts';
 

@@ -4,10 +4,10 @@
  * A frame is verified with the running CRC of the one before it. Where that one was cut off or erased,
  * a *stub* stands in for it: a frame of index 0 without a record.
  */
-import type { StorePlace } from '../files';
-import { encodeGroup, type Frame, FrameKind, RUNNING_AT } from '../segments/frame';
-import { framesIn } from '../segments/resync';
-import { SEGMENT_HEADER_BYTES } from '../segments/segment';
+import type { StorePlace } from '../format/files';
+import { encodeGroup, type Frame, FrameKind, RUNNING_AT } from '../format/frame';
+import { framesIn } from '../format/resync';
+import { SEGMENT_HEADER_BYTES } from '../format/segment';
 import { loadSegment, segmentsAmong } from './parts';
 
 type FramePlace = Pick<Frame, 'index' | 'epoch' | 'seq'>;

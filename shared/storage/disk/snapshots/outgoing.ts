@@ -8,12 +8,12 @@
 import { crc32 } from 'node:zlib';
 import { partitionPoint } from '#protocol/partition-point';
 import type { SnapshotPiece } from '#storage/log-store';
-import { encodeBase, type LogBase } from '../base';
-import { isUpgraded } from '../files';
-import type { PlaceIndex } from '../ids/place-index';
-import { ALL_HASHES, type HashRange } from '../ids/run';
-import { mergedPlaces } from '../ids/run-writer';
-import type { StoreIndexes } from '../indexes';
+import { encodeBase, type LogBase } from '../format/base';
+import { isUpgraded } from '../format/files';
+import type { StoreIndexes } from '../indexes/indexes';
+import type { PlaceIndex } from '../indexes/place-index';
+import { ALL_HASHES, type HashRange } from '../indexes/runs/run';
+import { mergedPlaces } from '../indexes/runs/run-writer';
 import { encodeHead, encodeTail } from './snapshot';
 
 /** Places in a range of hashes: a little less than a piece. */

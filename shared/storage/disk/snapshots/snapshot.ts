@@ -2,8 +2,8 @@
  * Encodes and reads a snapshot: all that a node needs to hold a log from a base on, so that it fetches
  * the records after it as any other. It has no entries.
  *
- *     "RLOGSNP1", u32 length of the base, the base as JSON (base.ts)
- *     the places of the client-chosen ids of the entries up to the base (../ids/places.ts), ascending
+ *     "RLOGSNP1", u32 length of the base, the base as JSON (format/base.ts)
+ *     the places of the client-chosen ids of the entries up to the base (indexes/runs/places.ts), ascending
  *     u32 CRC-32 of all that
  *
  * A base of format 3 has the magic "RLOGSNP2", which releases without streams refuse. After the ids come
@@ -18,13 +18,13 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { LogOutline } from '#protocol/log/outline';
 import { damagedFault } from '#storage/storage-fault';
-import { type LogBase, writeBase } from '../base';
-import { parseMetadata } from '../checked-line';
-import { type OpenFile, readRange, withFile } from '../file-system';
-import { IDS, isUpgraded, STREAMS, type StorePlace } from '../files';
-import { PLACE_BYTES, type Places } from '../ids/places';
-import { writeRun } from '../ids/run-writer';
-import { levelOf } from '../ids/runs';
+import { type LogBase, writeBase } from '../format/base';
+import { IDS, isUpgraded, STREAMS, type StorePlace } from '../format/files';
+import { PLACE_BYTES, type Places } from '../indexes/runs/places';
+import { writeRun } from '../indexes/runs/run-writer';
+import { levelOf } from '../indexes/runs/runs';
+import { parseMetadata } from '../io/checked-line';
+import { type OpenFile, readRange, withFile } from '../io/file-system';
 
 /** The snapshot that this node takes. */
 export const SNAPSHOT_IN = 'snapshot-in';

@@ -7,7 +7,7 @@ import { crc32 } from 'node:zlib';
 import { nullIfMissing } from '#process/system-error';
 import type { LogOutline } from '#protocol/log/outline';
 import type { SnapshotPiece, SnapshotProgress } from '#storage/log-store';
-import { baseAt, type LogBase } from '../base';
+import { baseAt, type LogBase } from '../format/base';
 import { trimmedIndexOf } from '../segments/controls';
 import type { StoreParts } from '../store-parts';
 import { OutgoingSnapshot } from './outgoing';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LaunchError } from '#launcher/broker/launch-error';
 import { findLogId, keepLogId, prepareLog } from '#launcher/kept-log';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { openLogStore } from '#storage/open';
 import { writeRestoreNote } from '#storage/restore-note';
 

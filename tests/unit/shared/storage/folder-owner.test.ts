@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readBackups } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { writeBeginPermission } from '#storage/write-begin-permission';
 import { RecordSource } from '#tests/contract/log-records';
 import { backupBytes, FakeBackups } from '#tests/support/fakes/backups';

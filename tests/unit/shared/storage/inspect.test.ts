@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { NO_PROMISE } from '#protocol/promised';
 import { createBeginPermission } from '#storage/begin-permission';
-import { type FileSystem, nodeFileSystem } from '#storage/disk/file-system';
+import { type FileSystem, nodeFileSystem } from '#storage/disk/io/file-system';
 import { openDiskLogStore } from '#storage/disk/open';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { type Inspection, inspectStore } from '#storage/inspect';

@@ -3,8 +3,8 @@
  * leaves of a longer identity.
  */
 import { NO_PROMISE } from '#protocol/promised';
+import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
-import { replaceSmallFile } from '#storage/disk/small-file';
 import { RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from './disk/crashing-file-system';

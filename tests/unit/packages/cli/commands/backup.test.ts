@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { refused } from '#master/core/refusals';
 import { createSecondaryApp } from '#secondary/http/app';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import { StorageError } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';

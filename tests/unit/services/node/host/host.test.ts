@@ -7,7 +7,7 @@ import { NodeHost } from '#node/host/host';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import type { NodeSettings } from '#process/node-settings';
 import { readSecondarySettings } from '#secondary/config';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { openLogStore } from '#storage/open';
 import { damagedFault } from '#storage/storage-fault';
 import { eventually } from '#tests/support/eventually';

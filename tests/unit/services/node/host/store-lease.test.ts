@@ -5,7 +5,7 @@ import pino from 'pino';
 import { StoreOpener } from '#node/host/store-opener';
 import { controlRecord } from '#protocol/record';
 import { readSecondarySettings } from '#secondary/config';
-import { StoreFiles } from '#storage/disk/files';
+import { StoreFiles } from '#storage/disk/format/files';
 import type { LogStore } from '#storage/log-store';
 
 const OPENING = { control: 'epoch', reign: 'r1', node: 'a', store: 's' } as const;

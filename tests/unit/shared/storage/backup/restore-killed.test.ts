@@ -10,7 +10,7 @@ import { basename, join } from 'node:path';
 import { Erasure } from '#storage/backup/erasure';
 import { readBackups } from '#storage/backup/file';
 import { RestoreRefused, restoreStore } from '#storage/backup/restore';
-import { type FileSystem, nodeFileSystem } from '#storage/disk/file-system';
+import { type FileSystem, nodeFileSystem } from '#storage/disk/io/file-system';
 import { openLogStore } from '#storage/open';
 import { RecordSource } from '#tests/contract/log-records';
 import { backupBytes, FakeBackups } from '#tests/support/fakes/backups';

@@ -7,7 +7,7 @@ import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { type BackupFile, readBackup, readBackups } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
 import type { Until } from '#storage/backup/restore-point';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import { openLogStore } from '#storage/open';
 import { RecordSource } from '#tests/contract/log-records';

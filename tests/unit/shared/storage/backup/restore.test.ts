@@ -6,7 +6,7 @@ import { type Entry, generatedId } from '#protocol/entry';
 import { controlRecord, entryOf, type LogRecord } from '#protocol/record';
 import { BackupError, readBackups } from '#storage/backup/file';
 import { RestoreRefused, restoreStore } from '#storage/backup/restore';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import type { LogStore } from '#storage/log-store';
 import { openLogStore } from '#storage/open';

@@ -7,7 +7,7 @@ import { NO_PROMISE } from '#protocol/promised';
 import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { readBackup } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import { openLogStore } from '#storage/open';
 import { RecordSource } from '#tests/contract/log-records';

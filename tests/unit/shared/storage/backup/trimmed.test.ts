@@ -6,7 +6,7 @@ import { entryOf, type LogRecord } from '#protocol/record';
 import { BackupError, readBackup, readBackups, scanBackup } from '#storage/backup/file';
 import { decodeHeader } from '#storage/backup/format';
 import { RestoreRefused, restoreStore } from '#storage/backup/restore';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { inspectStore } from '#storage/inspect';
 import type { LogStore, SnapshotPiece } from '#storage/log-store';
 import { openLogStore } from '#storage/open';

@@ -3,7 +3,7 @@
 import { NO_PROMISE } from '#protocol/promised';
 import { controlRecord } from '#protocol/record';
 import { CONSUMER_NAMES_MAX, ConsumerNames } from '#storage/consumer-names';
-import { readSmallFile, replaceSmallFile } from '#storage/disk/small-file';
+import { readSmallFile, replaceSmallFile } from '#storage/disk/io/small-file';
 import { RecordSource } from '#tests/contract/log-records';
 import { CrashingFileSystem } from './crashing-file-system';
 import { DIRECTORY, storeOn } from './disk-harness';

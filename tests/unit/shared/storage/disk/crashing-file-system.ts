@@ -12,7 +12,7 @@
  * write or truncation that covers only a part of it, as under the kernel's page cache.
  */
 import { dirname, sep } from 'node:path';
-import { type FileSystem, type OpenDirectory, type OpenFile, SECTOR_BYTES } from '#storage/disk/file-system';
+import { type FileSystem, type OpenDirectory, type OpenFile, SECTOR_BYTES } from '#storage/disk/io/file-system';
 
 export type CrashKind = 'kill' | 'power loss';
 

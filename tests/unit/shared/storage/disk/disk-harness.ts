@@ -3,9 +3,9 @@
  * and runs.
  */
 
+import { type Room, UNLIMITED } from '#storage/disk/io/room';
 import { type DiskOptions, openDiskLogStore } from '#storage/disk/open';
 import type { BelongingOptions } from '#storage/disk/open-or-salvage';
-import { type Room, UNLIMITED } from '#storage/disk/room';
 import type { DiskLogStore } from '#storage/disk/store';
 import type { CrashingFileSystem, Random } from './crashing-file-system';
 

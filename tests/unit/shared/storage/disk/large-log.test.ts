@@ -1,6 +1,6 @@
 /** What grows with a log's size and age: its indexes and its control records. */
 import { NO_PROMISE } from '#protocol/promised';
-import { type Room, UNLIMITED } from '#storage/disk/room';
+import { type Room, UNLIMITED } from '#storage/disk/io/room';
 import { verifySnapshot } from '#storage/disk/snapshots/snapshot';
 import type { DiskLogStore } from '#storage/disk/store';
 import { RecordSource } from '#tests/contract/log-records';

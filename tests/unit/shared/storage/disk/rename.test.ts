@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeFileSystem } from '#storage/disk/file-system';
+import { nodeFileSystem } from '#storage/disk/io/file-system';
 
 const { platform } = process;
 

@@ -4,8 +4,8 @@
  */
 import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
+import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
-import { replaceSmallFile } from '#storage/disk/small-file';
 import type { LogStore } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';

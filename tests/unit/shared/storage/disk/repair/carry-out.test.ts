@@ -1,6 +1,6 @@
 /** A repair needs next to no room, and destroys nothing that the fault has left. */
-import { UNLIMITED } from '#storage/disk/room';
-import { replaceSmallFile } from '#storage/disk/small-file';
+import { UNLIMITED } from '#storage/disk/io/room';
+import { replaceSmallFile } from '#storage/disk/io/small-file';
 import type { SnapshotPiece } from '#storage/log-store';
 import { plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from '../crashing-file-system';

@@ -1,8 +1,8 @@
 /** Records that cannot be read for a while are neither overwritten nor cut. */
 
 import { basename } from 'node:path';
-import { UNLIMITED } from '#storage/disk/room';
-import { replaceSmallFile } from '#storage/disk/small-file';
+import { UNLIMITED } from '#storage/disk/io/room';
+import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { inspectStore } from '#storage/inspect';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';

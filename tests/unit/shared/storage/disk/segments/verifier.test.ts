@@ -1,5 +1,5 @@
-import type { OpenFile } from '#storage/disk/file-system';
-import { SEGMENT_HEADER_BYTES, Segment } from '#storage/disk/segments/segment';
+import { SEGMENT_HEADER_BYTES, Segment } from '#storage/disk/format/segment';
+import type { OpenFile } from '#storage/disk/io/file-system';
 import { type VerifiedLog, verifyFrames } from '#storage/disk/segments/verifier';
 
 /** A file that has been truncated to its header. */

@@ -2,7 +2,7 @@
 
 import { LogOutline } from '#protocol/log/outline';
 import type { LogRecord } from '#protocol/record';
-import { UNLIMITED } from '#storage/disk/room';
+import { UNLIMITED } from '#storage/disk/io/room';
 import { SetAsideKeeper } from '#storage/disk/set-aside/keeper';
 import type { DiskLogStore } from '#storage/disk/store';
 import { inspectStore } from '#storage/inspect';

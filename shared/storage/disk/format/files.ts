@@ -1,0 +1,258 @@
+/**
+ * Reads and writes the small files of a disk store, which hold its identity and its promise:
+ *
+ *     store.json     {format, storeId, logName, log}; written last when a store is made. `log` is
+ *                    the identity of its log
+ *     base.json      where the log begins, if it has lost its first records (base.ts)
+ *     promise.json   the promise, without the identity, and `controlCount`
+ *     begin          the one-time permission to begin a log (../../begin-permission.ts)
+ *     renew          the next open gives this store a new id (repair/)
+ *
+ * store.json is the authority on the identity: records can be truncated, an identity cannot. When a
+ * promise brings a longer identity, store.json is written first, so that no crash leaves a promise
+ * in a log that the store does not know. A store without its promise.json is treated as damaged: a
+ * node that forgot its vote could elect two masters in one epoch.
+ */
+
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { extendsLog, type Identity } from '#protocol/identity';
+import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
+import { NO_PROMISE, type Promised } from '#protocol/promised';
+import { removeBeginPermission } from '#storage/begin-permission';
+import type { Abandonment } from '#storage/log-store';
+import { damagedFault, laterVersionFault, unlessDamaged } from '#storage/storage-fault';
+import type { FileSystem } from '../io/file-system';
+import { readSmallFile, replaceSmallFile } from '../io/small-file';
+import { firstIndexOf } from './segment';
+import { SyncMarker } from './sync-marker';
+
+/** Of a store that has its first record; every release opens it. */
+const WHOLE_FORMAT = 1;
+/** Of a store whose log has a trim, or begins with a base (base.ts). Release 0.1 refuses it. */
+export const TRIMMED_FORMAT = 2;
+/** Of a store whose log has or had the format record. Releases without streams refuse it. */
+export const STREAMS_FORMAT = 3;
+
+/** File name of the manifest, `Manifest`. */
+export const MANIFEST = 'store.json';
+/** File name of the base. */
+export const BASE = 'base.json';
+const PROMISE = 'promise.json';
+/** File name of the synced marker (sync-marker.ts). */
+export const MARKER = 'synced';
+/** File name of the request for a new store id. */
+export const RENEW = 'renew';
+/** File name of the checkpoint. */
+export const CHECKPOINT = 'checkpoint.json';
+/** The folders of the indexes, in that of their store. */
+export const IDS = 'ids';
+export const STREAMS = 'streams';
+
+/** The folder of a store, and the file system that it is on. */
+export interface StorePlace {
+  readonly fileSystem: FileSystem;
+  readonly directory: string;
+}
+
+/** The content of store.json. */
+export interface Manifest {
+  readonly format: typeof WHOLE_FORMAT | typeof TRIMMED_FORMAT | typeof STREAMS_FORMAT;
+  readonly storeId: string;
+  /**
+   * LOG_NAME of the node that first opened the store; null for a store of release 0.1.0, which did
+   * not write it.
+   */
+  readonly logName: string | null;
+  /** Null when it is not known yet, or was not written by release 0.1.0. */
+  readonly log: Identity | null;
+}
+
+/**
+ * Reads store.json; resolves with null when the folder holds no store. Rejects with a
+ * `StorageError` `damaged`, or `unknown-format`.
+ */
+export async function readManifest({ fileSystem, directory }: StorePlace): Promise<Manifest | null> {
+  const value = await readSmallFile(fileSystem, { directory, name: MANIFEST });
+  if (value === null) return null;
+  const { format, storeId, logName, log } = value as Readonly<Record<string, unknown>>;
+  if (
+    (format !== WHOLE_FORMAT && format !== TRIMMED_FORMAT && format !== STREAMS_FORMAT) ||
+    typeof storeId !== 'string'
+  ) {
+    throw laterVersionFault(`${join(directory, MANIFEST)}: format ${String(format)} is not known to this version`);
+  }
+  return {
+    format,
+    storeId,
+    logName: typeof logName === 'string' ? logName : null,
+    log: typeof log === 'string' ? log : null,
+  };
+}
+
+/**
+ * Reads promise.json. `identity` is null in the result: the manifest holds it. Rejects with a
+ * `StorageError` `damaged` when the file is missing or does not match its checksum.
+ */
+export async function readPromise({ fileSystem, directory }: StorePlace): Promise<Promised> {
+  const value = await readSmallFile(fileSystem, { directory, name: PROMISE });
+  if (value === null)
+    throw damagedFault(`${join(directory, PROMISE)} is missing: the epoch and vote of this node are unknown`);
+  const { epoch, reign, votedFor, log, commit, trimmed } = { ...NO_PROMISE, ...(value as Partial<Promised>) };
+  return { epoch, reign, votedFor, log, identity: null, commit, ...(trimmed && { trimmed }) };
+}
+
+/** Resolves with whether a renewal was asked for with `StoreFiles.askRenewal`. */
+export function isRenewalAsked({ fileSystem, directory }: StorePlace): Promise<boolean> {
+  return fileSystem.readAll(join(directory, RENEW)).then((bytes) => bytes !== null);
+}
+
+/** The decision for which the renewal was asked; empty: it has another reason. Release 0.5.0 wrote no `keptIndex`. */
+export async function readRenewal({ fileSystem, directory }: StorePlace): Promise<Partial<Abandonment>> {
+  return (await unlessDamaged(readSmallFile(fileSystem, { directory, name: RENEW }))) ?? {};
+}
+
+/** Number of the control records up to the saved commit index. Releases up to 0.5.0 do not save it. */
+export async function readControlCount({ fileSystem, directory }: StorePlace): Promise<number | undefined> {
+  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: PROMISE }));
+  return (saved as { readonly controlCount?: number } | null)?.controlCount;
+}
+
+/** A random store id. */
+export function newStoreId(): string {
+  return randomBytes(8).toString('hex');
+}
+
+/**
+ * Makes an empty store and resolves with its manifest. Its log begins with the base in the folder, if
+ * there is one. A crash on the way leaves a folder without a store. Rejects with a `StorageError` `damaged` when the folder holds
+ * segments or a promise but no store.json, or with `full` or `failed`.
+ */
+export async function createStore(
+  { fileSystem, directory }: StorePlace,
+  { logName, storeId = newStoreId() }: { readonly logName: string; readonly storeId?: string | undefined },
+): Promise<Manifest> {
+  const names = await fileSystem.list(directory);
+  if (names.some((name) => firstIndexOf(name) !== null)) {
+    throw damagedFault(`${directory} holds a log but no ${MANIFEST}`);
+  }
+  const left = await readSmallFile(fileSystem, { directory, name: PROMISE });
+  if (left !== null && (left as Promised).epoch !== 0)
+    throw damagedFault(`${directory} holds hard state (promise.json) but no ${MANIFEST}`);
+  const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
+  await marker.close();
+  await writePromise({ fileSystem, directory }, NO_PROMISE);
+  const format = formatFor((await readSmallFile(fileSystem, { directory, name: BASE })) as Outlined | null);
+  const manifest: Manifest = { format, storeId, logName, log: null };
+  await writeManifest({ fileSystem, directory }, manifest);
+  return manifest;
+}
+
+/** The part of a base that decides the format. */
+interface Outlined {
+  readonly outline: OutlineFacts;
+}
+
+/** Whether the records up to a base include the upgrade to format 3, so that they may have had streams. */
+export function isUpgraded({ outline }: Outlined): boolean {
+  return outline.controls.some(({ control }) => control.control === 'format');
+}
+
+/** The format of a store that holds this log from this base on. */
+export function formatOfRecords(log: OutlineView, base: Outlined): Manifest['format'] {
+  if (log.formatIndex !== null) return STREAMS_FORMAT;
+  const hasTrim = log.factsUpTo(log.lastIndex).controls.some(({ control }) => control.control === 'trim');
+  return hasTrim || base.outline.lastIndex > 0 ? TRIMMED_FORMAT : WHOLE_FORMAT;
+}
+
+function formatFor(base: Outlined | null): Manifest['format'] {
+  if (base === null) return WHOLE_FORMAT;
+  return isUpgraded(base) ? STREAMS_FORMAT : TRIMMED_FORMAT;
+}
+
+/**
+ * The small files of an open store. Calls must not overlap. Writes reject with a `StorageError`
+ * (`full`, `failed`).
+ */
+export class StoreFiles {
+  /** The promise as it is on disk, with the identity of store.json. */
+  promised: Promised;
+
+  constructor(
+    private readonly place: StorePlace,
+    private manifest: Manifest,
+    promised: Promised,
+  ) {
+    this.promised = { ...promised, identity: manifest.log };
+  }
+
+  get storeId(): string {
+    return this.manifest.storeId;
+  }
+
+  /**
+   * Adds to store.json what the open has found: `logName` if it has none, `log` if it is longer.
+   */
+  async complete({ logName, log }: { readonly logName: string; readonly log: Identity | null }): Promise<void> {
+    const isLonger = extendsLog(log, this.manifest.log);
+    if (this.manifest.logName !== null && !isLonger) return;
+    await this.replaceManifest({
+      ...this.manifest,
+      logName: this.manifest.logName ?? logName,
+      log: isLonger ? log : this.manifest.log,
+    });
+  }
+
+  /** Saves the promise. Its identity must equal the saved one or be a later branch of it. */
+  async save(promised: Promised, controlCount?: number): Promise<void> {
+    if (promised.identity !== this.manifest.log)
+      await this.replaceManifest({ ...this.manifest, log: promised.identity });
+    await writePromise(this.place, promised, controlCount);
+    this.promised = promised;
+  }
+
+  /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
+  async rewriteDamaged(place: StorePlace, outline: OutlineView): Promise<string[]> {
+    const names: string[] = [];
+    if ((await unlessDamaged(readManifest(place))) === null) names.push(MANIFEST);
+    if ((await unlessDamaged(readPromise(place))) === null) names.push(PROMISE);
+    if (names.includes(MANIFEST)) await writeManifest(place, this.manifest);
+    if (names.includes(PROMISE)) await writePromise(place, this.promised, outline.controlCountAt(this.promised.commit));
+    return names;
+  }
+
+  /** Has to be durable before anything that needs the format is: an older release would misread the log. */
+  async raiseFormat(format: Manifest['format']): Promise<void> {
+    if (this.manifest.format < format) await this.replaceManifest({ ...this.manifest, format });
+  }
+
+  /** Makes the next open give this store a new id (open-or-salvage.ts). */
+  askRenewal(abandonment?: Abandonment): Promise<void> {
+    const { fileSystem, directory } = this.place;
+    return replaceSmallFile(fileSystem, { directory, name: RENEW }, { storeId: this.storeId, ...abandonment });
+  }
+
+  removePermission(): Promise<void> {
+    return removeBeginPermission(this.place);
+  }
+
+  private async replaceManifest(manifest: Manifest): Promise<void> {
+    await writeManifest(this.place, manifest);
+    this.manifest = manifest;
+    this.promised = { ...this.promised, identity: manifest.log };
+  }
+}
+
+/** Replaces store.json durably. */
+export function writeManifest({ fileSystem, directory }: StorePlace, manifest: Manifest): Promise<void> {
+  return replaceSmallFile(fileSystem, { directory, name: MANIFEST }, manifest);
+}
+
+/** Replaces promise.json durably. */
+export function writePromise(
+  { fileSystem, directory }: StorePlace,
+  { identity: _, ...kept }: Promised,
+  controlCount?: number,
+): Promise<void> {
+  return replaceSmallFile(fileSystem, { directory, name: PROMISE }, { ...kept, controlCount });
+}

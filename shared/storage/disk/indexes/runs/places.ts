@@ -1,0 +1,135 @@
+/**
+ * Handles the places of keys as they are in a run and in a snapshot: 24 bytes each, one after the other in
+ * a buffer. Millions of them are sorted and merged, and an object for each would cost more than the work.
+ *
+ *      0  48 + 48 bits of the key's hash    12  u48 index of the entry     18  u48 value
+ *
+ * All are big-endian, so the order of the bytes is the order of the hashes, and of the entries under one
+ * hash.
+ */
+import type { KeyHash } from './hash';
+
+/** What the index knows of one entry of a key. */
+export interface Found {
+  /** Index of its entry. */
+  readonly index: number;
+  /** A whole number below 2⁴⁸; see indexes/indexes.ts. */
+  readonly value: number;
+}
+
+/** Bytes of a place. */
+export const PLACE_BYTES = 24;
+const INDEX_AT = 12;
+const VALUE_AT = 18;
+
+/** Places in order, some at a time. The buffer may be used again for the next ones. */
+export type Places = AsyncGenerator<Buffer>;
+
+/** Writes a place at byte `at`. */
+export function writePlace(into: Buffer, at: number, { high, low }: KeyHash, { index, value }: Found): void {
+  writeUInt48(into, at, high);
+  writeUInt48(into, at + 6, low);
+  writeUInt48(into, at + INDEX_AT, index);
+  writeUInt48(into, at + VALUE_AT, value);
+}
+
+/** Reads the place that begins at byte `at`. */
+export function readFound(places: Buffer, at: number): Found {
+  return { index: indexAt(places, at), value: readUInt48(places, at + VALUE_AT) };
+}
+
+export function indexAt(places: Buffer, at: number): number {
+  return readUInt48(places, at + INDEX_AT);
+}
+
+/** The first and the second half of the hash. */
+export function highAt(places: Buffer, at: number): number {
+  return readUInt48(places, at);
+}
+
+export function lowAt(places: Buffer, at: number): number {
+  return readUInt48(places, at + 6);
+}
+
+/** The same places, with other indexes. */
+export function withIndexes(places: Buffer, indexOf: (index: number) => number): Buffer {
+  const moved = Buffer.from(places);
+  for (let at = 0; at < moved.length; at += PLACE_BYTES)
+    moved.writeUIntBE(indexOf(indexAt(moved, at)), at + INDEX_AT, 6);
+  return moved;
+}
+
+/** A larger bucket holds a busy stream, and an insertion sort could take quadratic time. */
+const INSERTION_SORT_MAX = 16;
+
+/** A sorted copy. Hashes are uniform, so a bucket sort by their first bits takes linear time. */
+export function sorted(places: Buffer): Buffer {
+  const count = places.length / PLACE_BYTES;
+  const bits = Math.min(24, 32 - Math.clz32(count));
+  const bucketAt = (at: number) => readUInt24(places, at) >>> (24 - bits);
+  // First the size of each bucket, then its start, and finally its end.
+  const bounds = new Int32Array(2 ** bits);
+  for (let at = 0; at < places.length; at += PLACE_BYTES) (bounds[bucketAt(at)] as number) += 1;
+  for (let bucket = 0, start = 0; bucket < bounds.length; bucket += 1) {
+    const size = bounds[bucket] as number;
+    bounds[bucket] = start;
+    start += size;
+  }
+  const order = new Int32Array(count);
+  for (let at = 0; at < places.length; at += PLACE_BYTES) order[(bounds[bucketAt(at)] as number)++] = at;
+  for (let bucket = 0, start = 0; bucket < bounds.length; bucket += 1) {
+    const end = bounds[bucket] as number;
+    if (end - start <= INSERTION_SORT_MAX) insertionSort(places, order, start, end);
+    else
+      order.set(
+        Array.from(order.subarray(start, end)).sort((a, b) => compareAt(places, a, b)),
+        start,
+      );
+    start = end;
+  }
+  const result = Buffer.allocUnsafe(places.length);
+  for (let each = 0; each < count; each += 1) copyPlace(places, order[each] as number, result, each * PLACE_BYTES);
+  return result;
+}
+
+function insertionSort(places: Buffer, order: Int32Array, start: number, end: number): void {
+  for (let each = start + 1; each < end; each += 1) {
+    const from = order[each] as number;
+    let to = each;
+    for (; to > start && compareAt(places, order[to - 1] as number, from) > 0; to -= 1)
+      order[to] = order[to - 1] as number;
+    order[to] = from;
+  }
+}
+
+/** Copies one place. A loop: for so few bytes a native copy takes longer to call. */
+export function copyPlace(from: Buffer, at: number, to: Buffer, toAt: number): void {
+  for (let byte = 0; byte < PLACE_BYTES; byte += 1) to[toAt + byte] = from[at + byte] as number;
+}
+
+function compareAt(places: Buffer, a: number, b: number): number {
+  return (
+    highAt(places, a) - highAt(places, b) ||
+    lowAt(places, a) - lowAt(places, b) ||
+    indexAt(places, a) - indexAt(places, b)
+  );
+}
+
+/** `Buffer.readUIntBE` checks its arguments each time, which takes longer than to read. */
+function readUInt48(bytes: Buffer, at: number): number {
+  return readUInt24(bytes, at) * 2 ** 24 + readUInt24(bytes, at + 3);
+}
+
+function readUInt24(bytes: Buffer, at: number): number {
+  return ((bytes[at] as number) << 16) | ((bytes[at + 1] as number) << 8) | (bytes[at + 2] as number);
+}
+
+function writeUInt48(bytes: Buffer, at: number, value: number): void {
+  const upper = Math.floor(value / 2 ** 32);
+  bytes[at] = upper >>> 8;
+  bytes[at + 1] = upper;
+  bytes[at + 2] = value >>> 24;
+  bytes[at + 3] = value >>> 16;
+  bytes[at + 4] = value >>> 8;
+  bytes[at + 5] = value;
+}

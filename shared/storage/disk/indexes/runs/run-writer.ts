@@ -1,0 +1,239 @@
+/**
+ * Writes the run files of an index: from places in memory, or by merging adjacent runs. A run is
+ * written under a temporary name, synced and renamed, and the folder is synced, so a file under a
+ * run's name is always complete. No caller waits for this work, so it is cut into pieces of about
+ * two milliseconds with a turn of the event loop between two.
+ */
+import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import { type FileSystem, type OpenFile, writeFileAs } from '#storage/disk/io/file-system';
+import { BloomFilter, filterBytesFor } from './filter';
+import { copyPlace, highAt, indexAt, lowAt, PLACE_BYTES, type Places } from './places';
+import {
+  ALL_HASHES,
+  BLOCK_BYTES,
+  BLOCK_CRC_AT,
+  ENTRIES_PER_BLOCK,
+  encodeFences,
+  encodeTrailer,
+  type HashRange,
+  Run,
+  runName,
+  type Stretch,
+} from './run';
+
+/** What a run is to be. */
+export interface RunPlan extends Stretch {
+  readonly storeId: string;
+  readonly salt: string;
+  readonly level: number;
+  /** Upper bound of the number of ids that will be added; determines the size of the filter. */
+  readonly idsMax: number;
+}
+
+/** File names of runs that are being written: at most one for each level. */
+export const TEMPORARY_RUN = /^new(?:-[0-9]+)?\.run$/;
+/** Blocks that are read or written at once. With fewer, a merge falls behind on a busy event loop. */
+const CHUNK_BLOCKS = 64;
+
+/**
+ * Writes one run from `places`, which come in ascending order of hash, and resolves with it open.
+ * Rejects with the system error of a file operation; the temporary file is removed then.
+ */
+export async function writeRun(fileSystem: FileSystem, directory: string, plan: RunPlan, places: Places): Promise<Run> {
+  const temporary = plan.level === 0 ? 'new.run' : `new-${plan.level}.run`;
+  const name = runName(plan);
+  await writeFileAs(fileSystem, { directory, temporary, name }, (file) => writeContent(file, plan, places));
+  const run = await Run.open(await fileSystem.open(join(directory, name), 'read'), name, plan.storeId);
+  if (run === null) throw new Error(`${name} failed verification after writing`);
+  return run;
+}
+
+async function writeContent(file: OpenFile, plan: RunPlan, places: Places): Promise<void> {
+  const filter = new BloomFilter(Buffer.alloc(filterBytesFor(plan.idsMax)));
+  const blocks = new BlockWriter(file, plan.idsMax);
+  for await (const some of places) {
+    addHashes(filter, some);
+    await blocks.add(some);
+  }
+  const offset = await blocks.finish();
+  const { storeId, salt, from, to, level } = plan;
+  const filterBytes = filter.bytes.length;
+  const fences = encodeFences(blocks.fences);
+  const memoryCrc = crc32(filter.bytes, crc32(fences));
+  const trailer = { storeId, salt, from, to, level, count: blocks.count, filterBytes, memoryCrc };
+  await file.write(fences, offset);
+  await file.write(filter.bytes, offset + fences.length);
+  await file.write(encodeTrailer(trailer), offset + fences.length + filterBytes);
+}
+
+/** The places of a stream are adjacent, and its hash is added once. */
+function addHashes(filter: BloomFilter, places: Buffer): void {
+  let lastHigh = -1;
+  let lastLow = -1;
+  for (let at = 0; at < places.length; at += PLACE_BYTES) {
+    const high = highAt(places, at);
+    const low = lowAt(places, at);
+    if (high !== lastHigh || low !== lastLow) filter.add(high, low);
+    lastHigh = high;
+    lastLow = low;
+  }
+}
+
+class BlockWriter {
+  count = 0;
+  readonly fences: number[] = [];
+  /** Reused, because buffers that wait for the garbage collector count toward the node's memory. */
+  private readonly chunk: Buffer;
+  /** Offset of the open block in the chunk, and the places in it. */
+  private blockAt = 0;
+  private inBlock = 0;
+  private offset = 0;
+
+  constructor(
+    private readonly file: OpenFile,
+    placesMax: number,
+  ) {
+    this.chunk = Buffer.allocUnsafe(
+      Math.min(CHUNK_BLOCKS, Math.floor(placesMax / ENTRIES_PER_BLOCK) + 1) * BLOCK_BYTES,
+    );
+  }
+
+  async add(places: Buffer): Promise<void> {
+    for (let at = 0; at < places.length; ) {
+      if (this.inBlock === 0) this.fences.push(highAt(places, at));
+      const count = Math.min(ENTRIES_PER_BLOCK - this.inBlock, (places.length - at) / PLACE_BYTES);
+      places.copy(this.chunk, this.blockAt + this.inBlock * PLACE_BYTES, at, at + count * PLACE_BYTES);
+      at += count * PLACE_BYTES;
+      this.inBlock += count;
+      this.count += count;
+      if (this.inBlock === ENTRIES_PER_BLOCK) this.closeBlock();
+      if (this.blockAt === this.chunk.length) await this.flush();
+    }
+  }
+
+  /** Closes the last block; resolves with the offset where the blocks end, in bytes. */
+  async finish(): Promise<number> {
+    if (this.inBlock > 0) this.closeBlock();
+    await this.flush();
+    return this.offset;
+  }
+
+  private closeBlock(): void {
+    const block = this.chunk.subarray(this.blockAt, this.blockAt + BLOCK_BYTES).fill(0, this.inBlock * PLACE_BYTES);
+    block.writeUInt32BE(crc32(block.subarray(0, BLOCK_CRC_AT)), BLOCK_CRC_AT);
+    this.blockAt += BLOCK_BYTES;
+    this.inBlock = 0;
+  }
+
+  private async flush(): Promise<void> {
+    await this.file.write(this.chunk.subarray(0, this.blockAt), this.offset);
+    this.offset += this.blockAt;
+    this.blockAt = 0;
+  }
+}
+
+/** Places in a piece. */
+const PIECE = 1024;
+
+/** Places that are in memory, in pieces. */
+export async function* piecesOf(places: Buffer): AsyncGenerator<Buffer> {
+  for (let at = 0; at < places.length; at += PIECE * PLACE_BYTES) yield places.subarray(at, at + PIECE * PLACE_BYTES);
+}
+
+/**
+ * Merges the places of several runs, up to `index`. Places above an unsaved truncation are included,
+ * because after a crash they may be needed again. Of a hash's places up to `compactTo`, only the newest
+ * is kept.
+ */
+export async function* mergedPlaces(
+  runs: readonly Run[],
+  index = Number.POSITIVE_INFINITY,
+  compactTo = 0,
+  hashes = ALL_HASHES,
+): Places {
+  const cursors = runs.map((run) => new RunCursor(run, index, hashes));
+  await Promise.all(cursors.map((cursor) => cursor.refill()));
+  const piece = Buffer.allocUnsafe(PIECE * PLACE_BYTES);
+  let length = 0;
+  for (let least = leastOf(cursors); least !== null; least = leastOf(cursors)) {
+    if (least.isWanted) {
+      if (length > 0 && least.index <= compactTo && least.hasHashOf(piece, length - PLACE_BYTES)) length -= PLACE_BYTES;
+      if (length === piece.length) {
+        yield piece;
+        length = 0;
+      }
+      copyPlace(least.buffer, least.at, piece, length);
+      length += PLACE_BYTES;
+    }
+    if (!least.advance()) await least.refill();
+  }
+  if (length > 0) yield piece.subarray(0, length);
+}
+
+/** That with the first hash; of equal ones that of the older run. Null when all are at their ends. */
+function leastOf(cursors: readonly RunCursor[]): RunCursor | null {
+  let least: RunCursor | null = null;
+  for (const cursor of cursors) {
+    if (cursor.high > (least === null ? LAST : least.high)) continue;
+    if (least === null || cursor.high < least.high || cursor.low < least.low) least = cursor;
+  }
+  return least;
+}
+
+/** Above it is no half of a hash. */
+const LAST = 2 ** 48 - 1;
+
+/** Reads a range of a run, one chunk in memory at a time. */
+class RunCursor {
+  readonly buffer: Buffer;
+  /** Offset in the buffer of the place, and its hash; `high` is infinite at the end. */
+  at = 0;
+  high = Number.POSITIVE_INFINITY;
+  low = Number.POSITIVE_INFINITY;
+  index = 0;
+  private nextBlock: number;
+  private readonly endBlock: number;
+  private entry = 0;
+  private entries = 0;
+
+  /** Of the entries that are wanted. */
+  private readonly lastIndex: number;
+
+  constructor(
+    private readonly run: Run,
+    index: number,
+    private readonly hashes: HashRange,
+  ) {
+    ({ first: this.nextBlock, end: this.endBlock } = run.blocksOf(hashes));
+    this.buffer = Buffer.allocUnsafe(Math.min(CHUNK_BLOCKS, this.endBlock - this.nextBlock) * BLOCK_BYTES);
+    this.lastIndex = Math.min(run.savedTo, index);
+  }
+
+  get isWanted(): boolean {
+    return this.index <= this.lastIndex && this.high >= this.hashes.from && this.high < this.hashes.end;
+  }
+
+  hasHashOf(places: Buffer, at: number): boolean {
+    return this.high === highAt(places, at) && this.low === lowAt(places, at);
+  }
+
+  async refill(): Promise<void> {
+    this.entries = this.nextBlock < this.endBlock ? await this.run.readBlocks(this.nextBlock, this.buffer) : 0;
+    this.nextBlock += CHUNK_BLOCKS;
+    this.entry = -1;
+    if (!this.advance()) this.high = Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns false when the buffer has no further place. */
+  advance(): boolean {
+    this.entry += 1;
+    if (this.entry >= this.entries) return false;
+    const block = Math.floor(this.entry / ENTRIES_PER_BLOCK);
+    this.at = block * BLOCK_BYTES + (this.entry % ENTRIES_PER_BLOCK) * PLACE_BYTES;
+    this.high = highAt(this.buffer, this.at);
+    this.low = lowAt(this.buffer, this.at);
+    this.index = indexAt(this.buffer, this.at);
+    return true;
+  }
+}

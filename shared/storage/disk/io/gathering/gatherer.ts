@@ -1,0 +1,136 @@
+/**
+ * Reads many small ranges of open files. The ranges of all concurrent callers go to the reading thread
+ * in batches. A range that the thread does not read, for whatever reason, is read the ordinary way,
+ * which also reports its error.
+ */
+import type { OpenFile } from '#storage/disk/io/file-system';
+import { BATCH_BYTES, BATCH_RANGES, ReadingThread } from './reading-thread';
+
+export interface FileRange {
+  readonly file: OpenFile;
+  readonly position: number;
+  readonly length: number;
+}
+
+/**
+ * Receives the ranges in order, each as a part of a buffer that is valid only during the call. The part
+ * is short at the end of a file.
+ */
+export type TakeRange<Range> = (range: Range, buffer: Buffer, start: number, end: number) => void;
+
+interface Job {
+  readonly ranges: readonly FileRange[];
+  readonly bytes: number;
+  readonly take: TakeRange<FileRange>;
+  /** With the number of ranges that were taken. */
+  readonly resolve: (count: number) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** A thread may fail to start for want of descriptors or memory, which can pass. */
+const RESTART_MS = 10_000;
+
+export class Gatherer {
+  private thread: ReadingThread | null = null;
+  private startedAt = Number.NEGATIVE_INFINITY;
+  private waiting: Job[] = [];
+  /** The jobs that the thread is reading. */
+  private batch: readonly Job[] = [];
+  private isDue = false;
+  private isClosed = false;
+
+  /** The files must stay open until it settles. Rejects with a system error, or with what `take` throws. */
+  async read<Range extends FileRange>(ranges: readonly Range[], take: TakeRange<Range>): Promise<void> {
+    const bytes = ranges.reduce((sum, { length }) => sum + length, 0);
+    const suitsThread =
+      ranges.length > 1 &&
+      ranges.length <= BATCH_RANGES &&
+      bytes <= BATCH_BYTES &&
+      ranges.every(({ file }) => file.descriptor !== undefined);
+    const taken = suitsThread ? await this.enqueue(ranges, bytes, take as TakeRange<FileRange>) : 0;
+    for (let at = taken; at < ranges.length; at += 1) {
+      const range = ranges[at] as Range;
+      const buffer = Buffer.allocUnsafe(range.length);
+      take(range, buffer, 0, await range.file.read(buffer, range.position));
+    }
+  }
+
+  /** Ends the thread. Reads continue without it. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await this.thread?.end();
+  }
+
+  private enqueue(ranges: readonly FileRange[], bytes: number, take: Job['take']): Promise<number> {
+    return new Promise((resolve, reject) => {
+      this.waiting.push({ ranges, bytes, take, resolve, reject });
+      this.wake();
+    });
+  }
+
+  /** After the other requests of this turn, so that they share the batch. */
+  private wake(): void {
+    if (this.isDue || this.batch.length > 0 || this.waiting.length === 0) return;
+    this.isDue = true;
+    setImmediate(() => {
+      this.isDue = false;
+      this.startBatch();
+    });
+  }
+
+  private startBatch(): void {
+    const thread = this.runningThread();
+    if (thread === null) {
+      for (const { resolve } of this.waiting.splice(0)) resolve(0);
+      return;
+    }
+    let [bytes, count] = [0, 0];
+    const end = this.waiting.findIndex((job) => {
+      bytes += job.bytes;
+      count += job.ranges.length;
+      return bytes > BATCH_BYTES || count > BATCH_RANGES;
+    });
+    this.batch = this.waiting.splice(0, end < 0 ? this.waiting.length : end);
+    for (const { ranges } of this.batch)
+      for (const { file, position, length } of ranges) thread.add(file.descriptor as number, position, length);
+    thread.start();
+  }
+
+  private finishBatch(bytes: Buffer, count: number): void {
+    let [start, left] = [0, count];
+    for (const job of this.batch) {
+      deliver(job, bytes, start, Math.min(left, job.ranges.length));
+      start += job.bytes;
+      left = Math.max(0, left - job.ranges.length);
+    }
+    this.batch = [];
+    if (this.waiting.length > 0 && !this.isDue) this.startBatch();
+  }
+
+  private runningThread(): ReadingThread | null {
+    if (this.isClosed) return null;
+    if (this.thread?.hasEnded === false) return this.thread;
+    if (performance.now() - this.startedAt < RESTART_MS) return null;
+    this.startedAt = performance.now();
+    try {
+      const thread: ReadingThread = new ReadingThread((count) => this.finishBatch(thread.bytes, count));
+      this.thread = thread;
+      return thread;
+    } catch {
+      return null;
+    }
+  }
+}
+
+function deliver({ ranges, take, resolve, reject }: Job, bytes: Buffer, first: number, count: number): void {
+  try {
+    for (let at = 0, start = first; at < count; at += 1) {
+      const range = ranges[at] as FileRange;
+      take(range, bytes, start, start + range.length);
+      start += range.length;
+    }
+    resolve(count);
+  } catch (error) {
+    reject(error);
+  }
+}

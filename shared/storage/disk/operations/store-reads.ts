@@ -1,0 +1,148 @@
+/**
+ * Reads the records of a disk store: the newest from the cache, which has every record that is not on disk
+ * yet, and the others from the files.
+ */
+import type { LogRecord } from '#protocol/record';
+import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
+import { isRepairing } from '#storage/storage-fault';
+import { type Holes, REREADS_MAX } from '../repair/holes';
+import { DecodedRecords, JoinedRecords, type RecordSink } from '../segments/reading/record-sinks';
+import { joinEntries, type TailCache } from '../segments/reading/tail-cache';
+import type { StoreParts } from '../store-parts';
+
+interface ReadParts extends StoreParts {
+  readonly cache: TailCache;
+  readonly holes: Holes;
+  /** Throws when the store is closed. */
+  readonly checkOpen: () => void;
+}
+
+/** The reads of one store; as the port says. */
+export class StoreReads {
+  /**
+   * Incremented when records are taken back, moved or dropped, so that a read in progress notices that it
+   * may have read them, or that their file is gone.
+   */
+  private generation = 0;
+
+  constructor(private readonly parts: ReadParts) {}
+
+  /** Records were taken back, moved or dropped: what is being read has to be read again. */
+  invalidate(): void {
+    this.generation += 1;
+  }
+
+  read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]> {
+    return this.readFrom(from, limits, {
+      cached: (records) => records,
+      fromDisk: (first, within) => this.parts.log.read(first, within),
+    });
+  }
+
+  readEntries(from: number, limits: ReadLimits, separator: number): Promise<EntryBytes> {
+    return this.readFrom(from, limits, {
+      cached: (records) => joinEntries(records, separator),
+      fromDisk: (first, within) => this.parts.log.readEntries(first, within, separator),
+    });
+  }
+
+  async readAt(indexes: readonly number[], maxBytes: number): Promise<readonly LogRecord[]> {
+    return (await this.readScattered(indexes, () => new DecodedRecords(maxBytes))).records;
+  }
+
+  async readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
+    return (await this.readScattered(indexes, () => new JoinedRecords(maxBytes, separator))).joined;
+  }
+
+  private async readScattered<Sink extends RecordSink>(indexes: readonly number[], newSink: () => Sink): Promise<Sink> {
+    const [first] = indexes;
+    if (first === undefined) return newSink();
+    return this.retrying(indexes, () => {
+      this.checkReadable(first);
+      return this.gather(indexes, newSink());
+    });
+  }
+
+  private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
+    const { cache, log, outline, holes } = this.parts;
+    for (;;) {
+      const index = indexes[sink.count];
+      if (index === undefined || index <= log.base.index || index > outline.lastIndex || sink.bytesLeft < 0)
+        return sink;
+      if (index >= cache.firstIndex) sink.addCached(cache.at(index));
+      else {
+        const { first, last } = holes.intactAround(index);
+        const within = { first: Math.max(first, log.base.index + 1), last: Math.min(last, cache.firstIndex - 1) };
+        await log.readScattered(indexes, within, sink);
+      }
+    }
+  }
+
+  readFrames(from: number, limits: ReadLimits): Promise<FrameBytes> {
+    return this.retrying([from], () => {
+      this.checkReadable(from);
+      return this.parts.log.readFrames(from, this.beforeHole(from, limits));
+    });
+  }
+
+  /** Running CRC-32 up to this durable index. It waits for no repair, which may itself wait for the caller. */
+  runningAt(index: number): Promise<number> {
+    const { log, holes, checkOpen } = this.parts;
+    return this.retrying(null, async () => {
+      checkOpen();
+      return (index === log.base.index ? log.base : await holes.placeBehind(index)).running;
+    });
+  }
+
+  private readFrom<T>(
+    from: number,
+    limits: ReadLimits,
+    way: {
+      readonly cached: (records: readonly LogRecord[]) => T;
+      readonly fromDisk: (from: number, limits: ReadLimits) => Promise<T>;
+    },
+  ): Promise<T> {
+    const { cache, outline } = this.parts;
+    const first = Math.max(from, 1);
+    return this.retrying(limits.isImmediate === true ? null : [first], () => {
+      this.checkReadable(first);
+      if (first > Math.min(limits.to, outline.lastIndex)) return way.cached([]);
+      if (first >= cache.firstIndex) return way.cached(cache.read(first, limits));
+      return way.fromDisk(first, this.beforeHole(first, { ...limits, to: Math.min(limits.to, cache.firstIndex - 1) }));
+    });
+  }
+
+  private beforeHole(from: number, limits: ReadLimits): ReadLimits {
+    const { last } = this.parts.holes.intactAround(from);
+    return last < limits.to ? { ...limits, to: last } : limits;
+  }
+
+  /**
+   * Reads again when records were taken back, moved or dropped meanwhile, and after a hole was found or filled.
+   * @param awaited the records for whose repair it waits
+   */
+  private async retrying<T>(awaited: readonly number[] | null, read: () => T | Promise<T>): Promise<T> {
+    const { checkpoints, holes } = this.parts;
+    const rereads: string[] = [];
+    for (;;) {
+      const { generation } = this;
+      try {
+        const reading = read();
+        const found = reading instanceof Promise ? await reading : reading;
+        if (generation === this.generation) return found;
+      } catch (error) {
+        if (generation !== this.generation) continue;
+        if (isRepairing(error) && awaited !== null && (await holes.awaitRepair(awaited))) continue;
+        const isStuck = rereads.filter((each) => each === String(error)).length === REREADS_MAX;
+        rereads.push(String(error));
+        await checkpoints.watch(() => (isStuck ? Promise.reject(error as Error) : holes.isolate(error)));
+      }
+    }
+  }
+
+  private checkReadable(index: number): void {
+    const { checkOpen, log } = this.parts;
+    checkOpen();
+    if (index <= log.base.index) throw new TrimmedError(index, log.base.index);
+  }
+}

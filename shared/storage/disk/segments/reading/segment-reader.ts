@@ -1,0 +1,140 @@
+/**
+ * Reads consecutive records from segment files, and verifies all that it returns.
+ *
+ * A read begins and, where it can, ends at a read point of the segment: the next one then finds its
+ * first record at the beginning of what it reads.
+ */
+import { decodeRecord, type LogRecord } from '#protocol/record';
+import { type Frame, FrameKind } from '#storage/disk/format/frame';
+import { DamagedFrame, type ScanEnd, type ScanPlace, scanBuffer } from '#storage/disk/format/frame-scan';
+import { framesFrom, searchPoint } from '#storage/disk/format/frame-search';
+import { type PackedRecords, packRecords, separated } from '#storage/disk/format/packed-records';
+import type { Segment } from '#storage/disk/format/segment';
+import type { EntryBytes, FrameBytes } from '#storage/log-store';
+import { damagedFault } from '#storage/storage-fault';
+import type { OpenSegments } from './open-segments';
+
+/** Most bytes of records in one read, unless one record is larger. */
+const READ_CHUNK_BYTES = 1024 * 1024;
+/** A read of fewer records looks for its end, instead of taking a whole chunk. */
+const SHORT_RECORDS = 1_024;
+const AHEAD_BYTES = 8 * 1024;
+
+/** Records of one segment, which must be durable there: `from` … `last` at most. */
+interface ReadRange {
+  readonly from: number;
+  readonly last: number;
+  /** The read stops after the record that passes this many bytes of records. */
+  readonly maxBytes: number;
+}
+
+/** The reads of one log. Errors are `StorageError`s: `damaged`, or what the system said. */
+export class SegmentReader {
+  constructor(private readonly files: OpenSegments) {}
+
+  /** Adds a read point near the record. */
+  async approach(segment: Segment, index: number): Promise<void> {
+    const damaged = await this.files.withSegment(segment, (file) => searchPoint(file, segment, index));
+    if (damaged !== null) throw new DamagedFrame(this.files.pathOf(segment), damaged);
+  }
+
+  /** Adds a read point behind `place` with a little more than `bytes` behind it. */
+  async approachOffset(segment: Segment, place: ScanPlace, bytes: number): Promise<void> {
+    const { cuts } = segment;
+    const span = segment.spanOf(place.index + 1);
+    const offset = Math.max(place.offset, segment.end - bytes - AHEAD_BYTES);
+    const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
+    if (first !== undefined && segment.cuts === cuts) segment.addPoint(first);
+  }
+
+  /** At least the record `from`. */
+  async read(segment: Segment, range: ReadRange): Promise<readonly LogRecord[]> {
+    const heads: { readonly epoch: number; readonly seq: number }[] = [];
+    const { buffer, ends } = await this.pack(segment, range, ({ epoch, seq }) => heads.push({ epoch, seq }));
+    const skipped = ends.length - heads.length;
+    return heads.map(({ epoch, seq }, at) => {
+      const bytes = buffer.subarray(ends[skipped + at - 1] ?? 0, ends[skipped + at]);
+      const record = decodeRecord(range.from + at, bytes);
+      if (record.epoch === epoch && record.seq === seq) return record;
+      const { index } = record;
+      throw damagedFault(
+        `record ${index} (seq ${seq}) of epoch ${epoch} says seq ${record.seq}, epoch ${record.epoch}`,
+      );
+    });
+  }
+
+  /** Like `read`, but only the bytes of the entries, each with `separator` behind it. */
+  async readEntries(segment: Segment, range: ReadRange, separator: number): Promise<EntryBytes> {
+    const isEntry: boolean[] = [];
+    const packed = await this.pack(segment, range, ({ kind }) => isEntry.push(kind !== FrameKind.control));
+    return separated(packed, isEntry, separator);
+  }
+
+  /** Like `read`, but the frames as they are in the file. */
+  async copyFrames(segment: Segment, range: ReadRange): Promise<FrameBytes> {
+    const { from, last, maxBytes } = range;
+    const { place, buffer } = await this.readFrames(segment, range);
+    let [start, bytes, { running: runningBefore }] = [0, 0, place];
+    const end = scanBuffer(buffer, place, (frame) => {
+      if (frame.index < from) return true;
+      if (frame.index === from) [start, runningBefore] = [frame.at, frame.runningBefore];
+      bytes += frame.length;
+      return frame.index < last && bytes <= maxBytes;
+    });
+    this.check(segment, end, from);
+    const { index: lastIndex, running, offset } = end;
+    return { bytes: buffer.subarray(start, offset - place.offset), lastIndex, runningBefore, running };
+  }
+
+  /** The place behind the record `index`, which must be in the segment. */
+  async placeBehind(segment: Segment, index: number): Promise<ScanPlace> {
+    const known = segment.knownPlaceBehind(index);
+    if (known !== null) return known;
+    const range = { from: index, last: index, maxBytes: 0 };
+    const { place, buffer } = await this.readFrames(segment, range);
+    const end = scanBuffer(buffer, place, (frame) => frame.index < index);
+    this.check(segment, end, index);
+    return { offset: end.offset, index, running: end.running };
+  }
+
+  /** Packs the records from a point at or before `from`; `visit` sees the frames of the range. */
+  private async pack(segment: Segment, range: ReadRange, visit: (frame: Frame) => void): Promise<PackedRecords> {
+    const { from, last, maxBytes } = range;
+    const { place, buffer } = await this.readFrames(segment, range);
+    let bytes = 0;
+    const packed = packRecords(buffer, place, (frame) => {
+      if (frame.index < from) return true;
+      visit(frame);
+      bytes += frame.length;
+      return frame.index < last && bytes <= maxBytes;
+    });
+    this.check(segment, packed.end, from);
+    return packed;
+  }
+
+  /** Throws unless every frame is good, and that of `from` is there. */
+  private check(segment: Segment, end: ScanEnd, from: number): void {
+    if (end.stop === 'bad' || end.index < from) throw new DamagedFrame(this.files.pathOf(segment), end);
+  }
+
+  /**
+   * Reads frames from `place` on: at least that of `from`, and those up to `last` if they fit. The
+   * buffer belongs to the caller.
+   */
+  private async readFrames(
+    segment: Segment,
+    { from, last, maxBytes }: ReadRange,
+  ): Promise<{ readonly place: ScanPlace; readonly buffer: Buffer }> {
+    if (segment.isFar(from)) await this.approach(segment, from);
+    if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
+    const place = segment.placeBefore(from);
+    const wanted = segment.offsetBehind(last) - place.offset;
+    const needed = segment.offsetBehind(from) - place.offset;
+    const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
+    // Without read points ahead, the read ends inside a frame, and the next one searches for it.
+    const enough = segment.unread === null ? segment.offsetWithin(place, chunk) - place.offset : chunk;
+    const buffer = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(wanted, enough)));
+    const count = await this.files.withSegment(segment, (file) => file.read(buffer, place.offset));
+    return { place, buffer: buffer.subarray(0, count) };
+  }
+}
