@@ -1,0 +1,94 @@
+/**
+ * Appends and truncates. The appended view (outline, tail cache, indexes) changes within the call, and the
+ * segments follow through the writer: invariants 1 and 2 of store.ts.
+ */
+import type { LogRecord } from '#protocol/record';
+import { takeRecords } from '#storage/record-kind';
+import { STREAMS_FORMAT, TRIMMED_FORMAT } from '../format/files';
+import { type Checkpoint, outlineToSave } from '../indexes/checkpoint';
+import { IndexBacklog } from '../indexes/index-backlog';
+import type { TailCache } from '../segments/reading/tail-cache';
+import type { GroupWriter } from '../segments/writer';
+import type { StoreParts } from '../store-parts';
+import type { StoreChanges } from './changes';
+
+interface AppendingParts extends StoreParts {
+  readonly writer: GroupWriter;
+  readonly cache: TailCache;
+  readonly invalidateReads: () => void;
+}
+
+export class Appending {
+  readonly backlog: IndexBacklog;
+
+  constructor(
+    private readonly parts: AppendingParts,
+    private readonly changes: StoreChanges,
+  ) {
+    this.backlog = new IndexBacklog(parts.indexes);
+  }
+
+  async append(records: readonly LogRecord[], mayUseReserve = false): Promise<void> {
+    this.changes.checkWritable();
+    const kinds = takeRecords(this.parts.outline, records);
+    this.parts.cache.add(records);
+    const indexed = this.backlog.add(records, kinds);
+    const formatted = this.prepareFor(records);
+    const prepared = [indexed, formatted].filter((work) => work !== null);
+    return this.parts.writer.append(records, kinds, { prepared, mayUseReserve });
+  }
+
+  async truncateAfter(index: number): Promise<void> {
+    this.changes.checkWritable();
+    if (index < this.parts.outline.lastIndex) this.takeBack(index);
+    return this.parts.writer.truncateAfter(index);
+  }
+
+  /** Makes the appended view end at `index`. */
+  takeBack(index: number): void {
+    this.parts.invalidateReads();
+    this.parts.outline.truncateAfter(index);
+    this.parts.cache.truncateAfter(index);
+    this.backlog.cutAfter(index);
+    this.parts.indexes.cutAfter(index);
+  }
+
+  becomeDurable(): void {
+    const { indexes, checkpoints } = this.parts;
+    checkpoints.saveIfDue(() => this.makeCheckpoint());
+    this.parts.cache.evict(this.parts.writer.stableIndex);
+    indexes
+      .flushIfLarge(this.flushableIndex)
+      .catch((cause) => this.changes.failBeside('an index could not be written', cause));
+  }
+
+  /** Null while a truncation waits, or the indexes lack a record. */
+  makeCheckpoint(): Checkpoint | null {
+    const { log, indexes } = this.parts;
+    const { covered, lastIndex } = log;
+    if (covered === null || Math.min(this.parts.writer.stableIndex, indexes.completeTo) < lastIndex) return null;
+    const { files, outline } = this.parts;
+    return {
+      storeId: files.storeId,
+      log: covered,
+      ...outlineToSave(outline, lastIndex, log.base.index),
+      ...indexes.recentUpTo(lastIndex),
+    };
+  }
+
+  /** A failed writer has discarded its queued truncations, so the indexes may differ from the files. */
+  readonly flushableIndex = (): number => (this.parts.writer.failure === null ? this.parts.writer.stableIndex : 0);
+
+  /** A release that does not know a control record must refuse the store, and not take it for damaged. */
+  private prepareFor(records: readonly LogRecord[]): Promise<void> | null {
+    const kinds = records.filter(({ control }) => control !== null).map(({ control }) => control?.control);
+    if (!kinds.includes('format') && !kinds.includes('trim')) return null;
+    const format = kinds.includes('format') ? STREAMS_FORMAT : TRIMMED_FORMAT;
+    const prepared = this.changes.keep('the format of the store could not be changed', (files) =>
+      files.raiseFormat(format),
+    );
+    // The writer takes the rejection when it gets there.
+    prepared.catch(() => undefined);
+    return prepared;
+  }
+}

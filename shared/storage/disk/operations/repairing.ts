@@ -1,0 +1,133 @@
+/** Runs the repairs of an open store between its other changes: fills holes, rewrites headers, and scrubs. */
+import type { LogRecord } from '#protocol/record';
+import { type Abandonment, ONE_RECORD, type ReadLimits, type ScrubSource } from '#storage/log-store';
+import { damagedFault, isPassing, repairingFault, storageFault } from '#storage/storage-fault';
+import { SEGMENT_HEADER_BYTES, type Segment } from '../format/segment';
+import { onUnreadable, Unreadable } from '../io/bad-sectors';
+import type { Room } from '../io/room';
+import { Filling } from '../repair/filling';
+import type { Holes } from '../repair/holes';
+import { Safeguards } from '../repair/safeguards';
+import { Scrub } from '../repair/scrub';
+import { patchSegment } from '../segments/patch';
+import type { TailCache } from '../segments/reading/tail-cache';
+import type { StoreParts } from '../store-parts';
+import type { StoreChanges } from './changes';
+import type { Dropping } from './dropping';
+
+interface RepairingParts extends StoreParts {
+  readonly holes: Holes;
+  readonly dropping: Dropping;
+  readonly cache: TailCache;
+  readonly room: Room;
+  /** The count of controls.json, as the open found it. */
+  readonly controlCount: number;
+  readonly flushableIndex: () => number;
+  readonly read: (from: number, limits: ReadLimits) => Promise<readonly LogRecord[]>;
+  readonly renew: (abandonment: Abandonment) => Promise<void>;
+}
+
+export class Repairing {
+  readonly safeguards: Safeguards;
+  private readonly filling: Filling;
+
+  constructor(
+    private readonly parts: RepairingParts,
+    private readonly changes: StoreChanges,
+  ) {
+    const { holes } = parts;
+    this.filling = new Filling({
+      ...parts,
+      recordAt: async (to) => (await parts.read(to, { ...ONE_RECORD, to }).catch(() => []))[0],
+      patch: this.patchSegment,
+      abandon: (lost) => parts.renew(lost).then(() => Promise.reject(damagedFault(lost.damage))),
+      rollAfter: (index) => changes.inTurn(() => parts.log.rollAfter(index)),
+    });
+    const fail = (error: unknown): void => changes.failBeside('a derived file could not be written', error);
+    const damagedIndex = (): number => holes.open.at(-1)?.after.index ?? 0;
+    this.safeguards = new Safeguards({ ...parts, damagedIndex, fail }, parts.controlCount);
+  }
+
+  async patch(records: readonly LogRecord[], prevChecksum?: number): Promise<void> {
+    this.changes.checkWritable();
+    await this.changes.orFault('damaged records could not be replaced', () =>
+      this.parts.dropping.between(() => this.filling.take(records, prevChecksum)),
+    );
+  }
+
+  async reread(): Promise<void> {
+    this.changes.checkWritable();
+    await this.changes.orFault('a hole could not be filled', () =>
+      this.parts.dropping.between(() => this.filling.mend()),
+    );
+  }
+
+  /** No open needs the headers, so after a fault that passes they are left to the next scrub. */
+  readonly repairHeaders = async (segments: readonly Segment[]): Promise<void> => {
+    const { openSegments, report } = this.parts;
+    for (const segment of segments) {
+      try {
+        await this.parts.dropping.between(() =>
+          this.patchSegment(segment, 0, segment.headerFor(this.parts.files.storeId)),
+        );
+        report('store.repaired', { what: `the header of ${openSegments.pathOf(segment)}` });
+      } catch (error) {
+        if (!isPassing(error)) throw error;
+      }
+    }
+  };
+
+  /** Resolves when this node has done what it can for the holes that were found so far. Never rejects. */
+  async mended(): Promise<void> {
+    await this.parts.dropping.settled();
+    await this.safeguards.settled();
+  }
+
+  /** After a fault that passes, the next scrub tries again. */
+  mend(): void {
+    if (this.changes.isClosing) return;
+    this.safeguards.update();
+    this.parts.dropping
+      .between(() => this.filling.mend())
+      .catch((error: unknown) => {
+        if (!isPassing(error) && !this.changes.isClosing) this.changes.failBeside('a hole could not be filled', error);
+      });
+  }
+
+  /** One pass of `DiskLogStore.verify`. Resolves with what it has read, or with null if the store closes or fails. */
+  async scrub(pause: (bytes: number) => Promise<void>): Promise<ScrubSource | null> {
+    const { changes } = this;
+    if (changes.isClosing) return null;
+    const pace = async (bytes: number): Promise<boolean> => {
+      await pause(bytes);
+      return !changes.isClosing;
+    };
+    const { safeguards, repairHeaders } = this;
+    const { keepIfRoom: keep, inTurn } = changes;
+    this.mend();
+    try {
+      return await new Scrub({ ...this.parts, safeguards, keep, inTurn, repairHeaders }, pace).run();
+    } catch (cause) {
+      if (!changes.isClosing && changes.failure === null) throw storageFault('the store could not be scrubbed', cause);
+      return null;
+    }
+  }
+
+  /** Does nothing to a segment that a drop or a truncation has removed. */
+  private readonly patchSegment = async (segment: Segment, offset: number, bytes: Buffer): Promise<void> => {
+    const { place, log, room, setAside } = this.parts;
+    // An unreadable header is not worth a copy of the segment: it is written with the first records.
+    if (offset === SEGMENT_HEADER_BYTES)
+      return this.patchSegment(segment, 0, Buffer.concat([segment.headerFor(this.parts.files.storeId), bytes]));
+    const isHeader = offset + bytes.length === SEGMENT_HEADER_BYTES;
+    const postpone = onUnreadable((error) => Promise.reject(isHeader ? repairingFault(error.message) : error));
+    await this.changes.inTurn(async () => {
+      if (await log.isGone(segment)) return;
+      const patch = { name: segment.name, offset, bytes, lastIndex: log.lastIndex, framesEnd: segment.end };
+      if (await room.spend(() => patchSegment(place, patch)).catch(postpone)) return;
+      // A copy lies on other sectors. One attempt is enough, because each takes the room of a segment.
+      if (setAside.originalsOf(segment.name).length === 0) throw new Unreadable(segment.name);
+      throw repairingFault(`the disk does not keep the repair of ${segment.name}`);
+    });
+  };
+}

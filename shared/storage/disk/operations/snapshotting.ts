@@ -1,0 +1,69 @@
+/** Serves and receives snapshots for an open store, and prepares the installation that the next open completes. */
+import { type SnapshotPiece, type SnapshotProgress, TrimmedError } from '#storage/log-store';
+import { closedFault, storageFault } from '#storage/storage-fault';
+import { TRIMMED_FORMAT } from '../format/files';
+import type { Room } from '../io/room';
+import { ADOPTED } from '../repair/adopt-indexes';
+import { beginInstallation } from '../repair/salvage';
+import { checkRoomToUnpack } from '../snapshots/snapshot';
+import type { Snapshots } from '../snapshots/snapshots';
+import type { StoreParts } from '../store-parts';
+import type { StoreChanges } from './changes';
+import type { Dropping } from './dropping';
+
+interface SnapshottingParts extends StoreParts {
+  readonly snapshots: Snapshots;
+  readonly dropping: Dropping;
+  readonly room: Room;
+  readonly checksumAt: (index: number) => Promise<number>;
+}
+
+export class Snapshotting {
+  constructor(
+    private readonly parts: SnapshottingParts,
+    private readonly changes: StoreChanges,
+  ) {}
+
+  async readSnapshot(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
+    this.changes.checkOpen();
+    const reading = this.parts.snapshots.read(baseIndex, offset).catch((error: unknown) => {
+      if (error instanceof TrimmedError) return null;
+      throw this.changes.isClosing ? closedFault() : storageFault('the snapshot could not be read', error);
+    });
+    return this.changes.reporting(reading);
+  }
+
+  async takeSnapshot(piece: SnapshotPiece): Promise<SnapshotProgress> {
+    this.changes.checkWritable();
+    if (piece.offset === 0) this.parts.room.take(piece.size, true);
+    return this.changes.orFault('the snapshot could not be stored', () => this.parts.snapshots.take(piece));
+  }
+
+  async installSnapshot(): Promise<void> {
+    const { place, setAside } = this.parts;
+    // Only a running node can tell what it may delete of them, so it has to wait for the room.
+    if (!setAside.isEmpty)
+      await this.changes.orFault('the snapshot cannot be unpacked', () =>
+        checkRoomToUnpack(place, this.parts.log.bytes),
+      );
+    return this.changes.keep('the snapshot could not be installed', () => beginInstallation(place, Date.now()));
+  }
+
+  async installIndexes(): Promise<boolean> {
+    this.changes.checkWritable();
+    const what = 'the indexes could not be replaced';
+    const install = async (): Promise<boolean> => {
+      const base = await this.parts.snapshots.takenBase();
+      const index = base?.outline.lastIndex ?? -1;
+      if (index < this.parts.log.base.index || index > this.parts.files.promised.commit) return false;
+      if ((await this.parts.checksumAt(index)) !== base?.running) return false;
+      await this.parts.dropping.split(index);
+      await this.changes.keep(what, async (files) => {
+        await files.raiseFormat(TRIMMED_FORMAT);
+        await this.parts.snapshots.keepAs(ADOPTED);
+      });
+      return true;
+    };
+    return this.changes.orFault(what, () => this.parts.dropping.between(install));
+  }
+}
