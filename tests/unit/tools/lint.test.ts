@@ -1,6 +1,15 @@
 /** Plants a violation of each lint rule in a scratch project that has this checkout's configuration. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
@@ -19,6 +28,13 @@ const PURE = [...CORES, 'packages/simulator'];
 const TESTS = ['tests/unit', 'tests/unit/packages/console', 'tests/integration/console'];
 const ANYWHERE = ['services/master', 'packages/console/page', 'tools', 'bench', ...TESTS];
 const SHIPPED = ['services', 'shared/new', 'shared/protocol', 'packages/cli'];
+
+const DISK = 'shared/storage/disk';
+/** Of the disk store, from the bottom. */
+const LAYERS = ['io', 'format', 'set-aside', 'segments', 'indexes', 'store-parts', 'snapshots', 'repair', 'operations'];
+const moduleOf = (layer: string) => (layer === 'store-parts' ? layer : `${layer}/a`);
+const above = (layer: string) => [...LAYERS.slice(LAYERS.indexOf(layer) + 1).map(moduleOf), 'store', 'new/a'];
+const LAYER_FOLDERS = LAYERS.filter((layer) => layer !== 'store-parts');
 
 const plant = (rule: string, folders: string[], ...codes: string[]) =>
   folders.flatMap((folder) => codes.map((code) => ({ rule, folder, code })));
@@ -63,6 +79,11 @@ const VIOLATIONS = [
   plant('no-restricted-imports', TESTS, "import { a } from '../../a';", "export * from '../../a';"),
   imports('tools', '#tests/a', '#bench/a'),
   imports('shared/storage', '#http/a'),
+  ...LAYER_FOLDERS.flatMap((layer) => [
+    imports(`${DISK}/${layer}`, '#http/a', '../../a', ...above(layer).map((path) => `../${path}`)),
+    imports(`${DISK}/${layer}/inner`, ...above(layer).map((path) => `#storage/disk/${path}`)),
+  ]),
+  plant('no-restricted-imports', [`${DISK}/io`], "import type { A } from '../format/a';"),
   imports('shared/amqp', '#storage/a'),
   imports('shared/http', '#amqp/a'),
   imports('shared/process', '#node/a'),
@@ -106,6 +127,9 @@ const FILES = {
   'shared/http/value-b.ts': "import { a } from '#http/value-a'; export const b = () => a;",
   'shared/http/type-a.ts': "import type { B } from './type-b'; export type A = B[];",
   'shared/http/type-b.ts': "import type { A } from '#http/type-a'; export type B = A[];",
+  [`${DISK}/store-parts.ts`]: above('store-parts')
+    .map((path) => `import './${path}';`)
+    .join('\n'),
   'bench/type-a.ts': "import type { B } from './type-b'; export type A = B[];",
   'bench/type-b.ts': "import type { A } from './type-a'; export type B = A[];",
 };
@@ -157,6 +181,15 @@ test.each([
   ['type', 'bench'],
 ])('a cycle of %s imports in %s is rejected', (kind, folder) => {
   expect(rulesBrokenBy(`${folder}/${kind}-a.ts`)).toContain('noImportCycles');
+});
+
+test('store-parts.ts of the disk store imports no layer above it', () => {
+  expect(rulesBrokenBy(`${DISK}/store-parts.ts`)).toEqual(above('store-parts').map(() => 'no-restricted-imports'));
+});
+
+test('every folder of the disk store is a layer with a rule', () => {
+  const folders = readdirSync(join(ROOT, DISK), { withFileTypes: true }).filter((entry) => entry.isDirectory());
+  expect(folders.map(({ name }) => name).sort()).toEqual(LAYER_FOLDERS.toSorted());
 });
 
 test('a pure file passes', () => {
