@@ -6,11 +6,8 @@
 import type { LogReader } from '#http/reading/log-reader';
 import type { WaitingClient } from '#http/wait-signal';
 import type { MasterReport } from '#node/state/report';
-import type { LogFormat } from '#protocol/record';
 import type { BackupSource } from '#storage/backup/source';
-import type { Shortage } from '#storage/log-store';
-import type { ConcernRequest, MissingNode, Outcome, Run, UnitListener } from './core/append';
-import type { Counters } from './core/counters';
+import type { ConcernRequest, Outcome, Run, UnitListener } from './core/append';
 import type { ForcePlan } from './core/election/force';
 import type { MemberChange, ReadIndex, Transfer, Trim, TrimWay, Upgrade } from './core/events';
 import type { Exposure } from './core/members/exposure';
@@ -19,126 +16,12 @@ import type { Refused } from './core/refusals';
 import type { Biography } from './history/entry-history';
 import type { LeaseTable } from './leases/lease-table';
 import type { Scheduler, Task } from './requests/scheduler';
-import type { RetentionBounds } from './retention/retention';
+import type { MasterHealth, MemberHealth } from './status/health-schema';
 
 /** How a planned change of master ends. */
 export type MasterChange =
   | { readonly outcome: 'done'; readonly node: string; readonly httpUrl: string }
   | Exclude<Transfer, { readonly outcome: 'ready' }>;
-
-/** A secondary, as `/health` shows it. */
-interface SecondaryHealth extends MissingNode {
-  /** Seq up to which it is known to hold the log; 0: nothing yet; null: this master has not heard it. */
-  readonly acked: number | null;
-  /** Number of entries that it is behind the master; null: as `acked`. */
-  readonly lag: number | null;
-  /** URL of its HTTP edge; null: not reported yet. */
-  readonly httpUrl: string | null;
-  /** The depth of its queue; left out if the management API does not report it. */
-  readonly queue?: { readonly messages: number; readonly bytes: number; readonly overflowed: boolean };
-  /**
-   * Seq of the first entry that differs from the master's log; 0: it differs, but the entry is not
-   * found yet. Left out when the logs agree.
-   */
-  readonly differsAt?: number;
-  /** Its disk takes no further entries. */
-  readonly full?: true;
-}
-
-/** A member, as `/members` shows it. */
-export interface MemberHealth extends SecondaryHealth {
-  /** It is a voter of the newest configuration with its present store. */
-  readonly voter: boolean;
-}
-
-/** Disks whose loss the log would not survive, although they are a minority of the nodes. */
-export interface Unsurvivable {
-  /** Number of lost disks. */
-  readonly disks: number;
-  /** The nodes that these disks belong to. */
-  readonly of: readonly string[];
-  /** A sentence: the reason, and what ends the state. */
-  readonly detail: string;
-}
-
-/** The body of `GET /health`, but for `exposure`. Positions are seqs; 0 is "nothing yet". */
-export interface MasterHealth {
-  readonly node: string;
-  readonly role: 'master';
-  /** Release of this program. */
-  readonly version: string;
-  readonly status: 'ok' | 'degraded' | 'read-only' | 'recovering' | 'standby';
-  /** The log's id; null: this node holds no log and has followed none. */
-  readonly log: string | null;
-  /** Format of this node's log; null: it holds none yet. */
-  readonly format: LogFormat | null;
-  /** Identity of a log that an operator has forced; left out for any other. */
-  readonly branch?: string;
-  readonly epoch: number;
-  /** First entry that is kept. */
-  readonly first: number;
-  /** First entry whose id is known, of those that clients chose; left out: all are. */
-  readonly idsFrom?: number;
-  readonly head: number;
-  readonly commit: number;
-  readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean };
-  readonly readOnly: boolean;
-  /** While `read-only`: why, and what would end it. */
-  readonly reason?: string;
-  /** `trouble`: why there is no session with it, in its own words, and what ends that. */
-  readonly broker: {
-    readonly connected: boolean;
-    readonly blocked: boolean;
-    readonly trouble?: string;
-    /** Why it is not known whether policies limit the log's queues. */
-    readonly policies?: string;
-  };
-  /**
-   * Names of the voters, and the number of them that are up with the store that has the vote; null:
-   * this node does not reign.
-   */
-  readonly voters: { readonly names: readonly string[]; readonly up: number | null };
-  /** Counts since the process started. */
-  readonly counters: Readonly<Counters> & {
-    /** Fetches sent for records that this node lacked as a candidate. */
-    readonly fetches: number;
-    /** Messages to other nodes that were dropped, and that the protocol repeats. */
-    readonly dropped: number;
-    /** Messages that could not be read. */
-    readonly malformed: number;
-  };
-  readonly secondaries: readonly SecondaryHealth[];
-  /** Members that were never a voter, and nodes that only SECONDARIES or only the log names. */
-  readonly young: readonly string[];
-  /** What is kept of the log at least; left out: all that was not trimmed on demand. */
-  readonly retention?: RetentionBounds;
-  /** While the disk has less free than DISK_FREE_MIN: no entry is taken. */
-  readonly storage?: Shortage;
-  /** The nodes whose disks take no further entries, this one included; left out: none. */
-  readonly full?: readonly string[];
-  /** The members that have not confirmed the last purge to this master; left out: none. */
-  readonly unpurged?: readonly string[];
-  readonly unsurvivable?: Unsurvivable;
-  /** Nodes that hold another log, members or not. */
-  readonly foreign: readonly { readonly id: string; readonly log: string | null; readonly lastSeq: number }[];
-  /** Nodes whose release is too old to follow this log. They do not count as alive. */
-  readonly outdated?: readonly string[];
-  /** While `recovering`: the condition that would end it. */
-  readonly waitingFor?: string;
-  /** While `standby`: the reigning master and its URL; null: none was heard. */
-  readonly holder?: string | null;
-  readonly holderUrl?: string | null;
-  /** Epoch in which an operator last forced a configuration; left out: never in this log. */
-  readonly forcedEpoch?: number;
-  /** A sentence about a setting that weakens the guarantees of the log. */
-  readonly warning?: string;
-  /** What corruption has taken from this node, as sentences; left out: nothing. */
-  readonly losses?: readonly string[];
-  /** When the last complete scrub ended, in ISO 8601; left out: none has since the store was opened. */
-  readonly scrubbedAt?: string;
-  /** `page-cache`: that scrub could not read past it. */
-  readonly scrubSource?: 'disk' | 'page-cache';
-}
 
 /** The master, as the HTTP edge uses it. */
 export interface MasterPort {

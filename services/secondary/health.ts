@@ -8,7 +8,7 @@ import type { Shortage } from '#storage/log-store';
 import type { SecondaryBrokerStatus } from './broker/secondary-broker';
 import type { CatchUp } from './catch-up-meter';
 import type { SecondaryView } from './core/view';
-import type { SecondaryHealth } from './http/ports';
+import type { SecondaryHealth } from './health-schema';
 
 /** What the answers are built from. */
 interface HealthParts {

@@ -6,7 +6,7 @@ import type { SecondaryReport } from '#node/state/report';
 import { StillClock } from '#node/state/still-clock';
 import type { SecondaryView } from './core/view';
 import type { FaultSettings } from './faults/settings';
-import type { SecondaryHealth } from './http/ports';
+import type { SecondaryHealth } from './health-schema';
 
 interface ReporterParts {
   readonly view: SecondaryView;

@@ -5,7 +5,7 @@ import type { RoleReadings, Series } from '#node/metrics/catalogue';
 import type { Distribution } from '#process/distribution';
 import type { Exposure } from '../core/members/exposure';
 import type { MasterView } from '../core/view';
-import type { MemberHealth } from '../ports';
+import type { MemberHealth } from '../status/health-schema';
 import type { AppendMeter } from './append-meter';
 
 /** What the readings are taken from. */

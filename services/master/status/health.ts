@@ -14,7 +14,7 @@ import type { QueueWatch } from '../broker/queue-watch';
 import type { MasterSettings } from '../config';
 import type { Counters } from '../core/counters';
 import type { MasterView } from '../core/view';
-import type { MasterHealth, MemberHealth, Unsurvivable } from '../ports';
+import type { MasterHealth, MemberHealth, Unsurvivable } from './health-schema';
 
 const WITHOUT_QUORUM =
   'QUORUM_APPEND=false: an acknowledged entry can be lost with a minority, and two masters can lead at once';

@@ -2,7 +2,7 @@
  * Builds what a master says of itself in `GET /state`. It is called some ten times a second while
  * somebody watches, and never otherwise. It decides nothing.
  */
-import type { MasterReport, ReportedMember, ReportedWait } from '#node/state/report';
+import { type MasterReport, type ReportedMember, type ReportedWait, WAITS_REPORTED_MAX } from '#node/state/report';
 import { StillClock } from '#node/state/still-clock';
 import { entryOf } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
@@ -10,10 +10,8 @@ import { tooLittleRoom } from '#storage/storage-fault';
 import { exposure } from '../core/members/exposure';
 import type { MasterView } from '../core/view';
 import type { AppendMeter } from '../metrics/append-meter';
-import type { MasterHealth, MemberHealth } from '../ports';
+import type { MasterHealth, MemberHealth } from './health-schema';
 
-/** So many of those that wait are named. */
-const WAITS_REPORTED_MAX = 50;
 /** How often a refusal is worded anew: it says how long ago the missing nodes were heard. */
 const REWORDED_MS = 1_000;
 

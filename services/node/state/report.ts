@@ -1,169 +1,183 @@
 /**
- * Defines what a node says of itself in `GET /state`, and the events in which it says it. Types only:
- * the console in a browser has them too.
+ * Defines what a node says of itself in `GET /state`, and the events in which it says it. The console in a
+ * browser imports only the types.
  *
  * Positions are seqs, 0 is "nothing yet". Times are milliseconds of the node's own clock, which
  * `atMs` shows: an age is a difference to `atMs`, so that clocks of different nodes are never
  * compared. A time that stands still is sent once; an age would be sent again and again.
  */
+import { z } from 'zod';
+import { ACKS, type Described, MISSING_NODE, WHOLE } from '#http/openapi/schemas';
+import { MASTER_STATUS, SECONDARY_STATUS } from '../health-fields';
 
-/** A run of seqs, both ends included. */
-export interface SeqRun {
-  readonly from: number;
-  readonly to: number;
-}
+/** So many of those that wait are named. */
+export const WAITS_REPORTED_MAX = 50;
 
-/** A node that leads the log, and where it is reached. */
-export interface Leader {
-  readonly node: string;
-  readonly httpUrl: string;
-}
+const RUN = z.strictObject({ from: WHOLE, to: WHOLE });
+const LIMIT = WHOLE.nullable();
+const NAMES = z.array(z.string());
+const RATE = z.number().min(0).max(1);
+const DIFFERS_AT = WHOLE.nullable().describe('Seq of its first divergent entry; 0: not located yet; null: none.');
+const time = (what: string): z.ZodInt => WHOLE.describe(`${what} Milliseconds since 1970 by the clock of the node.`);
 
-/** The release and settings of a node. */
-export interface ReportedSetup {
-  readonly version: string;
-  readonly format: number | null;
-  readonly logName: string;
-  readonly promotable: boolean;
-  /** RabbitMQ's management UI, without credentials; null: not configured. */
-  readonly management: { readonly url: string; readonly vhost: string } | null;
-}
+const SETUP = z.strictObject({
+  version: z.string(),
+  format: WHOLE.nullable(),
+  logName: z.string(),
+  promotable: z.boolean(),
+  management: z
+    .strictObject({ url: z.string(), vhost: z.string() })
+    .nullable()
+    .describe("RabbitMQ's management UI, without credentials; null: not configured."),
+});
 
-export interface ReportedStorage {
-  readonly logBytes: number;
-  /** Null: the log is in memory. `freeBytes` is null without a recent measurement. */
-  readonly disk: { readonly freeBytes: number | null; readonly freeBytesMin: number } | null;
-}
+const STORAGE = z.strictObject({
+  logBytes: WHOLE,
+  disk: z
+    .strictObject({
+      freeBytes: WHOLE.nullable().describe('Null without a recent measurement; a request starts one.'),
+      freeBytesMin: WHOLE,
+    })
+    .nullable()
+    .describe('Null: the log is in memory.'),
+});
 
-/** What both roles say. */
-interface CommonReport {
-  /** When it was read. */
-  readonly atMs: number;
-  /** Address of this node, as others are told. */
-  readonly httpUrl: string;
-  /** Id of its log; null: it holds none, and has followed none. */
-  readonly log: string | null;
-  readonly epoch: number;
-  /** Seq of the first entry that is kept: those before it were trimmed. */
-  readonly first: number;
-  /** Up to here its own store holds the log. */
-  readonly applied: number;
-  /** Up to here it knows entries to be committed. */
-  readonly commit: number;
-  /** Who leads the log, this node included; null: nobody that was heard lately. */
-  readonly leader: Leader | null;
-  /** All nodes of the log by its newest configuration, in no order. */
-  readonly nodes: readonly string[];
-  /** The entries that were last truncated to follow another node's log; null: none since the start. */
-  readonly cut: SeqRun | null;
-  /** A sentence about what is wrong with it; null: nothing. */
-  readonly trouble: string | null;
-  /** Older releases omit these. */
-  readonly setup?: ReportedSetup;
-  readonly storage?: ReportedStorage;
-}
+const COMMON = {
+  atMs: time('When the report was made; an age is the difference to it.'),
+  httpUrl: z.string().describe('The address that this node tells others.'),
+  log: z.string().nullable().describe("The log's id; null: this node holds no log, and has followed none."),
+  epoch: WHOLE,
+  first: WHOLE.describe('The first entry that is kept.'),
+  applied: WHOLE.describe('The last seq that is durable on this node.'),
+  commit: WHOLE.describe('The last seq that this node knows to be committed.'),
+  leader: z
+    .strictObject({ node: z.string(), httpUrl: z.string() })
+    .nullable()
+    .describe('The master, which may be this node; null: none was heard lately.'),
+  nodes: NAMES.describe('The nodes of the newest configuration, in no order.'),
+  cut: RUN.nullable().describe('The entries that were last truncated, both ends included; null: none since the start.'),
+  trouble: z.string().nullable().describe('What is wrong with this node, as a sentence; null: nothing.'),
+  setup: SETUP.exactOptional().describe('Its release and settings. Older releases omit it.'),
+  storage: STORAGE.exactOptional().describe('Older releases omit it.'),
+};
+
+const SECONDARY = z
+  .strictObject({
+    ...COMMON,
+    role: z.literal('secondary'),
+    status: SECONDARY_STATUS.exclude(['degraded', 'full']).describe(
+      'As in `/health`, with `ok` for `degraded` and `full`.',
+    ),
+    buffered: z.array(RUN).describe('Out-of-order entries in the reorder buffer, as ranges with both ends included.'),
+    isCatchingUp: z.boolean().describe('It is far behind, and fetches.'),
+    duplicates: WHOLE.exactOptional().describe(
+      'Entries discarded as duplicates since the start. Older releases omit it.',
+    ),
+    differsAt: DIFFERS_AT,
+    faults: z
+      .strictObject({
+        delayMs: WHOLE,
+        failRate: RATE,
+        dropRate: RATE,
+        duplicateRate: RATE,
+        reorderRate: RATE,
+        paused: z.boolean(),
+      })
+      .nullable()
+      .describe('As in `/faults`; null without FAULT_INJECTION=true.'),
+  })
+  .meta({ id: 'SecondaryReport' });
+
+const MEMBER = z.strictObject({
+  id: z.string(),
+  status: MISSING_NODE.shape.status,
+  acked: WHOLE.nullable().describe('The seq up to which it holds the log; null: this master has not heard it.'),
+  heardMs: time('When it was last heard; null: never.').nullable(),
+  httpUrl: z.string().nullable(),
+  isVoter: z.boolean().describe('As `voter` in `/members`.'),
+  queue: z
+    .strictObject({ messages: WHOLE.describe('Batches, not entries.'), bytes: WHOLE })
+    .nullable()
+    .describe('Its queue at the broker; null: not known.'),
+  differsAt: DIFFERS_AT,
+});
+
+const WAIT = z.strictObject({
+  seq: WHOLE,
+  id: z.string(),
+  w: WHOLE.describe('The number of nodes that have to hold it.'),
+  acks: ACKS,
+  sinceMs: time('When its request arrived.'),
+});
+
+const MASTER = z
+  .strictObject({
+    ...COMMON,
+    role: z.literal('master'),
+    status: MASTER_STATUS.describe('As in `/health`.'),
+    holdsLock: z.boolean().describe("It holds the log's lock at the broker."),
+    voters: NAMES.describe('Of the newest configuration.'),
+    quorum: z.strictObject({ required: WHOLE, alive: WHOLE, ok: z.boolean() }),
+    closed: z
+      .strictObject({
+        reason: z.string().describe('The name of the problem that an append gets.'),
+        detail: z.string(),
+        missing: NAMES.describe('Members that are not heard.'),
+      })
+      .nullable()
+      .describe('Why appends are refused; null: they are accepted.'),
+    exposure: z
+      .strictObject({
+        masterOnly: WHOLE,
+        belowMajority: WHOLE,
+        oldestMs: time('When the oldest was appended; null: there is none.').nullable(),
+      })
+      .describe('Numbers of entries that are at risk if disks are lost now.'),
+    members: z.array(MEMBER).describe('The secondaries, as the master sees them.'),
+    foreign: z
+      .array(z.strictObject({ id: z.string(), log: z.string().nullable() }))
+      .describe('Nodes that hold another log.'),
+    waiting: z
+      .array(WAIT)
+      .describe(`The appends that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}.`),
+    waitingCount: WHOLE.describe('The number of all that wait.'),
+    defaultW: z
+      .union([WHOLE, z.enum(['majority', 'all'])])
+      .exactOptional()
+      .describe('DEFAULT_W: the write concern of an append without `w`. Older releases omit it.'),
+    retention: z
+      .strictObject({ entries: LIMIT, bytes: LIMIT, ageMs: LIMIT, ids: LIMIT })
+      .nullable()
+      .exactOptional()
+      .describe('As in `/health`; null: everything is kept. Older releases omit it.'),
+    answered: z
+      .array(z.strictObject({ w: z.string(), within: z.array(WHOLE) }))
+      .describe(
+        'Answered appends since the start, by write concern as requested: the cumulative buckets of `rlog_append_duration_seconds`, then the total.',
+      ),
+  })
+  .meta({ id: 'MasterReport' });
+
+export const STATE = z
+  .strictObject({
+    from: z.string().describe('The node that answers.'),
+    nodes: z.record(z.string(), z.union([MASTER, SECONDARY])),
+  })
+  .meta({ id: 'State' }) satisfies z.ZodType<StateEvent>;
+
+export type ReportedSetup = Described<typeof SETUP>;
+export type ReportedStorage = Described<typeof STORAGE>;
+export type ReportedMember = Described<typeof MEMBER>;
+export type ReportedWait = Described<typeof WAIT>;
+export type MasterReport = Described<typeof MASTER>;
+export type SecondaryReport = Described<typeof SECONDARY>;
+export type NodeReport = MasterReport | SecondaryReport;
 
 /** A node as its launcher sees it. */
 export interface LaunchedNode {
   readonly id: string;
   readonly state: 'running' | 'paused' | 'stopped';
 }
-
-/** The faults of `GET /faults`. */
-export interface ReportedFaults {
-  readonly delayMs: number;
-  readonly failRate: number;
-  readonly dropRate: number;
-  readonly duplicateRate: number;
-  readonly reorderRate: number;
-  readonly paused: boolean;
-}
-
-export interface SecondaryReport extends CommonReport {
-  readonly role: 'secondary';
-  /** As in `/health`. */
-  readonly status: 'ok' | 'catching-up' | 'joining' | 'disconnected' | 'passive' | 'removed' | 'foreign' | 'differs';
-  /** Entries that it holds out of order, above `applied`. */
-  readonly buffered: readonly SeqRun[];
-  /** It is far behind, and fetches. */
-  readonly isCatchingUp: boolean;
-  /** Entries that it has discarded as duplicates since it started. Older releases omit it. */
-  readonly duplicates?: number;
-  /** Seq of its first entry that is not the master's, 0 while it is searched; null: none. */
-  readonly differsAt: number | null;
-  /** Null: it takes none (`FAULT_INJECTION=true` is not set). */
-  readonly faults: ReportedFaults | null;
-}
-
-/** A secondary, as the master sees it. */
-export interface ReportedMember {
-  readonly id: string;
-  readonly status: 'Unknown' | 'Healthy' | 'Suspected' | 'Unhealthy';
-  /** Up to here it is known to hold the log; null: this master has not heard it. */
-  readonly acked: number | null;
-  /** When it was last heard; null: never. */
-  readonly heardMs: number | null;
-  readonly httpUrl: string | null;
-  readonly isVoter: boolean;
-  /** Its queue at the broker; null: not known. */
-  readonly queue: { readonly messages: number; readonly bytes: number } | null;
-  readonly differsAt: number | null;
-}
-
-/** An append whose write concern is not met yet. */
-export interface ReportedWait {
-  readonly seq: number;
-  readonly id: string;
-  /** Number of nodes that have to hold it. */
-  readonly w: number;
-  /** The nodes that are known to hold it. */
-  readonly acks: readonly string[];
-  /** When its request arrived. */
-  readonly sinceMs: number;
-}
-
-export interface MasterReport extends CommonReport {
-  readonly role: 'master';
-  /** As in `/health`. */
-  readonly status: 'ok' | 'degraded' | 'read-only' | 'recovering' | 'standby';
-  /** It has the lock of the log at the broker. */
-  readonly holdsLock: boolean;
-  /** Names of the voters of the newest configuration. */
-  readonly voters: readonly string[];
-  readonly quorum: { readonly required: number; readonly alive: number; readonly ok: boolean };
-  /** Why no append is taken; null: appends are taken. */
-  readonly closed: {
-    /** Name of the problem that an append gets. */
-    readonly reason: string;
-    readonly detail: string;
-    /** Members that are not heard. */
-    readonly missing: readonly string[];
-  } | null;
-  /** Entries that a loss of disks could take now; `oldestMs`: when the oldest was appended, null: none. */
-  readonly exposure: {
-    readonly masterOnly: number;
-    readonly belowMajority: number;
-    readonly oldestMs: number | null;
-  };
-  readonly members: readonly ReportedMember[];
-  /** Nodes that hold another log. */
-  readonly foreign: readonly { readonly id: string; readonly log: string | null }[];
-  /** The appends that have waited longest, `WAITS_REPORTED_MAX` at most. */
-  readonly waiting: readonly ReportedWait[];
-  /** Number of all that wait. */
-  readonly waitingCount: number;
-  /** `DEFAULT_W`. Older releases omit it. */
-  readonly defaultW?: number | 'majority' | 'all';
-  /** As in `/health`; null: everything is kept. Older releases omit it. */
-  readonly retention?: Readonly<Record<'entries' | 'bytes' | 'ageMs' | 'ids', number | null>> | null;
-  /**
-   * Answered appends since the process started, by write concern as asked for: how many took at most
-   * each bound of `rlog_append_duration_seconds`, then how many there were.
-   */
-  readonly answered: readonly { readonly w: string; readonly within: readonly number[] }[];
-}
-
-export type NodeReport = MasterReport | SecondaryReport;
 
 /**
  * What has changed in a node's report. One with `role` is a whole report, and replaces what was known

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { COMMON_OPERATIONS } from '#http/openapi/common-operations';
 import { answersJson, type Operations } from '#http/openapi/operation';
-import { LOG_FORMAT, SHORTAGE, WHOLE } from '#http/openapi/schemas';
+import { WHOLE } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
 import { APPEND_OPERATION } from '#node/append/operation';
@@ -13,71 +13,8 @@ import { BACKUP_OPERATIONS } from '#node/backup/operations';
 import { PEER_OPERATIONS } from '#node/peers/operations';
 import { STATE_OPERATIONS } from '#node/state/operations';
 import { type FaultSettings, faultChangeSchema } from '../faults/settings';
+import { SECONDARY_HEALTH } from '../health-schema';
 import { REDIRECTED_OPERATIONS } from './master-routes';
-import type { SecondaryHealth } from './ports';
-
-const HEALTH = z
-  .strictObject({
-    node: z.string(),
-    role: z.literal('secondary'),
-    version: z.string().describe('The release of this program.'),
-    status: z.enum([
-      'ok',
-      'degraded',
-      'full',
-      'catching-up',
-      'joining',
-      'disconnected',
-      'passive',
-      'removed',
-      'foreign',
-      'differs',
-    ]),
-    log: z.string().nullable().describe("The log's id; null: none yet."),
-    format: LOG_FORMAT,
-    foreign: z
-      .strictObject({ master: z.string(), log: z.string().nullable() })
-      .exactOptional()
-      .describe('The current master, if it holds a different log.'),
-    lagging: z
-      .literal(true)
-      .exactOptional()
-      .describe('It fails `/readyz`, because it lacks committed entries and is not gaining.'),
-    differsAt: WHOLE.exactOptional().describe('Seq of its first divergent entry; 0: not located yet.'),
-    epoch: WHOLE,
-    first: WHOLE.describe('The first entry that is kept.'),
-    applied: WHOLE.describe('Highest seq in its log.'),
-    head: WHOLE.describe("The master's head, as last announced; at least `applied`."),
-    lag: WHOLE.nullable().describe('Replication lag, in entries; null: no master was heard lately.'),
-    buffered: WHOLE.describe('Out-of-order records in the reorder buffer.'),
-    storage: SHORTAGE.exactOptional(),
-    broker: z.strictObject({
-      connected: z.boolean(),
-      blocked: z.boolean(),
-      consuming: z.boolean(),
-      trouble: z.string().exactOptional().describe('Why the broker is not connected.'),
-    }),
-    counters: z
-      .strictObject({
-        duplicates: WHOLE,
-        gaps: WHOLE,
-        fetches: WHOLE,
-        staleEpoch: WHOLE,
-        redelivered: WHOLE,
-        dropped: WHOLE,
-        malformed: WHOLE,
-      })
-      .describe('Counted since the process started.'),
-    catchUp: z
-      .strictObject({ remaining: WHOLE, perSecond: WHOLE.nullable(), secondsLeft: WHOLE.nullable() })
-      .exactOptional()
-      .describe('Progress while it catches up.'),
-    losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node.'),
-    scrubbedAt: z.string().exactOptional().describe('When the last complete scrub of the store ended, in ISO 8601.'),
-    scrubSource: z.enum(['disk', 'page-cache']).exactOptional().describe('`page-cache`: it could not read past that.'),
-    warning: z.string().exactOptional(),
-  })
-  .meta({ id: 'Health' }) satisfies z.ZodType<SecondaryHealth>;
 
 const RATE = z.number().min(0).max(1);
 
@@ -106,7 +43,7 @@ export const SECONDARY_OPERATIONS: Operations = {
   },
   'GET /health': {
     summary: 'The state of this node',
-    answers: { 200: answersJson('Returned in every state.', HEALTH) },
+    answers: { 200: answersJson('Returned in every state.', SECONDARY_HEALTH) },
   },
   'GET /faults': {
     summary: 'The injected faults',

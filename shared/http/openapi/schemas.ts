@@ -2,6 +2,10 @@
 import { z } from 'zod';
 import type { Entry, EveryField } from '#protocol/entry';
 
+/** The type of the response that a schema describes, read-only at every depth. */
+export type Described<Schema extends z.ZodType> = DeepReadonly<z.output<Schema>>;
+type DeepReadonly<Value> = { readonly [Key in keyof Value]: DeepReadonly<Value[Key]> };
+
 /** A seq, or a number of entries; 0 is "nothing yet". */
 export const WHOLE = z.int().min(0);
 const SEQ = z.int().min(1);

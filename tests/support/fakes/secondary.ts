@@ -1,7 +1,8 @@
 /** A secondary that is as a test says. */
 import type { SecondaryReport } from '#node/state/report';
 import { type FaultChange, type FaultSettings, NO_FAULTS } from '#secondary/faults/settings';
-import type { SecondaryHealth, SecondaryPort } from '#secondary/http/ports';
+import type { SecondaryHealth } from '#secondary/health-schema';
+import type { SecondaryPort } from '#secondary/http/ports';
 import { FakeBackups } from './backups';
 import { FakeLogReader } from './log-reader';
 

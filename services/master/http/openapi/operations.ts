@@ -9,6 +9,7 @@ import { READ_HEADERS, SEQ_PATH } from '#http/openapi/schemas';
 import { PROBLEM_KINDS } from '#http/problem-kinds';
 import { READING_OPERATIONS } from '#http/reading/operations';
 import { HOLDS_QUERY } from '#http/reading/query';
+import { MASTER_HEALTH, MEMBER } from '#master/status/health-schema';
 import { APPEND_OPERATION, BAD_BODY, REFUSALS } from '#node/append/operation';
 import { REPLICATION_QUERY } from '#node/append/wait-query';
 import { BACKUP_OPERATIONS } from '#node/backup/operations';
@@ -19,7 +20,7 @@ import { ADMIT, forceBody, TRANSFER } from '../member-routes';
 import { TRIM } from '../trim-route';
 import { UPGRADE } from '../upgrade-route';
 import { WHAT_IF_QUERY } from '../what-if-route';
-import { FORCE_PLANS, FORCED, HISTORY, MASTER_HEALTH, MEMBER, REPLICATION, WHAT_IF } from './schemas';
+import { FORCE_PLANS, FORCED, HISTORY, REPLICATION, WHAT_IF } from './schemas';
 
 const ID_PATH = z.strictObject({ id: z.string().describe('The name of the node.') });
 

@@ -2,8 +2,8 @@
 
 import { AppendMeter } from '#master/metrics/append-meter';
 import { masterReadings } from '#master/metrics/readings';
-import type { MemberHealth } from '#master/ports';
 import { memberHealth } from '#master/status/health';
+import type { MemberHealth } from '#master/status/health-schema';
 import type { RoleReadings } from '#node/metrics/catalogue';
 import { Distribution } from '#process/distribution';
 import { ENTRIES, openMaster, ViewHarness } from '../core/view-harness';

@@ -1,4 +1,4 @@
-import type { MasterHealth, MemberHealth } from '#master/ports';
+import type { MasterHealth, MemberHealth } from '#master/status/health-schema';
 import { MasterReporter } from '#master/status/report';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { openMaster, type ViewHarness } from '../core/view-harness';

@@ -1,0 +1,35 @@
+/** Defines the fields that `/health` and `/state` have in common, or that both roles report. */
+import { z } from 'zod';
+import { WHOLE } from '#http/openapi/schemas';
+
+export const MASTER_STATUS = z.enum(['ok', 'degraded', 'read-only', 'recovering', 'standby']);
+
+export const SECONDARY_STATUS = z.enum([
+  'ok',
+  'degraded',
+  'full',
+  'catching-up',
+  'joining',
+  'disconnected',
+  'passive',
+  'removed',
+  'foreign',
+  'differs',
+]);
+
+export const WIRE_COUNTERS = {
+  dropped: WHOLE.describe('Messages to other nodes that were dropped. The protocol repeats them.'),
+  malformed: WHOLE.describe('Messages that could not be read.'),
+};
+
+export const STORE_HEALTH = {
+  losses: z.array(z.string()).exactOptional().describe('What corruption has taken from this node, as sentences.'),
+  scrubbedAt: z
+    .string()
+    .exactOptional()
+    .describe('When the last complete scrub ended, in ISO 8601; omitted: none has since the store was opened.'),
+  scrubSource: z
+    .enum(['disk', 'page-cache'])
+    .exactOptional()
+    .describe('`page-cache`: that scrub could not read past the page cache.'),
+};
