@@ -8,7 +8,7 @@
  */
 import { z } from 'zod';
 import { ACKS, type Described, MISSING_NODE, WHOLE } from '#http/openapi/schemas';
-import { MASTER_STATUS, SECONDARY_STATUS } from '../health-fields';
+import { MASTER_STATUS, SECONDARY_STATUS } from '#node/health-fields';
 
 /** So many of those that wait are named. */
 export const WAITS_REPORTED_MAX = 50;
