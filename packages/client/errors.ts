@@ -137,6 +137,23 @@ export class MovedError extends UnreachableError {
   }
 }
 
+/** Internal: an address has answered nothing, not even a probe. Callers see an `UnreachableError`. */
+export class SilenceError extends UnreachableError {
+  override name = 'UnreachableError';
+
+  /** @param silentSince by `performance.now()`; the call's retry budget counts from then */
+  constructor(
+    url: string,
+    readonly silentSince: number,
+    now: number,
+  ) {
+    super(
+      `${url} does not answer: it has not answered a probe for ${Math.round((now - silentSince) / 1000)} s`,
+      'unknown',
+    );
+  }
+}
+
 /** The caller's signal aborted; `cause` is its reason. */
 export class AbortedError extends RlogError {}
 

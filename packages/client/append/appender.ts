@@ -266,7 +266,7 @@ export class Appender {
       this.counts.requests,
       appends,
       gathering.formOf(appends, last !== undefined),
-      new Attempt(this.counts.overdue),
+      new Attempt(this.counts.overdue, appends[0].call.retries),
       this.isImport,
     );
   }

@@ -3,11 +3,13 @@
  * at once, and the later ones at its end. No read waits for an earlier request.
  *
  * A shared request makes one attempt and decides nothing. After any failure, and on a signal or a deadline,
- * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors.
+ * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors. Only a long
+ * silence fails the callers, because it has spent their retry budget.
  */
-import { RefusedError, RlogError } from '../errors';
+import { RefusedError, RlogError, SilenceError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
+import { SILENT_MS } from '../transport/failover';
 import { nextTurn } from '../transport/next-turn';
 import { isLocal, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
@@ -18,9 +20,11 @@ import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from 
 
 /**
  * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
- * answer has begun, that would only download its entries twice.
+ * answer has begun, that would only download its entries twice. As any copy, it needs evidence (failover.ts).
  */
 const HEDGE_MS = 1_000;
+/** The default deadline of an update's read is `retryMs` too. At that deadline it would begin anew. */
+const EARLY_MS = 100;
 /** The statuses of an earlier release, or of a proxy that lists its routes. */
 const NO_ROUTE = [403, 404, 405, 414];
 /** For so long a missing route is not asked for, and no request is shared after a slow one. */
@@ -37,7 +41,7 @@ interface Caller {
   /** The requests that ask for it. */
   readonly sharing: Shared[];
   /** Only its first call counts. */
-  readonly tell: (pages: Pages | null) => void;
+  readonly tell: (pages: Pages | RlogError | null) => void;
 }
 
 interface Shared {
@@ -59,7 +63,7 @@ export class GatheredReads {
 
   constructor(private readonly router: ReadRouter) {}
 
-  /** Reads the streams at one commit. Never rejects. */
+  /** Reads the streams at one commit. @throws UnreachableError if the log stays silent for `retryMs` */
   read(
     starts: readonly StreamStart[],
     terms: PageTerms,
@@ -69,11 +73,12 @@ export class GatheredReads {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
     const count = new PagesRequest(terms).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
       let isTold = false;
-      const tell = (pages: Pages | null): void => {
+      const tell: Caller['tell'] = (pages) => {
         isTold = true;
-        resolve(pages);
+        if (pages instanceof RlogError) reject(pages);
+        else resolve(pages);
         clearTimeout(timer);
         unwatch?.();
         for (const { callers, attempt } of caller.sharing.splice(0)) {
@@ -125,10 +130,16 @@ export class GatheredReads {
   private async send(shared: Shared): Promise<void> {
     const { nodes } = this.router;
     const { request, callers } = shared;
-    const attempt = new Attempt();
+    const retries = nodes.newRetries();
+    const attempt = new Attempt(0, { spentAt: (silentSince) => retries.spentAt(silentSince) - EARLY_MS });
     shared.attempt = attempt;
     let hasBegun = false;
-    const timer = callers.size > 1 ? setTimeout(() => this.hedge(shared, hasBegun), HEDGE_MS) : undefined;
+    const hedge = (): void => {
+      if (!hasBegun && !attempt.isHedged) return;
+      clearInterval(timer);
+      this.hedge(shared, hasBegun);
+    };
+    const timer = callers.size > 1 ? setInterval(hedge, HEDGE_MS) : undefined;
     try {
       const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.terms.timeoutMs);
       const reply = await exchange(request.ask, attempt);
@@ -140,9 +151,12 @@ export class GatheredReads {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + REMEMBERED_MS;
       else if (callers.size > 0 && error instanceof RlogError && isLocal(error)) nodes.recordFailure(attempt);
+      // After a short silence, the other nodes have not been tried yet.
+      if (error instanceof SilenceError && performance.now() - error.silentSince > 2 * SILENT_MS)
+        for (const { tell } of callers.keys()) tell(error.withStored(false));
       tellAll(shared, null);
     } finally {
-      clearTimeout(timer);
+      clearInterval(timer);
     }
   }
 

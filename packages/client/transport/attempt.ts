@@ -1,3 +1,5 @@
+import type { Retries } from './retries';
+
 /** One attempt of a call, or one copy of its request. Aborting it closes its connections. */
 export class Attempt extends AbortController {
   /** The nodes that its last request went to: the first, and those that it was redirected to. */
@@ -10,14 +12,20 @@ export class Attempt extends AbortController {
   isHedged = false;
   private branches: readonly Attempt[] = [];
 
-  /** @param moves of the call since its last progress. Each doubles its patience, as the path may be slow. */
-  constructor(readonly moves: number = 0) {
+  /**
+   * @param moves of the call since its last progress. Each doubles its patience, as the path may be slow.
+   * @param retries of the call. A request stays open at a silent address until they are spent; null: it has none.
+   */
+  constructor(
+    readonly moves: number = 0,
+    readonly retries: Pick<Retries, 'spentAt'> | null = null,
+  ) {
     super();
   }
 
   /** An attempt that is aborted with this one, or alone. */
   branch(): Attempt {
-    const branch = new Attempt(this.moves);
+    const branch = new Attempt(this.moves, this.retries);
     if (this.signal.aborted) branch.abort(this.signal.reason);
     this.branches = [...this.branches.filter(({ signal }) => !signal.aborted), branch];
     return branch;

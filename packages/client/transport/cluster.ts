@@ -36,6 +36,12 @@ interface Answer {
   readonly askedAt: number;
 }
 
+/** How long an address took to answer. */
+interface Service {
+  readonly askedAt: number;
+  readonly answeredAt: number;
+}
+
 /** An idle node nearby answers a probe sooner. */
 export const DOUBT_MS = 50;
 /** Longer than a busy node or a garbage collection takes. */
@@ -64,6 +70,11 @@ export class Cluster {
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
   /** When the first of the probes was sent that a node has left unanswered. */
   private readonly silentSince = new Map<string, number>();
+  private readonly probedAt = new Map<string, number>();
+  /** The answer to the latest probe of each address, and the latest that the master gave there. */
+  private readonly services = new Map<string, { any?: Service; master?: Service }>();
+  /** When the last copy without evidence was sent, unless a copy has won since. */
+  guessedAt: number = Number.NEGATIVE_INFINITY;
   /** How long each address takes to answer. */
   private readonly delays = new Map<string, number>();
   private delaysAt = 0;
@@ -125,8 +136,25 @@ export class Cluster {
     return this.owing.has(url);
   }
 
+  /** A node at this address has served a request. That of an earlier request does not replace a later one. */
+  recordService(url: string, by: 'any' | 'master', service: Service): void {
+    const row = this.services.get(url) ?? {};
+    if (service.askedAt >= (row[by]?.askedAt ?? service.askedAt)) row[by] = service;
+    this.services.set(url, row);
+  }
+
+  serviceOf(url: string, by: 'any' | 'master'): Service | undefined {
+    return this.services.get(url)?.[by];
+  }
+
   recordProbe(url: string, sentAt: number): void {
     if (!this.silentSince.has(url)) this.silentSince.set(url, sentAt);
+    this.probedAt.set(url, sentAt);
+  }
+
+  /** Since the last probe of the address, whichever request it was for. */
+  unprobedMs(url: string, now: number): number {
+    return now - (this.probedAt.get(url) ?? Number.NEGATIVE_INFINITY);
   }
 
   delayOf(url: string): number {
@@ -157,7 +185,8 @@ export class Cluster {
   /** A node has redirected or forwarded a request to this one. */
   recordMaster(url: string, now: number): void {
     this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
-    for (const each of this.delays.keys()) if (!this.line.includes(each)) this.delays.delete(each);
+    for (const table of [this.delays, this.services, this.probedAt])
+      for (const each of table.keys()) if (!this.line.includes(each)) table.delete(each);
     for (const [each, row] of this.rows)
       if (!this.line.includes(each)) this.rows.delete(each);
       else if (row.life?.state && isMaster(row.life.state)) delete row.life;
@@ -176,6 +205,12 @@ export class Cluster {
   /** Whether the next request to the address needs a new connection. True once after each failure. */
   takeSuspicion(url: string): boolean {
     return this.suspect.size > 0 && this.suspect.delete(url);
+  }
+
+  /** The copy of a request was answered at this node, before the original. */
+  recordCopyWon(url: string): void {
+    this.guessedAt = Number.NEGATIVE_INFINITY;
+    this.prefer(url);
   }
 
   /** Moves a known node to the front of the line. */

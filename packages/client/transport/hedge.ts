@@ -79,6 +79,10 @@ export class Hedge<Result> implements Waiting {
     return this.original.heardAt;
   }
 
+  get attempt(): Attempt {
+    return this.request.attempt;
+  }
+
   get remedy(): Waiting['remedy'] {
     return this.grace === undefined && this.request.sender.mayCopy() ? 'hedge' : null;
   }

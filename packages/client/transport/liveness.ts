@@ -3,12 +3,15 @@
  * waits, so an idle client lets its process exit.
  */
 import { MovedError, type RlogError } from '../errors';
+import { builtin } from './builtin';
 import { type Cluster, DOUBT_MS } from './cluster';
 import { decide, type Seeking, type Waiting } from './failover';
 import { PROMPT_MS, type Prober } from './prober';
 
+/** A polyfill can give a page Node's globals, such as `setImmediate`, but not its modules. */
+const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
 /** A browser has six connections to a host. If requests hold them all, a probe's silence says nothing. */
-const CONNECTIONS_MAX = typeof setImmediate === 'function' ? Number.POSITIVE_INFINITY : 6;
+const CONNECTIONS_MAX = IS_SERVER ? Number.POSITIVE_INFINITY : 6;
 
 type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge?(base: string | null): void };
 
@@ -65,9 +68,10 @@ export class Liveness {
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
     let waitMs = PROMPT_MS;
     for (const [at, watched] of all.entries()) {
-      const { hedge, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
+      const { hedge, isGuess, probes = [], end, nextAt = now + waitMs } = decisions[at] ?? {};
       if (hedge !== undefined) watched.hedge?.(hedge);
-      for (const probe of probes) this.prober.ask(probe, 'among' in watched ? this.look : undefined);
+      if (isGuess) this.cluster.guessedAt = now;
+      for (const probe of probes) this.prober.ask(probe, this.look);
       waitMs = Math.min(waitMs, nextAt - now);
       if (end === undefined) continue;
       if (end instanceof MovedError && end.to !== null) this.cluster.prefer(end.to);

@@ -64,7 +64,11 @@ export class Nodes {
   }
 
   newCall(kind: CallKind, options: CallOptions): Call {
-    return new Call(kind, options, new Retries(this.options.retryMs, this.options.urls.length, this.token));
+    return new Call(kind, options, this.newRetries());
+  }
+
+  newRetries(): Retries {
+    return new Retries(this.options.retryMs, this.options.urls.length, this.token);
   }
 
   /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
@@ -124,7 +128,8 @@ export class Nodes {
       if (interruption !== undefined) throw interruption;
     };
     // One for each attempt and the pause before it. In Node 20 a signal costs as much as parsing five entries.
-    let hangUp = new Attempt();
+    const retries = effect === 'once' ? null : call.retries;
+    let hangUp = new Attempt(0, retries);
     const interrupt = (error: RlogError): void => {
       interruption ??= error;
       hangUp.abort(error);
@@ -173,7 +178,7 @@ export class Nodes {
           // A tail that has outlived its patience got keep-alives, which are progress too.
           if (tailingSince !== null && performance.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
           else moves += Number(error instanceof MovedError);
-          hangUp = new Attempt(moves);
+          hangUp = new Attempt(moves, retries);
           await pause(pauseMs, hangUp.signal);
         }
       }
@@ -206,7 +211,7 @@ export class Nodes {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
-      if (hedge.hasCopyWon) cluster.prefer(hangUp.route.at(-1) ?? '');
+      if (hedge.hasCopyWon) cluster.recordCopyWon(hangUp.route.at(-1) ?? '');
       else usualMs[kind] += (Math.min(performance.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
       return result;
     } catch (error) {
@@ -252,7 +257,8 @@ export class Nodes {
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
-      return this.liveness.watch({ base, since, needs: null, remedy, patienceMs, end });
+      const needs = effectOf(ask) === 'read' && ask.base === undefined ? 'any' : null;
+      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: hangUp, end });
     });
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
@@ -283,6 +289,8 @@ export class Nodes {
       const isRedirected = isHidden || response.status === 307;
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= ask.path !== '/livez';
       if (!isRedirected) this.record(base, response, askedAt);
+      if (response.ok && ask.isForMaster && (hops > 0 || response.headers.has('Rlog-Master')))
+        this.cluster.recordService(hangUp.route[0] ?? base, 'master', { askedAt, answeredAt: performance.now() });
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.cluster.recordMaster(next, askedAt);
       base = next;
@@ -293,20 +301,27 @@ export class Nodes {
     throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
-  private async probe(base: string, subject: Subject, hangUp: Attempt): Promise<unknown> {
+  private async probe(base: string, subject: Subject, hangUp: Attempt, isFresh: boolean): Promise<unknown> {
     if (subject === 'positions')
       return (await this.send(await this.authorized({ ...EMPTY_READ, base }, hangUp), hangUp)).json();
-    return this.askLife(base, { signal: hangUp.signal });
+    return this.askLife(base, { signal: hangUp.signal, isFresh });
   }
 
   private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {
     // Browsers refuse `fetch` as a method of another object.
     const { fetch } = this.options;
     const askedAt = performance.now();
-    const { headers, body } = await fetch(`${base}/livez`, request);
+    const { status, headers, body } = await fetch(`${base}/livez`, request);
     const now = performance.now();
     this.cluster.recordDelay(base, now, now - askedAt);
-    this.cluster.record(base, stateIn(headers), askedAt);
+    const state = stateIn(headers);
+    this.cluster.record(base, state, askedAt);
+    // A proxy answers for a node that it cannot reach. Nodes up to 0.3.0 name no role.
+    if (status < 500) {
+      const service = { askedAt, answeredAt: now };
+      this.cluster.recordService(base, 'any', service);
+      if ((state.role ?? 'master') === 'master') this.cluster.recordService(base, 'master', service);
+    }
     await body?.cancel();
     return headers;
   }

@@ -5,8 +5,11 @@ import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
 /** Most requests are answered sooner, and cost neither a probe nor a copy. */
 export const PROMPT_MS = 300;
 
-/** Sends a probe whose response feeds the cluster. Rejects without one. */
-export type SendProbe = (url: string, subject: Subject, hangUp: Attempt) => Promise<unknown>;
+/**
+ * Sends a probe whose response feeds the cluster. Rejects without one.
+ * @param isFresh an earlier probe is unanswered, so the open connections to the address may be dead
+ */
+export type SendProbe = (url: string, subject: Subject, hangUp: Attempt, isFresh: boolean) => Promise<unknown>;
 
 /** No probe is needed if one was sent at `since` or later, and ended within `everyMs`. */
 export interface ProbeOrder {
@@ -14,12 +17,12 @@ export interface ProbeOrder {
   readonly subject: Subject;
   readonly since: number;
   readonly everyMs: number;
-  /** After so long, an unanswered probe is repeated. Left out: only once it has ended. */
+  /** After so long, an unanswered probe is repeated. Left out: once it has timed out. */
   readonly repeatMs?: number;
 }
 
 export class Prober {
-  /** The last probe for each node and subject. */
+  /** The last probe for each node and subject. One that has timed out counts as still unanswered. */
   private readonly last = new Map<string, { readonly sentAt: number; endedAt: number | null }>();
   private readonly inFlight = new Set<Attempt>();
 
@@ -35,10 +38,11 @@ export class Prober {
     const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
     this.last.set(key, probe);
     this.inFlight.add(hangUp);
+    const isFresh = this.cluster.silentMs(url, now) > 0;
     this.cluster.recordProbe(url, now);
     const timer = setTimeout(() => hangUp.abort(), PROBE_MS_MAX);
     hangUp.signal.addEventListener('abort', () => clearTimeout(timer));
-    void this.send(url, subject, hangUp)
+    void this.send(url, subject, hangUp, isFresh)
       .catch(() => {
         if (!this.inFlight.has(hangUp)) return;
         this.cluster.record(url, null, now);
@@ -48,7 +52,7 @@ export class Prober {
       })
       .then(() => {
         clearTimeout(timer);
-        probe.endedAt = performance.now();
+        if (!hangUp.signal.aborted) probe.endedAt = performance.now();
         if (this.inFlight.delete(hangUp)) onEnded?.();
       });
   }

@@ -1,5 +1,5 @@
 /** Decides when a failed call is tried again, and when it is given up. */
-import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
+import { MovedError, RefusedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import { nextTurn } from './next-turn';
 
 /** A longer timer would fire at once. */
@@ -58,6 +58,7 @@ export class Retries {
   private lateFailures = 0;
   private beganAt = 0;
   private lastAt = Number.NEGATIVE_INFINITY;
+  private readonly calledAt = performance.now();
 
   constructor(
     /** How long a series of failures may last. */
@@ -81,10 +82,11 @@ export class Retries {
     if (denied) return this.afterDenial(denied, now);
     this.denial = null;
     const wasConnected = (error instanceof UnreachableError && error.stored !== false) || isProxyTimeout(error);
-    if (now - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
+    const failedAt = error instanceof SilenceError ? Math.max(error.silentSince, this.calledAt) : now;
+    if (failedAt - this.lastAt > (wasConnected ? SOUND_MS : Math.max(APART_MS, this.budgetMs))) {
       this.failures = 0;
       this.lateFailures = 0;
-      this.beganAt = now;
+      this.beganAt = failedAt;
     }
     this.lastAt = now;
     this.failures += 1;
@@ -94,6 +96,12 @@ export class Retries {
     const isFailover = mayBeLocal && now - this.beganAt < FAILOVER.lastsMs;
     const pauseMs = isFailover ? this.roundPauseMs() : (asked ?? this.backOffMs());
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
+  }
+
+  /** When a silence that began at this time has spent the budget. A token that was refused waits for none. */
+  spentAt(silentSince: number): number {
+    if (this.denial !== null && !this.token?.wasAccepted) return silentSince;
+    return (silentSince - this.lastAt > SOUND_MS ? silentSince : this.beganAt) + this.budgetMs;
   }
 
   private afterDenial(error: RlogError, now: number): number | null {

@@ -1,35 +1,9 @@
 /** Hedged requests, overlap and 401s, in simulated time. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { RlogClient } from '#client/client';
+import { connect, delayed, down, endWithin, never, receipt, refusal } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
-
-const delayed = (ms, response) => new Promise((resolve) => setTimeout(resolve, ms, response));
-const never = () => new Promise(() => undefined);
-const refusal = (name, status) => Response.json({ type: `/problems/${name}`, stored: false }, { status });
-const receipt = (status, headers = {}) => Response.json({ seq: 1, status }, { headers });
-const down = () =>
-  Promise.reject(new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED', syscall: 'connect' } }));
-
-/** `answer` gets the number of each request, from 1, and its host. `probe` answers the probes. */
-function connect(answer, { probe = (): unknown => new Response(), ...options }: Record<string, unknown> = {}) {
-  const [sent, since] = [[], performance.now()];
-  const fetch = (url, init) =>
-    new Promise((resolve, reject) => {
-      const { host, pathname } = new URL(url);
-      init.signal.addEventListener('abort', () => reject(new Error('aborted')));
-      const request = { ...init, host, at: Math.round((performance.now() - since) / 100) * 100 };
-      Promise.resolve(pathname === '/livez' ? probe(host) : answer(sent.push(request), host)).then(resolve, reject);
-    });
-  return { log: new RlogClient({ urls: ['a'], retryMs: 0, fetch, ...options }), sent };
-}
-
-async function endWithin(ms, call) {
-  const ended = call.catch((error) => error);
-  await jest.advanceTimersByTimeAsync(ms);
-  return Promise.race([ended, Promise.resolve('open')]);
-}
 
 describe('a silent read', () => {
   test('is answered by another node, where the next read begins', async () => {
@@ -94,8 +68,8 @@ describe('a silent read', () => {
 
   test('fails after retryMs if no probe is answered', async () => {
     const call = connect(never, { probe: never, retryMs: 10_000 }).log.health();
-    expect(await endWithin(10_000, call)).toBe('open');
-    expect(await endWithin(7_000, call)).toMatchObject({ name: 'UnreachableError' });
+    expect(await endWithin(9_900, call)).toBe('open');
+    expect(await endWithin(200, call)).toMatchObject({ name: 'UnreachableError' });
   });
 
   test('fails after retryMs also when slow answers have raised the patience', async () => {
@@ -198,7 +172,8 @@ describe('the pace of probes', () => {
 
   test('and of copies is back to normal a minute after an outage', async () => {
     let silent = Number.POSITIVE_INFINITY;
-    const { log, sent } = connect((n) => (n > silent ? Response.json({}) : never()), { probe: never });
+    const probe = () => (Number.isFinite(silent) ? new Response() : never());
+    const { log, sent } = connect((n) => (n > silent ? Response.json({}) : never()), { probe });
     expect(await endWithin(60_000, log.append('m'))).toMatchObject({ name: 'UnreachableError' });
     silent = sent.length + 1;
     expect(await endWithin(310, log.health())).toEqual({});
@@ -207,7 +182,7 @@ describe('the pace of probes', () => {
 
 describe("an append's copy", () => {
   test('passes a slow secondary that answers its probes', async () => {
-    const probe = () => new Response(null, { headers: { 'Rlog-Role': 'secondary' } });
+    const probe = (host) => new Response(null, { headers: { 'Rlog-Role': host === 'a' ? 'secondary' : 'master' } });
     const { log } = connect((_, host) => (host === 'a' ? never() : receipt(201)), { urls: ['a', 'b'], probe });
     expect(await endWithin(1_100, log.append('m'))).toMatchObject({ repeated: false });
   });

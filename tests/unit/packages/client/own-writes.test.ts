@@ -38,7 +38,7 @@ async function afterAppend(nodes) {
 test.each([
   ['the entry is committed', { a: MASTER }, 'a', 0],
   ['a later master has it', { b: BEHIND, c: { ...MASTER, epoch: 3 } }, 'c', 0],
-  ['a node hangs', { a: { ...BEHIND, role: 'secondary' }, b: 'hangs', c: { ...MASTER, epoch: 3 } }, 'c', 500],
+  ['a node hangs', { a: { ...BEHIND, role: 'secondary' }, b: 'hangs', c: { ...MASTER, epoch: 3 } }, 'c', 250],
   ['a failover has lost it', { b: BEHIND, c: { ...MASTER, ...BEHIND, epoch: 3 } }, 'c', 0],
   ['the log was restored', { a: { ...MASTER, ...BEHIND, epoch: 1 } }, 'a', 1_000],
   ['the master has no majority', { a: { ...MASTER, commit: 4, stale: 'no-quorum' } }, 'a', 1_250],
