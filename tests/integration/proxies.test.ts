@@ -101,6 +101,30 @@ function testOrdinaryUse(url: () => string) {
   });
 }
 
+/** A proxy that keeps its own connection open would let withdrawn copies fill MAX_READERS. */
+function testWithdrawal(url: () => string) {
+  test('withdrawn requests leave the master', async () => {
+    const roles = await Promise.all(cluster.nodes.map(async (node) => (await node.health()).role));
+    const [master, held] = ['master', 'secondary'].map((role) => cluster.nodes[roles.lastIndexOf(role)]);
+    const waiting = async () => (await master.get('/state')).json().nodes[master.id].waitingCount;
+    const log = new RlogClient({ urls: [url()] });
+    await held.setFaults({ paused: true });
+    const stop = new AbortController();
+    try {
+      const receipt = await log.append('held', { w: 1 });
+      const options = { w: 'all', signal: stop.signal } as const;
+      const calls = Promise.allSettled([log.waitFor(receipt, options), log.append('waits', options)]);
+      await eventually('both calls have a copy', async () => expect(await waiting()).toBeGreaterThanOrEqual(4));
+      stop.abort();
+      await calls;
+      await eventually('no request waits', async () => expect(await waiting()).toBe(0));
+    } finally {
+      stop.abort();
+      await held.setFaults({ paused: false });
+    }
+  });
+}
+
 const isSkipped = missingTools.length > 0 && process.env.REQUIRE_PROXIES !== '1';
 if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${missingTools.join(', ')}\n`);
 
@@ -122,6 +146,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
 
   describe('nginx with proxy_pass alone', () => {
     testOrdinaryUse(() => at(DEFAULTS));
+    testWithdrawal(() => at(DEFAULTS));
 
     test('an append that waits does not hold back the receipt of another in its request', async () => {
       await rlog(below('secondary-2'), 'faults', 'paused=true');
@@ -142,6 +167,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
 
   describe('nginx with sub-paths', () => {
     testOrdinaryUse(() => below('secondary-1'));
+    testWithdrawal(() => below('secondary-1'));
 
     test.each([
       ['/rlog/master', '/rlog/master'],
@@ -196,6 +222,10 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
     });
   });
 
+  describe("haproxy's address of the master", () => {
+    testWithdrawal(() => at(MASTER_ONLY));
+  });
+
   describe('round-robin haproxy', () => {
     beforeAll(untilBalanced);
     testOrdinaryUse(() => at(ROUND_ROBIN));
@@ -215,6 +245,7 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
       await untilBalanced();
     });
     testOrdinaryUse(() => at(ROUND_ROBIN));
+    testWithdrawal(() => at(ROUND_ROBIN));
 
     test('rlog verify does not claim to have compared nodes that it cannot address', async () => {
       const ran = await runRlog(['verify', '--url', at(ROUND_ROBIN)], {});
