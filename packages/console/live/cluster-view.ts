@@ -5,8 +5,10 @@
  * Times of a report are those of its node's clock. They are moved to the browser's by the time at which
  * the report came, so clocks that differ do no harm.
  */
+
 import type { MasterReport, NodeReport, ReportedMember } from '#node/state/report';
 import type { ClusterView, NodeState, NodeView } from '../model/view';
+import { appendsAmong } from '../model/waiting';
 import { brokerView } from './broker-view';
 import type { KnownNode, KnownState } from './known-state';
 
@@ -31,6 +33,7 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
   const ageOf = (ms: number) => Math.max(0, nowMs - localTime(ms, leading));
   const names = namesOf(known, live, master);
   const setup = master?.setup ?? live.find(({ report }) => report.setup !== undefined)?.report.setup;
+  const waiting = appendsAmong(master?.waiting ?? []);
   return {
     atMs: nowMs,
     log: master?.log ?? live.find(({ report }) => report.log !== null)?.report.log ?? null,
@@ -42,8 +45,9 @@ export function clusterView(known: KnownState, nowMs: number): ClusterView {
     quorum: master?.quorum ?? null,
     closed: (leading ?? masters[0])?.report.closed ?? (leading === null ? NO_MASTER : null),
     exposure: master === null ? null : exposureOf(master, ageOf),
-    waiting: master?.waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })) ?? [],
-    waitingCount: master?.waitingCount ?? 0,
+    waiting: waiting.map((wait) => ({ ...wait, sinceMs: localTime(wait.sinceMs, leading) })),
+    waitingCount:
+      master === null ? 0 : (master.waitingEntries ?? master.waitingCount - master.waiting.length + waiting.length),
     answered: master?.answered ?? [],
     servedBy: known.from,
     defaultW: (master ?? lastMaster(known))?.defaultW ?? null,

@@ -173,7 +173,7 @@ export interface ClusterView {
   } | null;
   /** The oldest ones, at most `WAITING_SHOWN_MAX`. */
   readonly waiting: readonly WaitingAppend[];
-  /** Number of all that wait. */
+  /** Number of all that wait. Several requests for one entry count once. */
   readonly waitingCount: number;
   /** Empty: not known. */
   readonly answered: readonly AnsweredAppends[];

@@ -68,6 +68,7 @@ export class MasterReporter {
       foreign: health.foreign.map(({ id, log }) => ({ id, log })),
       waiting: this.waiting(),
       waitingCount: view.waiting,
+      waitingEntries: view.reign?.clients.entryCount ?? 0,
       answered: appends.durations.map(({ labels, value }) => {
         return { w: String(labels.w), within: [...value.cumulative, value.count] };
       }),

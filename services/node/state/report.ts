@@ -139,8 +139,9 @@ const MASTER = z
       .describe('Nodes that hold another log.'),
     waiting: z
       .array(WAIT)
-      .describe(`The appends that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}.`),
-    waitingCount: WHOLE.describe('The number of all that wait.'),
+      .describe(`The requests that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}.`),
+    waitingCount: WHOLE.describe("The number of all requests that wait, a client's copies included."),
+    waitingEntries: WHOLE.exactOptional().describe('The number of entries that they wait for. Older releases omit it.'),
     defaultW: z
       .union([WHOLE, z.enum(['majority', 'all'])])
       .exactOptional()

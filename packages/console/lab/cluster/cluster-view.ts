@@ -1,6 +1,7 @@
 /** Shows a simulated world as the console has it: the same view as that of a live cluster. */
 
 import { type AnsweredAppends, type Closed, type ClusterView, WAITING_SHOWN_MAX } from '#console/model/view';
+import { appendsAmong } from '#console/model/waiting';
 import { exposure } from '#master/core/members/exposure';
 import { logIdOf } from '#protocol/identity';
 import { topologyOf } from '#protocol/topology';
@@ -44,8 +45,8 @@ export function clusterView(shown: Shown): ClusterView {
     quorum: view?.commitQuorum ?? null,
     closed: closedBy(master, world.now),
     exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
-    waiting: master === null ? [] : waitingAt(master),
-    waitingCount: view?.waiting ?? 0,
+    waiting: master === null ? [] : appendsAmong(waitingAt(master)),
+    waitingCount: view?.reign?.clients.entryCount ?? 0,
     answered,
     // As `npm start` sets it, with and without `--equal`.
     defaultW: world.options.isPromotable === true ? 'majority' : 'all',

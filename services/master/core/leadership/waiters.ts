@@ -42,6 +42,13 @@ export class Waiters {
     return this.byRequest.size;
   }
 
+  /** Number of entries that are waited for. Visits every waiter. */
+  get entryCount(): number {
+    const seqs = new Set<number>();
+    for (const { seq } of this.byRequest.values()) seqs.add(seq);
+    return seqs.size;
+  }
+
   /** The first `max` ones in the order of their arrival. */
   first(max: number): readonly Waiter[] {
     const first: Waiter[] = [];

@@ -54,6 +54,11 @@ export class WaitingClients {
     return this.waiters.size;
   }
 
+  /** As `Waiters.entryCount`. */
+  get entryCount(): number {
+    return this.waiters.entryCount;
+  }
+
   /** The client waits for the record at `index`. */
   add({ request, first, seq, id, writeConcern, versions, client }: EntryWait, index: number, repeated: boolean): void {
     const needed = requiredAcks(writeConcern, this.leader.nodes);

@@ -29,6 +29,16 @@ test('times of the master are told by the clock of the browser', () => {
   expect(view.exposure?.oldestMs).toBe(200);
 });
 
+test.each([
+  ['counts entries', { waitingCount: 120, waitingEntries: 60 }, 60],
+  ['is of 0.7.0', { waitingCount: 3 }, 2],
+])('an append and its copy are one row, if the master %s', (_, counts, waitingCount) => {
+  const wait = (seq, sinceMs) => ({ seq, id: `id ${seq}`, w: 3, acks: ['master'], sinceMs });
+  const report = masterReport({ waiting: [wait(5, 100), wait(6, 200), wait(5, 900)], ...counts });
+  const view = clusterView(knownState({ master: { report, ...LIVE } }), RECEIVED_MS);
+  expect(view).toMatchObject({ waiting: [wait(5, RECEIVED_MS - 900), wait(6, RECEIVED_MS - 800)], waitingCount });
+});
+
 test('a master that dies leads no more, keeps its positions, and nothing is appended', () => {
   const known = withEvent(knownState(), { from: 'secondary-1', nodes: { master: null } }, RECEIVED_MS);
   const view = clusterView(known, RECEIVED_MS);

@@ -39,6 +39,14 @@ test('an append that waits is named with the nodes that hold it, while its clien
   expect(waitingCount).toBe(2);
 });
 
+test('the copy of an append counts as a request, but not as an entry', () => {
+  const master = openMaster();
+  const entries = [{ message: 'm', id: 'a' }];
+  master.leader.reign.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, []);
+  master.leader.reign.clients.await({ request: 2, first: 4, seq: 4, id: 'a', writeConcern: 'all' }, []);
+  expect(reporterOf(master).read()).toMatchObject({ waitingCount: 2, waitingEntries: 1 });
+});
+
 test('while nothing is appended it says which rule refuses, and who is missing', () => {
   const master = openMaster();
   expect(reporterOf(master).read().closed).toBeNull();
