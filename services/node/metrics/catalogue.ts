@@ -19,7 +19,7 @@ export const METRICS = {
   rlog_appends_total: {
     type: 'counter',
     labels: ['w', 'outcome'],
-    help: 'Appends by requested write concern and by outcome: acknowledged, repeated, client-left, or the name of the problem. The lines of an atomic request are one append.',
+    help: 'Appends by requested write concern and by outcome: acknowledged, repeated, client-left, or the name of the problem. The lines of an atomic request are one append. Each copy that a client sends of a silent append counts too: as repeated if it is answered, and as client-left if it is withdrawn.',
   },
   rlog_append_duration_seconds: {
     type: 'histogram',
@@ -82,7 +82,10 @@ export const METRICS = {
     labels: ['consumer'],
     help: 'Age of the oldest input entry that a consumer has not processed; 0 when it has caught up. Needs WATCHED_CONSUMERS.',
   },
-  rlog_waiting_clients: { type: 'gauge', help: 'Requests that wait for their write concern.' },
+  rlog_waiting_clients: {
+    type: 'gauge',
+    help: "Requests that wait for their write concern, the clients' copies included.",
+  },
   rlog_waiting_seconds: { type: 'gauge', help: 'Age of the oldest request that waits for its write concern; 0: none.' },
   rlog_in_flight_bytes: {
     type: 'gauge',

@@ -70,7 +70,7 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
     unset: 'the CAs of Node.js',
   },
   MAX_READERS: {
-    does: 'Maximum number of concurrent event streams, reads and waiting requests, each counted separately.',
+    does: 'Maximum number of concurrent event streams, reads and waiting requests, each counted separately. The client holds a copy beside a request that waits, so allow two for each such call.',
   },
   MAX_READ_BYTES: { does: 'Maximum response data buffered for slow readers.', unit: 'bytes' },
   MAX_WAIT_MS: { does: 'Longest wait for a seq or for the replication of an entry.', unit: 'ms' },
