@@ -43,6 +43,7 @@ import { sharing } from './rows/sharing';
 import { sizing } from './rows/sizing';
 import { slowElections, slowFailover } from './rows/slow-failover';
 import { soak } from './rows/soak';
+import { stall } from './rows/stall';
 import { conditionalAppends, manyStreams } from './rows/streams';
 import { longestTurn } from './rows/turns';
 import { againstBuild, onOtherNode } from './rows/variants';
@@ -68,6 +69,7 @@ const NAMED_ROWS: readonly Row[] = [
   slowElections,
   failoverBreak,
   badNode,
+  stall,
   clientPolicy,
   budget,
   curves,

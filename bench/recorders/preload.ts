@@ -11,6 +11,7 @@ const MODULES = {
   steps: ['steps', 'step-recorder'],
   pauses: ['pauses'],
   turns: ['turns'],
+  capacity: ['capacity'],
 } as const;
 
 const compilerOptions = { module: ModuleKind.CommonJS, target: ScriptTarget.ES2022 };

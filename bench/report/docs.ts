@@ -34,6 +34,7 @@ const OWN_BLOCKS = {
   sharing: /^sharing-/,
   backup: /^(backup|restore)/,
   'bad-node': /^bad-node/,
+  stall: /^stall-/,
   'client-policy': /^client-policy/,
   'failover-…': /^failover-(pause|elections|break)-/,
 };
