@@ -40,6 +40,8 @@ export class AppendRequest {
   head: Held | null = null;
   /** A node has forwarded it to the master. */
   isForwarded = false;
+  /** The master has refused a later request, because this one had not arrived. */
+  wasOvertaken = false;
   /** It has waited behind another request, and is not hedged before this time. */
   excusedUntil = 0;
   /** When the copy was sent whose answer has won; null: none has. */

@@ -25,8 +25,10 @@ import {
 } from '../errors';
 import type { Position } from '../position';
 import { Attempt } from '../transport/attempt';
+import { isMasterPrompt, SLOW_TIMES } from '../transport/failover';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
+import { PROMPT_MS } from '../transport/prober';
 import { isLocal } from '../transport/retries';
 import { AppendRequest, type OrderHeaders } from './append-request';
 import { entryFault, membersFault } from './arguments';
@@ -226,13 +228,23 @@ export class Appender {
     const last = this.predecessor;
     if (last === undefined) return this.pausedUntil;
     if (this.isFailStop) return Number.POSITIVE_INFINITY;
+    // A request to a stalled master could overtake the one before it, and would cost the master a refusal.
+    if (this.isMasterSilent) return performance.now() + HOLD_MS;
     // Later requests are about to fail too, and their answers tell more than a recall.
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
     if (this.mayOverlap(last)) return this.pausedUntil;
     // Calls with the same `w` could not be acknowledged sooner, so they do not compete for the link.
-    const rate = this.latestW.since <= last.first.order ? SLOW_RATE : USUAL_RATE;
-    const backedOff = this.failedAt + Math.min(this.failedAt - last.sentAt, OVERDUE_MS);
+    const hasSameW = this.latestW.since <= last.first.order;
+    const rate = hasSameW ? SLOW_RATE : USUAL_RATE;
+    const overdueMs = this.overdueMs(last);
+    const awaitsEvidence = hasSameW && last.wasOvertaken && overdueMs > OVERDUE_MS;
+    const backedOff = this.failedAt + (awaitsEvidence ? overdueMs : Math.min(this.failedAt - last.sentAt, overdueMs));
     return Math.max(this.pausedUntil, this.heldUntil(last, next) + last.length / rate, backedOff);
+  }
+
+  private get isMasterSilent(): boolean {
+    const [{ cluster }, now] = [this.nodes, performance.now()];
+    return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_MS;
   }
 
   /** A call is held once, not once for each blocked request before it, unless requests may overtake. */
@@ -412,9 +424,15 @@ export class Appender {
     for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
   }
 
+  /** Without evidence, the request is probably queued at an overloaded master, and would be again (failover.ts). */
+  private overdueMs({ sentAt }: AppendRequest): number {
+    return isMasterPrompt(this.nodes.cluster, sentAt, performance.now()) ? OVERDUE_MS : SLOW_TIMES * OVERDUE_MS;
+  }
+
   /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */
   private recallOverdue(request: AppendRequest): void {
-    const patienceMs = (OVERDUE_MS + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
+    request.wasOvertaken = true;
+    const patienceMs = (this.overdueMs(request) + request.length / SLOW_RATE) * 2 ** this.counts.overdue;
     if (!this.inFlight.includes(request) || this.failedAt - request.sentAt < patienceMs) return;
     this.counts.overdue += 1;
     this.recall(({ number }) => number <= request.number);

@@ -43,7 +43,7 @@ export function transportOf(given?: typeof fetch): Transport {
 /** Another's pool cannot be emptied. Instead, each request to the host closes its connection for a while. */
 function drainer(): (url: string, request: TransportRequest) => TransportRequest {
   const ends = new Map<string, number>();
-  return (url, { isFresh, ...request }) => {
+  return (url, { isFresh, isAlone: _, ...request }) => {
     if (!isFresh && ends.size === 0) return request;
     const [host, now] = [url.split('/', 3).join(), performance.now()];
     if (isFresh) ends.set(host, now + DRAINING_MS);

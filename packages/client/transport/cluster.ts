@@ -37,7 +37,7 @@ interface Answer {
 }
 
 /** How long an address took to answer. */
-interface Service {
+export interface Service {
   readonly askedAt: number;
   readonly answeredAt: number;
 }
@@ -136,7 +136,7 @@ export class Cluster {
     return this.owing.has(url);
   }
 
-  /** A node at this address has served a request. That of an earlier request does not replace a later one. */
+  /** A node at this address has answered a probe. An earlier probe does not replace a later one. */
   recordService(url: string, by: 'any' | 'master', service: Service): void {
     const row = this.services.get(url) ?? {};
     if (service.askedAt >= (row[by]?.askedAt ?? service.askedAt)) row[by] = service;

@@ -9,11 +9,11 @@
  *
  * A node pays for a request even if that is abandoned, so copies can keep an overload alive. A request therefore
  * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
- * answered something that was sent later. An overloaded node answers probes late too, and gives no evidence.
+ * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import type { Attempt } from './attempt';
-import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search, USUAL_TIMES } from './cluster';
+import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search, type Service, USUAL_TIMES } from './cluster';
 import { PROMPT_MS, type ProbeOrder } from './prober';
 
 /** A request whose answer, or its next bytes, are awaited. */
@@ -56,7 +56,7 @@ const BACKOFF_MS_MAX = 15_000;
 /** Between the probes of a silent or slow address. */
 const REST_MS_MAX = USUAL_TIMES * PROBE_MS_MAX;
 /** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */
-const SLOW_TIMES = 10;
+export const SLOW_TIMES = 10;
 /** The silence before a copy without evidence. Most stalls end sooner. */
 const GUESS_MS = SILENT_MS + CALM_MS;
 
@@ -69,7 +69,11 @@ export function decide(
   // Appends are resent only once all of their requests have ended, so later ones move with the first.
   const formerMasters = new Map<string, MovedError>();
   const forMaster = waiting.filter((each): each is Waiting => 'needs' in each && each.needs === 'master');
-  const masterAwaitedAt = forMaster.reduce((oldest, { since }) => Math.min(oldest, since), now);
+  const times: Times = {
+    now,
+    masterAwaitedAt: forMaster.reduce((oldest, { since }) => Math.min(oldest, since), now),
+    newestAt: waiting.reduce((newest, { since }) => Math.max(newest, since), 0),
+  };
   const guessed = requestToGuessFor(cluster, forMaster, now);
   return waiting.map((each) => {
     if ('among' in each) return seek(cluster, each, now);
@@ -86,7 +90,7 @@ export function decide(
     if (end !== null) return { end };
     const mayCopy = remedy === 'hedge' && 2 * waiting.length < connectionsMax;
     const copy = mayCopy ? hedgeOf(cluster, each, { now, mayGuess: each === guessed }) : {};
-    return { probes: probesOf(cluster, each, { now, masterAwaitedAt }), nextAt: now + DOUBT_MS / 2, ...copy };
+    return { probes: probesOf(cluster, each, times), nextAt: now + DOUBT_MS / 2, ...copy };
   });
 }
 
@@ -114,15 +118,16 @@ function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boo
   return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
 }
 
-/**
- * The slower the answers and the longer the silence, the rarer the probes. At a fixed rate, they would sustain an
- * overload. @param masterAwaitedAt when the oldest of the requests that wait for the master was sent
- */
-function probesOf(
-  cluster: Cluster,
-  request: Waiting,
-  { now, masterAwaitedAt }: { readonly now: number; readonly masterAwaitedAt: number },
-): ProbeOrder[] {
+interface Times {
+  readonly now: number;
+  /** When the oldest request for the master was sent. */
+  readonly masterAwaitedAt: number;
+  /** When the newest of all requests was sent. */
+  readonly newestAt: number;
+}
+
+/** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
+function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
   const { base, since, needs } = request;
   const doubted = doubtedSince(cluster, request, now);
   const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
@@ -142,9 +147,13 @@ function probesOf(
   return urls
     .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
     .map((url) => {
-      const everyMs = url === base ? ownMs : Math.max(othersMs, cluster.delayOf(base) / 2);
-      // A balancer may have given the probe to a frozen node.
-      return { url, subject: 'life', since, everyMs, repeatMs: url === base ? PROMPT_MS : PROBE_MS_MAX };
+      if (url !== base) return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(base) / 2) };
+      // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
+      const isAlone =
+        (cluster.serviceOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
+      // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
+      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.patienceMs, PROBE_MS_MAX);
+      return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
     });
 }
 
@@ -195,11 +204,18 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
 
 /** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
 function serving(cluster: Cluster, { base, since, needs }: Waiting, by: 'any' | 'master', now: number): string[] {
-  const promptMs = Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
-  return (needs === null ? [base] : [...cluster.besides(base), base]).filter((url) => {
-    const { askedAt = Number.NEGATIVE_INFINITY, answeredAt = 0 } = cluster.serviceOf(url, by) ?? {};
-    return askedAt >= since && now - answeredAt <= CALM_MS && answeredAt - askedAt <= promptMs;
-  });
+  const urls = needs === null ? [base] : [...cluster.besides(base), base];
+  return urls.filter((url) => isEvidence(cluster.serviceOf(url, by), since, now));
+}
+
+/** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
+export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
+  return cluster.known.some((url) => isEvidence(cluster.serviceOf(url, 'master'), since, now));
+}
+
+function isEvidence(service: Service | undefined, since: number, now: number): boolean {
+  if (service === undefined || service.askedAt < since || now - service.answeredAt > CALM_MS) return false;
+  return service.answeredAt - service.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
 }
 
 function lastSentAt({ since, copies }: Waiting): number {

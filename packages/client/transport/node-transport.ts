@@ -37,9 +37,17 @@ class Endpoint {
     this.parts = { host, hostname: hostname.replace(/^\[|\]$/g, ''), port, path: pathname + search };
   }
 
-  send({ method = 'GET', headers: given, body, signal, isFresh }: TransportRequest): Promise<TransportResponse> {
+  send({
+    method = 'GET',
+    headers: given,
+    body,
+    signal,
+    isFresh,
+    isAlone,
+  }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
-    if (isFresh) this.closeIdle();
+    if (isFresh && !isAlone) this.closeIdle();
+    const agent = isAlone ? false : this.agent;
     // An object, not a list: instrumentation that wraps `request` spreads the headers.
     const headers = headersOf(given);
     headers.Host = host;
@@ -47,7 +55,7 @@ class Endpoint {
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
       let incoming: IncomingMessage | undefined;
-      const outgoing = this.http.request({ hostname, port, path, method, headers, agent: this.agent }, (response) => {
+      const outgoing = this.http.request({ hostname, port, path, method, headers, agent }, (response) => {
         incoming = response;
         resolve(new StreamResponse(this.url, response.statusCode ?? 0, response.headers, response));
       });

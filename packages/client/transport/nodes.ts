@@ -14,7 +14,7 @@ import { SILENT_MS, type Waiting } from './failover';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
-import { PROMPT_MS, Prober } from './prober';
+import { type Connection, PROMPT_MS, Prober } from './prober';
 import { Reply } from './reply';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
@@ -289,8 +289,6 @@ export class Nodes {
       const isRedirected = isHidden || response.status === 307;
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= ask.path !== '/livez';
       if (!isRedirected) this.record(base, response, askedAt);
-      if (response.ok && ask.isForMaster && (hops > 0 || response.headers.has('Rlog-Master')))
-        this.cluster.recordService(hangUp.route[0] ?? base, 'master', { askedAt, answeredAt: performance.now() });
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.cluster.recordMaster(next, askedAt);
       base = next;
@@ -301,10 +299,10 @@ export class Nodes {
     throw new UnreachableError(`${base} did not lead to the master within ${REDIRECTS_MAX} redirects`, false);
   }
 
-  private async probe(base: string, subject: Subject, hangUp: Attempt, isFresh: boolean): Promise<unknown> {
+  private async probe(base: string, subject: Subject, hangUp: Attempt, connection: Connection): Promise<unknown> {
     if (subject === 'positions')
       return (await this.send(await this.authorized({ ...EMPTY_READ, base }, hangUp), hangUp)).json();
-    return this.askLife(base, { signal: hangUp.signal, isFresh });
+    return this.askLife(base, { signal: hangUp.signal, ...connection });
   }
 
   private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {

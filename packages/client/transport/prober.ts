@@ -1,15 +1,15 @@
 /** Sends probes. Concurrent waits share them. */
 import { Attempt } from './attempt';
 import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
+import type { TransportRequest } from './transport';
 
 /** Most requests are answered sooner, and cost neither a probe nor a copy. */
 export const PROMPT_MS = 300;
 
-/**
- * Sends a probe whose response feeds the cluster. Rejects without one.
- * @param isFresh an earlier probe is unanswered, so the open connections to the address may be dead
- */
-export type SendProbe = (url: string, subject: Subject, hangUp: Attempt, isFresh: boolean) => Promise<unknown>;
+export type Connection = Pick<TransportRequest, 'isFresh' | 'isAlone'>;
+
+/** Sends a probe whose response feeds the cluster. Rejects without one. */
+export type SendProbe = (url: string, subject: Subject, hangUp: Attempt, connection: Connection) => Promise<unknown>;
 
 /** No probe is needed if one was sent at `since` or later, and ended within `everyMs`. */
 export interface ProbeOrder {
@@ -19,6 +19,8 @@ export interface ProbeOrder {
   readonly everyMs: number;
   /** After so long, an unanswered probe is repeated. Left out: once it has timed out. */
   readonly repeatMs?: number;
+  /** As `TransportRequest.isAlone`. */
+  readonly isAlone?: boolean;
 }
 
 export class Prober {
@@ -31,18 +33,22 @@ export class Prober {
     private readonly send: SendProbe,
   ) {}
 
-  ask({ url, subject, since, everyMs, repeatMs = PROBE_MS_MAX }: ProbeOrder, onEnded?: () => void): void {
+  ask(
+    { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false }: ProbeOrder,
+    onEnded?: () => void,
+  ): void {
     const [key, now] = [`${subject} ${url}`, performance.now()];
     const { sentAt = Number.NEGATIVE_INFINITY, endedAt = null } = this.last.get(key) ?? {};
     if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
     const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
     this.last.set(key, probe);
     this.inFlight.add(hangUp);
+    // After an unanswered probe, the open connections to the address may all be dead.
     const isFresh = this.cluster.silentMs(url, now) > 0;
     this.cluster.recordProbe(url, now);
     const timer = setTimeout(() => hangUp.abort(), PROBE_MS_MAX);
     hangUp.signal.addEventListener('abort', () => clearTimeout(timer));
-    void this.send(url, subject, hangUp, isFresh)
+    void this.send(url, subject, hangUp, { isFresh, isAlone })
       .catch(() => {
         if (!this.inFlight.has(hangUp)) return;
         this.cluster.record(url, null, now);

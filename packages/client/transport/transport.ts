@@ -9,6 +9,8 @@ export interface TransportRequest {
   readonly signal: AbortSignal;
   /** Replaces the open connections to the host, because a balancer chooses a node only for a new one. */
   readonly isFresh?: boolean;
+  /** Uses a connection of its own and leaves the open ones, whatever `isFresh` says. Only node:http can. */
+  readonly isAlone?: boolean;
 }
 
 export type ResponseHeaders = Pick<Headers, 'get' | 'has'>;

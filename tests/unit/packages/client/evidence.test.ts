@@ -1,4 +1,7 @@
 /** A copy needs evidence that it will be served sooner, in simulated time. stall.test.ts shows what that achieves. */
+import { Attempt } from '#client/transport/attempt';
+import { Cluster } from '#client/transport/cluster';
+import { decide } from '#client/transport/failover';
 import { connect, delayed, endWithin, never, receipt, refusal } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
@@ -72,6 +75,34 @@ test('appends that are queued behind a silent request fail within twice retryMs'
   expect(new Set(ends.map(({ reason }) => reason.name))).toEqual(new Set(['UnreachableError']));
 });
 
+test.each([
+  ['is resent if the master answers probes', () => as('master'), true],
+  ['stays open while probes are queued too', never, false],
+])('an append that a later one has overtaken %s', async (_, probe, isResent) => {
+  const isFollower = () => sent.at(-1).headers['Rlog-Order'].includes('after=');
+  const { log, sent } = connect(() => (isFollower() ? refusal('out-of-order', 503) : never()), {
+    probe,
+    retryMs: 30_000,
+  });
+  await endWithin(200, log.append('queued'));
+  await endWithin(8_000, log.append('overtakes'));
+  expect(sent[0].signal.aborted).toBe(isResent);
+  expect(sent.length).toBeLessThanOrEqual(isResent ? 20 : 2);
+});
+
+test('appends wait for a silent master in one batch, instead of following the first', async () => {
+  const { log, sent } = connect((n) => (n === 1 ? delayed(3_000, receipt(201)) : never()), {
+    probe: never,
+    retryMs: 30_000,
+  });
+  for (const message of 'abcd') await endWithin(700, log.append(message));
+  await jest.advanceTimersByTimeAsync(400);
+  expect(sent.map(({ at, body }) => [at, body.split('\n').length])).toEqual([
+    [0, 1],
+    [3_000, 3],
+  ]);
+});
+
 test('a dead pool of connections is replaced by the second probe', async () => {
   const isNew = ({ headers }) => headers?.Connection === 'close';
   const probe = (_, request) => (isNew(request) ? as('master') : never());
@@ -79,11 +110,20 @@ test('a dead pool of connections is replaced by the second probe', async () => {
   expect(await endWithin(650, log.health())).toEqual({});
 });
 
+test('probes take a connection of their own until one shows that the request has left the accept queue', () => {
+  const cluster = new Cluster(['a']);
+  const request = { base: 'a', since: 0, needs: 'master', remedy: null, patienceMs: 1_000, attempt: new Attempt() };
+  const probeAt = (now) => decide(cluster, [request], { now, connectionsMax: Infinity })[0].probes[0];
+  expect(probeAt(300).isAlone).toBe(true);
+  cluster.recordService('a', 'master', { askedAt: 300, answeredAt: 302 });
+  expect(probeAt(600).isAlone).toBe(false);
+});
+
 test('a silent address gets ever fewer probes', async () => {
   const times = [];
   const probe = (_, { at }) => times.push(at) && never();
   await endWithin(29_000, connect(never, { probe, retryMs: 30_000 }).log.append('m'));
-  expect(times.slice(0, 8)).toEqual([300, 600, 900, 1_500, 3_500, 6_700, 12_700, 18_700]);
+  expect(times.slice(0, 7)).toEqual([300, 1_300, 3_300, 6_300, 12_300, 18_300, 24_300]);
 });
 
 test('a read leaves a silent node for a stale one after 3 s', async () => {
@@ -125,15 +165,6 @@ describe('where only secondaries answer probes', () => {
   test('all requests leave a frozen secondary once a copy has won', async () => {
     const { log } = connect((n) => (n <= 3 ? never() : receipt(200)), options);
     expect(await endWithin(5_000, Promise.all([1, 2, 3].map((seq) => log.waitFor(seq))))).toHaveLength(3);
-  });
-
-  test('a forwarded answer of the master is evidence', async () => {
-    const forwarded = () => receipt(201, { 'Rlog-Master': 'http://master' });
-    const { log } = connect((n) => (n === 1 ? never() : forwarded()), options);
-    const call = log.append('m');
-    await endWithin(500, call);
-    await endWithin(10, log.members());
-    expect(await endWithin(600, call)).toMatchObject({ seq: 1 });
   });
 
   test('a secondary that hears no master gets no copy', async () => {

@@ -249,3 +249,13 @@ it.each([
   expect(await new RlogClient({ urls: [url] }).get(1)).toMatchObject({ seq: 1 });
   expect([sockets.length, new Set(sockets).size]).toEqual([2, expected]);
 });
+
+test('a request that goes alone takes a new connection, and leaves the open one to the next request', async () => {
+  const counts = [];
+  for (const request of [{}, { isAlone: true, isFresh: true }, {}]) {
+    await (await send(request)).json();
+    await nextTurn();
+    counts.push(connections);
+  }
+  expect(counts).toEqual([1, 2, 2]);
+});
