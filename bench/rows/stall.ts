@@ -1,5 +1,6 @@
 /** How soon a master at 40% of its capacity recovers from a stall, with the client and with plain HTTP. */
-import { statSync } from 'node:fs';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { ClientRequest } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RlogClient } from '#client/index';
 import type { BenchCluster } from '../cluster';
@@ -7,7 +8,7 @@ import { digits } from '../digits';
 import { withAddresses } from '../load/balancers';
 import { buildNameOf, distsOf, inOrderOf, median } from '../load/builds';
 import { libraryClient } from '../load/library';
-import { recorderEnv, recordOf } from '../recorders/preload';
+import { recorderEnv } from '../recorders/preload';
 import type { BenchContext, Row, RowResult } from '../row';
 
 const [REQUEST_MS, PROBE_MS] = [24, 8];
@@ -17,6 +18,7 @@ const [WARM_UP_MS, STALL_MS] = [2_000, 3_000];
 /** After SIGCONT: requests are counted for so long, and a master that has not recovered is given up. */
 const [COUNTED_MS, WATCHED_MS] = [5_000, 20_000];
 const SLOW_MS = 1_000;
+const RETRY_AFTER_MS = 1_000;
 
 interface Case {
   readonly id: string;
@@ -48,7 +50,9 @@ const CASES: readonly Case[] = [
 interface Sample {
   /** From SIGCONT to the start of the last slow or failed call. */
   readonly recoveryMs: number;
+  /** Of the client. Requests exclude probes. */
   readonly requestsPerCall: number;
+  readonly probesPerCall: number;
 }
 
 type Caller = (signal: AbortSignal) => Promise<unknown>;
@@ -110,13 +114,12 @@ async function onNewCluster(context: BenchContext, each: Case, dist: string | nu
   const costs = { REQUEST_MS: String(REQUEST_MS), PROBE_MS: String(PROBE_MS) };
   const env = { ...recorderEnv('capacity', folder), ...costs, FORWARD_TO_MASTER: 'true' };
   const cluster = await context.newCluster(2, env, { isCold: true });
-  const requests = (): number => statSync(recordOf(folder, 'master')).size;
   const [way, nodes] = each.isBalanced
     ? (['roundrobin', cluster.nodes] as const)
     : (['list', [cluster.master]] as const);
   return withAddresses(way, nodes, folder, async (urls) => {
     const callers = Array.from({ length: CLIENTS }, () => callerOf(each, dist, urls));
-    const sample = await play(cluster, callers, requests);
+    const sample = await play(cluster, callers);
     context.say(`${each.title}, ${dist === null ? 'plain HTTP' : buildNameOf(dist)}: ${JSON.stringify(sample)}`);
     return sample;
   }).finally(() => cluster.stop());
@@ -126,23 +129,41 @@ function callerOf({ call, plain: [path, request] }: Case, dist: string | null, u
   const log = dist === null ? null : libraryClient(dist, ...urls);
   return async (signal) => {
     if (log !== null) return call(log, signal);
-    const response = await fetch(`${urls[0]}${path}`, { ...request, signal });
-    if (!response.ok) throw new Error(await response.text());
-    return response.text();
+    // As the manual advises, and as the client does: a refused call is not lost.
+    for (; ; await delay(RETRY_AFTER_MS, null, { signal })) {
+      const response = await fetch(`${urls[0]}${path}`, { ...request, signal });
+      const text = await response.text();
+      if (response.ok) return text;
+      if (response.status < 502) throw new Error(text);
+    }
+  };
+}
+
+/** Counts what this process sends with node:http, since the master sees queued requests late. */
+function countRequests(): () => { readonly requests: number; readonly probes: number } {
+  const counts = { requests: 0, probes: 0 };
+  const count = (message: unknown): void => {
+    counts[(message as { readonly request: ClientRequest }).request.path === '/livez' ? 'probes' : 'requests'] += 1;
+  };
+  subscribe('http.client.request.start', count);
+  return () => {
+    unsubscribe('http.client.request.start', count);
+    return counts;
   };
 }
 
 /** Calls arrive independently, each at a random caller, until none has been slow for `COUNTED_MS`. */
-async function play({ master }: BenchCluster, callers: readonly Caller[], requests: () => number): Promise<Sample> {
+async function play({ master }: BenchCluster, callers: readonly Caller[]): Promise<Sample> {
   const resumedAt = performance.now() + WARM_UP_MS + STALL_MS;
   const calls: { readonly at: number; endedAt: number; readonly stop: AbortController }[] = [];
   const counted = delay(WARM_UP_MS).then(async () => {
-    const before = { calls: calls.length, requests: requests() };
+    const [before, endCount] = [calls.length, countRequests()];
     master.signal('SIGSTOP');
     await delay(STALL_MS);
     master.signal('SIGCONT');
     await delay(COUNTED_MS);
-    return (requests() - before.requests) / (calls.length - before.calls);
+    const { requests, probes } = endCount();
+    return { requestsPerCall: requests / (calls.length - before), probesPerCall: probes / (calls.length - before) };
   });
   const lastSlowAt = (): number =>
     Math.max(
@@ -151,7 +172,7 @@ async function play({ master }: BenchCluster, callers: readonly Caller[], reques
     );
   for (let dueAt = performance.now(); dueAt < Math.min(lastSlowAt() + COUNTED_MS, resumedAt + WATCHED_MS + SLOW_MS); ) {
     dueAt -= (Math.log(1 - Math.random()) * REQUEST_MS) / LOAD;
-    await delay(dueAt - performance.now());
+    await delay(Math.max(0, dueAt - performance.now()));
     const call = { at: performance.now(), endedAt: Number.POSITIVE_INFINITY, stop: new AbortController() };
     calls.push(call);
     // A call that fails never ends, and so counts as slow.
@@ -162,7 +183,7 @@ async function play({ master }: BenchCluster, callers: readonly Caller[], reques
   }
   const sample = {
     recoveryMs: Math.round(Math.min(lastSlowAt() - resumedAt, WATCHED_MS)),
-    requestsPerCall: await counted,
+    ...(await counted),
   };
   for (const { stop } of calls) stop.abort();
   return sample;
