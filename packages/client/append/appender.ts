@@ -25,7 +25,7 @@ import {
 } from '../errors';
 import type { Position } from '../position';
 import { Attempt } from '../transport/attempt';
-import { isMasterPrompt, SLOW_TIMES } from '../transport/failover';
+import { isMasterPrompt, SLOW_TIMES } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
 import { PROMPT_MS } from '../transport/prober';
@@ -424,7 +424,7 @@ export class Appender {
     for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
   }
 
-  /** Without evidence, the request is probably queued at an overloaded master, and would be again (failover.ts). */
+  /** Without evidence, the request is probably queued at an overloaded master, and would be again (evidence.ts). */
   private overdueMs({ sentAt }: AppendRequest): number {
     return isMasterPrompt(this.nodes.cluster, sentAt, performance.now()) ? OVERDUE_MS : SLOW_TIMES * OVERDUE_MS;
   }

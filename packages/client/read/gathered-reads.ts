@@ -9,18 +9,18 @@
 import { RefusedError, RlogError, SilenceError } from '../errors';
 import { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
-import { SILENT_MS } from '../transport/failover';
 import { nextTurn } from '../transport/next-turn';
 import { isLocal, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
+import { SILENT_MS } from '../transport/waiting';
 import type { Iteration } from './abandon';
 import type { ReadRouter } from './read-router';
 import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from './stream-pages';
 
 /**
  * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
- * answer has begun, that would only download its entries twice. As any copy, it needs evidence (failover.ts).
+ * answer has begun, that would only download its entries twice. As any copy, it needs evidence (evidence.ts).
  */
 const HEDGE_MS = 1_000;
 /** The default deadline of an update's read is `retryMs` too. At that deadline it would begin anew. */

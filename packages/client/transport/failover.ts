@@ -5,31 +5,14 @@
  * A node that hangs closes no connection. But silence proves nothing, because a request may wait for a slow
  * member, and neither does an answered probe, because an address may be a load balancer. So a silent request
  * stays open. It moves if a better node is known, and fails once the silence of its address has spent its call's
- * retry budget.
- *
- * A node pays for a request even if that is abandoned, so copies can keep an overload alive. A request therefore
- * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
- * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
+ * retry budget. Its probes are paced by probe-pace.ts, and its copies need evidence (evidence.ts).
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
-import type { Attempt } from './attempt';
-import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search, type Service, USUAL_TIMES } from './cluster';
+import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search } from './cluster';
+import { lastSentAt, requestToGuessFor, serving } from './evidence';
+import { probesOf, type Times } from './probe-pace';
 import { PROMPT_MS, type ProbeOrder } from './prober';
-
-/** A request whose answer, or its next bytes, are awaited. */
-export interface Waiting {
-  readonly base: string;
-  /** When it was sent, or last got bytes. */
-  readonly since: number;
-  /** The other nodes that could serve it; null: none. */
-  readonly needs: 'master' | 'any' | null;
-  /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither. */
-  readonly remedy: 'hedge' | 'resume' | null;
-  readonly patienceMs: number;
-  readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
-  /** The copies so far, and the time that each needs to arrive. */
-  readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };
-}
+import { CALM_MS, doubtedSince, failsAt, isUnfit, SILENT_MS, silentSinceOf, type Waiting } from './waiting';
 
 /** A read that waits for a node of infinite rank, until `endsAt`. */
 export interface Seeking extends Search {
@@ -48,17 +31,7 @@ export interface Decision {
   readonly nextAt?: number;
 }
 
-/** Between probes that are not urgent. */
-const CALM_MS = 1_000;
-/** Longer than a failover takes, and than the keep-alive interval of an idle tail. */
-export const SILENT_MS: number = CALM_MS + PROBE_MS_MAX;
 const BACKOFF_MS_MAX = 15_000;
-/** Between the probes of a silent or slow address. */
-const REST_MS_MAX = USUAL_TIMES * PROBE_MS_MAX;
-/** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */
-export const SLOW_TIMES = 10;
-/** The silence before a copy without evidence. Most stalls end sooner. */
-const GUESS_MS = SILENT_MS + CALM_MS;
 
 /** One decision for each of `waiting`. @param connectionsMax to one host; probes and copies need free ones */
 export function decide(
@@ -104,76 +77,6 @@ function seek(cluster: Cluster, search: Seeking, now: number): Decision {
   return { probes, nextAt: Math.min(endsAt, now + 2 * everyMs) };
 }
 
-/** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
-function doubtedSince(cluster: Cluster, { base, since, needs }: Waiting, now: number): number | null {
-  const silentMs = cluster.silentMs(base, now);
-  if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
-  // A slow address is rarely probed, so its silence would show late.
-  if (needs === 'master' && cluster.delayOf(base) > PROMPT_MS) return since;
-  return isUnfit(cluster.stateOf(base, 'life', since)?.stale, needs) ? since : null;
-}
-
-/** A lagging node still forwards. */
-function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boolean {
-  return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
-}
-
-interface Times {
-  readonly now: number;
-  /** When the oldest request for the master was sent. */
-  readonly masterAwaitedAt: number;
-  /** When the newest of all requests was sent. */
-  readonly newestAt: number;
-}
-
-/** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
-function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
-  const { base, since, needs } = request;
-  const doubted = doubtedSince(cluster, request, now);
-  const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
-  const othersMs = needs === 'master' && doubted !== null && now - doubted < SILENT_MS ? DOUBT_MS : ownMs;
-  const isAtSecondary = needs === 'master' && cluster.stateOf(base, 'life', since)?.role === 'secondary';
-  const urls = doubted !== null || needs === 'any' || isAtSecondary ? [base, ...cluster.besides(base)] : [base];
-  // A call must not fail for a few probes that a balancer has given to a frozen node.
-  const isLastChance = failsAt(cluster, request, now) - now <= SILENT_MS;
-  const restMsOf = (url: string): number => {
-    const silentMs = cluster.silentMs(url, now);
-    if (silentMs > 0) return Math.max(cluster.delayOf(url), isLastChance ? 0 : silentMs / 2);
-    if (isLastChance && cluster.unprobedMs(url, now) > now - since) return 0;
-    // Behind a balancer, the prompt answers of secondaries hide that every third probe burdens the master.
-    const unservedMs = needs === 'master' && url === base ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
-    return Math.max(USUAL_TIMES * cluster.delayOf(url), unservedMs / 4);
-  };
-  return urls
-    .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
-    .map((url) => {
-      if (url !== base) return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(base) / 2) };
-      // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
-      const isAlone =
-        (cluster.serviceOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
-      // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
-      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.patienceMs, PROBE_MS_MAX);
-      return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
-    });
-}
-
-/** When the master last answered promptly at this address. */
-function servedAt(cluster: Cluster, url: string): number {
-  const service = cluster.serviceOf(url, 'master');
-  return service !== undefined && service.answeredAt - service.askedAt <= PROMPT_MS ? service.answeredAt : 0;
-}
-
-/** Since when neither the request nor a probe was answered at its address. The first probe is sent late. */
-function silentSinceOf(cluster: Cluster, { base, since }: Waiting, now: number): number {
-  return Math.max(since, now - cluster.silentMs(base, now) - CALM_MS);
-}
-
-/** When the request fails, if its address stays silent. */
-function failsAt(cluster: Cluster, request: Waiting, now: number): number {
-  const silentSince = silentSinceOf(cluster, request, now);
-  return Math.max(silentSince + SILENT_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);
-}
-
 /** To end the request earlier would only send it to the same node again. But any node has an answer to a read. */
 function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {
   const { base, needs, attempt } = request;
@@ -200,41 +103,6 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
   if (now - since < CALM_MS || !cluster.isReplaced(base, since)) return null;
   const cause = `${base} is cut off, and another master was elected`;
   return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
-}
-
-/** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
-function serving(cluster: Cluster, { base, since, needs }: Waiting, by: 'any' | 'master', now: number): string[] {
-  const urls = needs === null ? [base] : [...cluster.besides(base), base];
-  return urls.filter((url) => isEvidence(cluster.serviceOf(url, by), since, now));
-}
-
-/** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
-export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
-  return cluster.known.some((url) => isEvidence(cluster.serviceOf(url, 'master'), since, now));
-}
-
-function isEvidence(service: Service | undefined, since: number, now: number): boolean {
-  if (service === undefined || service.askedAt < since || now - service.answeredAt > CALM_MS) return false;
-  return service.answeredAt - service.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
-}
-
-function lastSentAt({ since, copies }: Waiting): number {
-  return Math.max(since, copies?.lastAt ?? since);
-}
-
-/**
- * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
- * budget of one copy without evidence in `BACKOFF_MS_MAX`, for the request that was silent longest. A copy that
- * wins refunds it.
- */
-function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
-  if (now - cluster.guessedAt < BACKOFF_MS_MAX) return null;
-  let longest: Waiting | null = null;
-  for (const each of forMaster) {
-    if (now - lastSentAt(each) < GUESS_MS) continue;
-    if (each.remedy === 'hedge' && lastSentAt(each) < (longest === null ? now : lastSentAt(longest))) longest = each;
-  }
-  return longest;
 }
 
 /** Copies back off, and go in turn to the addresses that have evidence. Those for the master stay with it. */

@@ -5,8 +5,8 @@
 import { RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Ask } from './ask';
 import type { Attempt } from './attempt';
-import type { Waiting } from './failover';
 import { isLocal } from './retries';
+import type { Waiting } from './waiting';
 
 /** How much longer the original must stay silent before a copy's answer wins. */
 export const GRACE_MS = {

@@ -5,8 +5,9 @@
 import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
 import { type Cluster, DOUBT_MS } from './cluster';
-import { decide, type Seeking, type Waiting } from './failover';
+import { decide, type Seeking } from './failover';
 import { PROMPT_MS, type Prober } from './prober';
+import type { Waiting } from './waiting';
 
 /** A polyfill can give a page Node's globals, such as `setImmediate`, but not its modules. */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;

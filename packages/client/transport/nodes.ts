@@ -10,7 +10,6 @@ import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
-import { SILENT_MS, type Waiting } from './failover';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
@@ -19,6 +18,7 @@ import { Reply } from './reply';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
+import { SILENT_MS, type Waiting } from './waiting';
 
 const REDIRECTS_MAX = 5;
 /** A read without entries, for its headers. */

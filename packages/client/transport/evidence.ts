@@ -1,0 +1,56 @@
+/**
+ * Decides whether a copy of a silent request is worth sending.
+ *
+ * A node pays for a request even if that is abandoned, so copies can keep an overload alive. A request therefore
+ * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
+ * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
+ */
+import type { Cluster, Service } from './cluster';
+import { PROMPT_MS } from './prober';
+import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
+
+/** On a slow link no answer is prompt. It is evidence once the request has been silent so many times as long. */
+export const SLOW_TIMES = 10;
+/** The silence before a copy without evidence. Most stalls end sooner. */
+const GUESS_MS = SILENT_MS + CALM_MS;
+const GUESS_EVERY_MS = 15_000;
+
+/** The addresses that have evidence for a copy, given by the master or by any node. Its own comes last. */
+export function serving(
+  cluster: Cluster,
+  { base, since, needs }: Waiting,
+  by: 'any' | 'master',
+  now: number,
+): string[] {
+  const urls = needs === null ? [base] : [...cluster.besides(base), base];
+  return urls.filter((url) => isEvidence(cluster.serviceOf(url, by), since, now));
+}
+
+/** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
+export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
+  return cluster.known.some((url) => isEvidence(cluster.serviceOf(url, 'master'), since, now));
+}
+
+function isEvidence(service: Service | undefined, since: number, now: number): boolean {
+  if (service === undefined || service.askedAt < since || now - service.answeredAt > CALM_MS) return false;
+  return service.answeredAt - service.askedAt <= Math.max(PROMPT_MS, (now - since) / SLOW_TIMES);
+}
+
+export function lastSentAt({ since, copies }: Waiting): number {
+  return Math.max(since, copies?.lastAt ?? since);
+}
+
+/**
+ * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
+ * budget of one copy without evidence in `GUESS_EVERY_MS`, for the request that was silent longest. A copy that
+ * wins refunds it.
+ */
+export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
+  if (now - cluster.guessedAt < GUESS_EVERY_MS) return null;
+  let longest: Waiting | null = null;
+  for (const each of forMaster) {
+    if (now - lastSentAt(each) < GUESS_MS) continue;
+    if (each.remedy === 'hedge' && lastSentAt(each) < (longest === null ? now : lastSentAt(longest))) longest = each;
+  }
+  return longest;
+}

@@ -1,0 +1,52 @@
+/** Decides which addresses a waiting request probes, and how often. */
+import { type Cluster, DOUBT_MS, PROBE_MS_MAX, USUAL_TIMES } from './cluster';
+import { PROMPT_MS, type ProbeOrder } from './prober';
+import { CALM_MS, doubtedSince, failsAt, SILENT_MS, type Waiting } from './waiting';
+
+/** Between the probes of a silent or slow address. */
+const REST_MS_MAX = USUAL_TIMES * PROBE_MS_MAX;
+
+export interface Times {
+  readonly now: number;
+  /** When the oldest request for the master was sent. */
+  readonly masterAwaitedAt: number;
+  /** When the newest of all requests was sent. */
+  readonly newestAt: number;
+}
+
+/** The slower the answers and the longer the silence, the rarer the probes. A fixed rate would sustain an overload. */
+export function probesOf(cluster: Cluster, request: Waiting, { now, masterAwaitedAt, newestAt }: Times): ProbeOrder[] {
+  const { base, since, needs } = request;
+  const doubted = doubtedSince(cluster, request, now);
+  const ownMs = needs === 'master' ? PROMPT_MS : CALM_MS;
+  const othersMs = needs === 'master' && doubted !== null && now - doubted < SILENT_MS ? DOUBT_MS : ownMs;
+  const isAtSecondary = needs === 'master' && cluster.stateOf(base, 'life', since)?.role === 'secondary';
+  const urls = doubted !== null || needs === 'any' || isAtSecondary ? [base, ...cluster.besides(base)] : [base];
+  // A call must not fail for a few probes that a balancer has given to a frozen node.
+  const isLastChance = failsAt(cluster, request, now) - now <= SILENT_MS;
+  const restMsOf = (url: string): number => {
+    const silentMs = cluster.silentMs(url, now);
+    if (silentMs > 0) return Math.max(cluster.delayOf(url), isLastChance ? 0 : silentMs / 2);
+    if (isLastChance && cluster.unprobedMs(url, now) > now - since) return 0;
+    // Behind a balancer, the prompt answers of secondaries hide that every third probe burdens the master.
+    const unservedMs = needs === 'master' && url === base ? now - Math.max(masterAwaitedAt, servedAt(cluster, url)) : 0;
+    return Math.max(USUAL_TIMES * cluster.delayOf(url), unservedMs / 4);
+  };
+  return urls
+    .filter((url) => cluster.unprobedMs(url, now) >= Math.min(restMsOf(url), REST_MS_MAX))
+    .map((url) => {
+      if (url !== base) return { url, subject: 'life', since, everyMs: Math.max(othersMs, cluster.delayOf(base) / 2) };
+      // A busy node serves its open connections before new ones. A probe on one would overtake a queued request.
+      const isAlone =
+        (cluster.serviceOf(url, needs === 'master' ? 'master' : 'any')?.askedAt ?? Number.NEGATIVE_INFINITY) < newestAt;
+      // A balancer may have given the last probe to a frozen node, so it is repeated when a copy would be due.
+      const repeatMs = isAtSecondary || isLastChance ? PROMPT_MS : Math.min(request.patienceMs, PROBE_MS_MAX);
+      return { url, subject: 'life', since, everyMs: ownMs, repeatMs, isAlone };
+    });
+}
+
+/** When the master last answered promptly at this address. */
+function servedAt(cluster: Cluster, url: string): number {
+  const service = cluster.serviceOf(url, 'master');
+  return service !== undefined && service.answeredAt - service.askedAt <= PROMPT_MS ? service.answeredAt : 0;
+}

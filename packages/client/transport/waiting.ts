@@ -1,0 +1,49 @@
+/** Describes a request that waits, and what the silence of its address means for it. */
+import type { Attempt } from './attempt';
+import { type Cluster, PROBE_MS_MAX } from './cluster';
+import { PROMPT_MS } from './prober';
+
+/** A request whose answer, or its next bytes, are awaited. */
+export interface Waiting {
+  readonly base: string;
+  /** When it was sent, or last got bytes. */
+  readonly since: number;
+  /** The other nodes that could serve it; null: none. */
+  readonly needs: 'master' | 'any' | null;
+  /** After `patienceMs` of silence: send a copy, or resume behind the last item. Null: neither. */
+  readonly remedy: 'hedge' | 'resume' | null;
+  readonly patienceMs: number;
+  readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
+  /** The copies so far, and the time that each needs to arrive. */
+  readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };
+}
+
+/** Between probes that are not urgent. */
+export const CALM_MS = 1_000;
+/** Longer than a failover takes, and than the keep-alive interval of an idle tail. */
+export const SILENT_MS: number = CALM_MS + PROBE_MS_MAX;
+
+/** Since when the node has been silent, slow or stale; null: the request has no reason to leave it. */
+export function doubtedSince(cluster: Cluster, { base, since, needs }: Waiting, now: number): number | null {
+  const silentMs = cluster.silentMs(base, now);
+  if (needs === 'master' && silentMs >= cluster.doubtMs) return Math.max(since, now - silentMs);
+  // A slow address is rarely probed, so its silence would show late.
+  if (needs === 'master' && cluster.delayOf(base) > PROMPT_MS) return since;
+  return isUnfit(cluster.stateOf(base, 'life', since)?.stale, needs) ? since : null;
+}
+
+/** A lagging node still forwards. */
+export function isUnfit(stale: string | null | undefined, needs: Waiting['needs']): boolean {
+  return typeof stale === 'string' && (needs === 'any' || stale !== 'lagging');
+}
+
+/** Since when neither the request nor a probe was answered at its address. The first probe is sent late. */
+export function silentSinceOf(cluster: Cluster, { base, since }: Waiting, now: number): number {
+  return Math.max(since, now - cluster.silentMs(base, now) - CALM_MS);
+}
+
+/** When the request fails, if its address stays silent. */
+export function failsAt(cluster: Cluster, request: Waiting, now: number): number {
+  const silentSince = silentSinceOf(cluster, request, now);
+  return Math.max(silentSince + SILENT_MS, request.attempt.retries?.spentAt(silentSince) ?? 0);
+}
