@@ -148,7 +148,7 @@ export class SilenceError extends UnreachableError {
     now: number,
   ) {
     super(
-      `${url} does not answer: it has not answered a probe for ${Math.round((now - silentSince) / 1000)} s`,
+      `${url} does not answer: neither a request nor a probe was answered in ${Math.round((now - silentSince) / 1000)} s`,
       'unknown',
     );
   }

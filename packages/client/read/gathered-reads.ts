@@ -3,8 +3,8 @@
  * at once, and the later ones at its end. No read waits for an earlier request.
  *
  * A shared request makes one attempt and decides nothing. After any failure, and on a signal or a deadline,
- * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors. Only a long
- * silence fails the callers, because it has spent their retry budget.
+ * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors. After a silence it
+ * gets that error, which the ordinary read counts against its retry budget.
  */
 import { RefusedError, RlogError, SilenceError } from '../errors';
 import { Attempt } from '../transport/attempt';
@@ -13,7 +13,6 @@ import { nextTurn } from '../transport/next-turn';
 import { isLocal, TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
-import { SILENT_MS } from '../transport/waiting';
 import type { Iteration } from './abandon';
 import type { ReadRouter } from './read-router';
 import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from './stream-pages';
@@ -36,12 +35,14 @@ export interface Pages {
   readonly pages: readonly (StreamPage | null)[];
 }
 
+export type Gathered = Pages | SilenceError | null;
+
 interface Caller {
   readonly starts: readonly StreamStart[];
   /** The requests that ask for it. */
   readonly sharing: Shared[];
   /** Only its first call counts. */
-  readonly tell: (pages: Pages | RlogError | null) => void;
+  readonly tell: (pages: Gathered) => void;
 }
 
 interface Shared {
@@ -63,22 +64,16 @@ export class GatheredReads {
 
   constructor(private readonly router: ReadRouter) {}
 
-  /** Reads the streams at one commit. @throws UnreachableError if the log stays silent for `retryMs` */
-  read(
-    starts: readonly StreamStart[],
-    terms: PageTerms,
-    call: CallOptions,
-    iteration?: Iteration,
-  ): Promise<Pages | null> {
+  /** Reads the streams at one commit. Never rejects. */
+  read(starts: readonly StreamStart[], terms: PageTerms, call: CallOptions, iteration?: Iteration): Promise<Gathered> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
     const count = new PagesRequest(terms).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       let isTold = false;
       const tell: Caller['tell'] = (pages) => {
         isTold = true;
-        if (pages instanceof RlogError) reject(pages);
-        else resolve(pages);
+        resolve(pages);
         clearTimeout(timer);
         unwatch?.();
         for (const { callers, attempt } of caller.sharing.splice(0)) {
@@ -151,9 +146,7 @@ export class GatheredReads {
       if (error instanceof RefusedError && NO_ROUTE.includes(error.status) && error.kind !== 'not-permitted')
         this.noRouteUntil = performance.now() + REMEMBERED_MS;
       else if (callers.size > 0 && error instanceof RlogError && isLocal(error)) nodes.recordFailure(attempt);
-      // After a short silence, the other nodes have not been tried yet.
-      if (error instanceof SilenceError && performance.now() - error.silentSince > 2 * SILENT_MS)
-        for (const { tell } of callers.keys()) tell(error.withStored(false));
+      if (error instanceof SilenceError) for (const { tell } of callers.keys()) tell(error);
       tellAll(shared, null);
     } finally {
       clearInterval(timer);

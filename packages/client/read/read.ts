@@ -4,7 +4,7 @@
  * node whose log holds the same entries. So a reader may be as slow as it likes.
  */
 import type { Entry } from '../answers';
-import { cutOffError, TimeoutError, UnreachableError } from '../errors';
+import { cutOffError, SilenceError, TimeoutError, UnreachableError } from '../errors';
 import type { Names } from '../options';
 import { type EntryRef, furthest, hasIdentity, type Position } from '../position';
 import type { Ask } from '../transport/ask';
@@ -98,6 +98,8 @@ export class RangeRead {
   version: number | null = null;
   /** Resume token of the first answer (`Rlog-Position`); null if it has none. */
   token: string | null = null;
+  /** As `RequestOptions.silence`. */
+  silence: SilenceError | undefined;
   /** Null until an entry was handed over: before that, a retry starts again. */
   private progress: Progress | null = null;
   /** What `gather` has left of the time until the first entry. */
@@ -132,7 +134,8 @@ export class RangeRead {
     const { stream = '', fromVersion = 1, timeoutMs } = this.options;
     const since = performance.now();
     const answer = await reads.read([{ stream, fromVersion }], { source: 'any', timeoutMs }, this.options, iteration);
-    const page = answer?.pages[0];
+    if (answer instanceof SilenceError) this.silence = answer;
+    const page = answer instanceof SilenceError ? null : answer?.pages[0];
     if (page && fromVersion + page.entries.length > page.version) return [page.entries];
     this.timeoutMs = timeoutMs && Math.max(0, timeoutMs - Math.floor(performance.now() - since));
     if (!page?.token || page.entries.length === 0) return this.batches(iteration);
@@ -154,11 +157,11 @@ export class RangeRead {
   batches(iteration?: Iteration): AsyncGenerator<readonly Entry[], void> {
     if (isFiltering(this.options)) return new FilteredRead(this.pageSource(), this.options).batches(iteration);
     const { signal } = this.options;
-    const { timeoutMs } = this;
+    const { timeoutMs, silence } = this;
     return this.router.nodes.stream(
       () => this.nextAsk(),
       (reply) => this.batchesOf(reply),
-      { signal, timeoutMs, iteration, wait: 'bounded', exchange: (ask, hangUp) => this.exchange(ask, hangUp) },
+      { signal, timeoutMs, silence, iteration, wait: 'bounded', exchange: (ask, hangUp) => this.exchange(ask, hangUp) },
     );
   }
 

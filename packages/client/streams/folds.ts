@@ -6,7 +6,7 @@
  * the rest linearizably. Both get all streams with one request, and read them one by one if that fails.
  */
 import type { Entry } from '../answers';
-import { abortedError, isRefusal } from '../errors';
+import { abortedError, isRefusal, SilenceError } from '../errors';
 import type { Position } from '../position';
 import type { PageTerms, StreamStart } from '../read/stream-pages';
 import type { CallOptions } from '../transport/call';
@@ -73,6 +73,8 @@ export class Folds<State> {
   readonly all: Fold<State>[] = [];
   /** Null unless the node that served the plain read said that it is the master. */
   private masterEnd: MasterEnd | null = null;
+  /** Has ended the last shared request, and is left to the ordinary read that follows. */
+  private silence: SilenceError | undefined;
 
   constructor(
     private readonly log: StreamLog,
@@ -136,7 +138,8 @@ export class Folds<State> {
         };
       });
       const answer = await this.log.pages(starts, terms, this.bounds.request());
-      if (answer === null || answer.headers.has('Rlog-Stale')) return false;
+      if (answer instanceof SilenceError) this.silence = answer;
+      if (answer === null || answer instanceof SilenceError || answer.headers.has('Rlog-Stale')) return false;
       const { headers, pages } = answer;
       const at = Number(headers.get('Rlog-Commit'));
       if (done === 0 && headers.get('Rlog-Role') === 'master')
@@ -153,7 +156,9 @@ export class Folds<State> {
         await this.foldIn(fold, page.entries, onEntry);
         for (let { length } = page.entries; length > 0 && fold.version < page.version; ) {
           const start = { stream: fold.stream, fromVersion: fold.version + 1, holds: holdsOf(fold, held) };
-          const entries = (await this.log.pages([start], terms, this.bounds.request()))?.pages[0]?.entries ?? [];
+          const more = await this.log.pages([start], terms, this.bounds.request());
+          if (more instanceof SilenceError) this.silence = more;
+          const entries = more instanceof SilenceError ? [] : (more?.pages[0]?.entries ?? []);
           await this.foldIn(fold, entries, onEntry);
           ({ length } = entries);
         }
@@ -179,6 +184,8 @@ export class Folds<State> {
     const start = last === undefined && version > 0 ? { fromVersion: version + 1 } : { from: (last?.seq ?? 0) + 1 };
     const options = { ...this.bounds.request(), stream, ...start, minSeq: last, linearizable: true };
     const range = this.log.range(options, holdsOf(fold, this.token));
+    range.silence = this.silence;
+    this.silence = undefined;
     try {
       for await (const batch of range.batches())
         await this.foldIn(fold, end === null ? batch : batch.filter(({ seq }) => seq <= end), onEntry);

@@ -70,6 +70,7 @@ export class Cluster {
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
   /** When the first of the probes was sent that a node has left unanswered. */
   private readonly silentSince = new Map<string, number>();
+  private readonly roles = new Map<string, string>();
   private readonly probedAt = new Map<string, number>();
   /** The answer to the latest probe of each address, and the latest that the master gave there. */
   private readonly services = new Map<string, { any?: Service; master?: Service }>();
@@ -118,7 +119,8 @@ export class Cluster {
       if (askedAt >= (row[subject]?.askedAt ?? askedAt)) row[subject] = { state, askedAt };
   }
 
-  private recordAlive(url: string, { stale, epoch }: NodeState, askedAt: number): void {
+  private recordAlive(url: string, { role, stale, epoch }: NodeState, askedAt: number): void {
+    if (role !== null) this.recordRole(url, role);
     this.silentSince.delete(url);
     this.owing.delete(url);
     if (stale !== null || epoch === UNTOLD) return;
@@ -137,10 +139,21 @@ export class Cluster {
   }
 
   /** A node at this address has answered a probe. An earlier probe does not replace a later one. */
-  recordService(url: string, by: 'any' | 'master', service: Service): void {
+  recordService(url: string, role: NodeState['role'], service: Service): void {
     const row = this.services.get(url) ?? {};
-    if (service.askedAt >= (row[by]?.askedAt ?? service.askedAt)) row[by] = service;
+    // Nodes up to 0.3.0 name no role.
+    for (const by of role === 'secondary' ? (['any'] as const) : (['any', 'master'] as const))
+      if (service.askedAt >= (row[by]?.askedAt ?? service.askedAt)) row[by] = service;
     this.services.set(url, row);
+  }
+
+  recordRole(url: string, role: string): void {
+    this.roles.set(url, role);
+  }
+
+  /** As it last answered. Unlike its state, this outlasts a failure. */
+  wasSecondary(url: string): boolean {
+    return this.roles.get(url) === 'secondary';
   }
 
   serviceOf(url: string, by: 'any' | 'master'): Service | undefined {
@@ -184,8 +197,9 @@ export class Cluster {
 
   /** A node has redirected or forwarded a request to this one. */
   recordMaster(url: string, now: number): void {
+    this.recordRole(url, 'master');
     this.line = [...new Set([...this.line.filter((each) => each === url || this.urls.includes(each)), url])];
-    for (const table of [this.delays, this.services, this.probedAt])
+    for (const table of [this.delays, this.services, this.probedAt, this.roles])
       for (const each of table.keys()) if (!this.line.includes(each)) table.delete(each);
     for (const [each, row] of this.rows)
       if (!this.line.includes(each)) this.rows.delete(each);

@@ -26,6 +26,17 @@ export function serving(
   return urls.filter((url) => isEvidence(cluster.serviceOf(url, by), since, now));
 }
 
+/** Where a copy may go. One for the master stays at its address while the master answers there. */
+export function targetsOf(cluster: Cluster, request: Waiting, now: number): string[] {
+  const { base, needs } = request;
+  if (needs !== 'master') return serving(cluster, request, 'any', now);
+  // The master is not to blame if a secondary does not even answer probes.
+  if (cluster.wasSecondary(base) && cluster.silentMs(base, now) >= PROMPT_MS)
+    return serving(cluster, request, 'any', now).filter((url) => url !== base);
+  const urls = serving(cluster, request, 'master', now);
+  return urls.includes(base) ? [base] : urls;
+}
+
 /** Whether there is evidence that the master would serve a request sooner than the one that was sent at `since`. */
 export function isMasterPrompt(cluster: Cluster, since: number, now: number): boolean {
   return cluster.known.some((url) => isEvidence(cluster.serviceOf(url, 'master'), since, now));

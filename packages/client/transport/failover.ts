@@ -9,7 +9,7 @@
  */
 import { MovedError, type RlogError, SilenceError, UnreachableError } from '../errors';
 import { type Cluster, DOUBT_MS, PROBE_MS_MAX, type Search } from './cluster';
-import { lastSentAt, requestToGuessFor, serving } from './evidence';
+import { lastSentAt, requestToGuessFor, serving, targetsOf } from './evidence';
 import { probesOf, type Times } from './probe-pace';
 import { PROMPT_MS, type ProbeOrder } from './prober';
 import { CALM_MS, doubtedSince, failsAt, isUnfit, SILENT_MS, silentSinceOf, type Waiting } from './waiting';
@@ -82,7 +82,7 @@ function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError |
   const { base, needs, attempt } = request;
   const silentSince = silentSinceOf(cluster, request, now);
   const mayLeave = needs === 'any' && now - silentSince >= SILENT_MS * 2 ** attempt.moves;
-  const other = mayLeave ? serving(cluster, request, 'any', now).find((url) => url !== base) : undefined;
+  const other = mayLeave ? cluster.besides(base).find((url) => cluster.stateOf(url, 'life', silentSince)) : undefined;
   if (other !== undefined) return new MovedError(`${base} is silent, and ${other} answers`, other);
   return now < failsAt(cluster, request, now) ? null : new SilenceError(base, silentSince, now);
 }
@@ -105,7 +105,7 @@ function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | nu
   return needs === null ? new UnreachableError(cause, 'unknown') : new MovedError(cause);
 }
 
-/** Copies back off, and go in turn to the addresses that have evidence. Those for the master stay with it. */
+/** Copies back off, and go in turn to the addresses that have evidence. */
 function hedgeOf(
   cluster: Cluster,
   request: Waiting,
@@ -122,9 +122,7 @@ function hedgeOf(
   // Copies may have taken the last connections of a bounded pool, which the probes need.
   const otherwise = Math.min(cluster.silentMs(base, now), now - sentAt) >= CALM_MS ? { hedge: null } : {};
   if (now < sentAt + uploadMs + (isOutdated ? 0 : backoffMs)) return otherwise;
-  const by = needs === 'master' && !isOutdated ? 'master' : 'any';
-  const served = serving(cluster, request, by, now);
-  const proven = by === 'master' && served.includes(base) ? [base] : served;
+  const proven = isOutdated ? serving(cluster, request, 'any', now) : targetsOf(cluster, request, now);
   const isGuess = mayGuess && proven.length === 0;
   const isFit = (url: string): boolean => !isUnfit(cluster.stateOf(url, 'life')?.stale, needs);
   const targets = isGuess ? serving(cluster, request, 'any', now).filter(isFit) : proven;

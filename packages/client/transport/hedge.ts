@@ -41,6 +41,11 @@ export interface Sender<Result> {
   copy(ask: Ask, copy: Attempt): Promise<CopyAnswer<Result> | null>;
 }
 
+/** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
+export function termsOf({ base }: Ask, attempt: Attempt): Waiting['attempt'] {
+  return base === undefined ? attempt : { moves: attempt.moves, retries: null };
+}
+
 export class Hedge<Result> implements Waiting {
   readonly copies: { count: number; lastAt: number; readonly uploadMs: number };
   readonly result: Promise<Result>;
@@ -79,8 +84,8 @@ export class Hedge<Result> implements Waiting {
     return this.original.heardAt;
   }
 
-  get attempt(): Attempt {
-    return this.request.attempt;
+  get attempt(): Waiting['attempt'] {
+    return termsOf(this.request.ask, this.request.attempt);
   }
 
   get remedy(): Waiting['remedy'] {

@@ -4,13 +4,22 @@
  * attempt, and `stream` repeats attempts by the rules of call.ts.
  */
 
-import { isOutdatedNode, isRefusal, lostError, MovedError, RlogError, TimeoutError, UnreachableError } from '../errors';
+import {
+  isOutdatedNode,
+  isRefusal,
+  lostError,
+  MovedError,
+  RlogError,
+  type SilenceError,
+  TimeoutError,
+  UnreachableError,
+} from '../errors';
 import { urlOf } from './address';
 import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
-import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender } from './hedge';
+import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, termsOf } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import { type Connection, PROMPT_MS, Prober } from './prober';
@@ -45,6 +54,8 @@ export interface RequestOptions extends CallOptions {
    * deadline the call ends at the node's own limit (`bounded`), or asks again (`unbounded`).
    */
   readonly wait?: 'bounded' | 'unbounded' | undefined;
+  /** Has ended a request that this call shared with others. It counts as the call's first failure. */
+  readonly silence?: SilenceError | undefined;
   /** Interrupts the call when its caller abandons the iterator. */
   readonly iteration?: { watch(interrupt: ((error: RlogError) => void) | null): void } | undefined;
 }
@@ -137,6 +148,8 @@ export class Nodes {
     call.watch(interrupt);
     options.iteration?.watch(interrupt);
     try {
+      if (options.silence !== undefined && !call.retries.takeOver(options.silence))
+        throw call.errorFor(options.silence);
       for (let isRetry = false; ; ask = nextAsk(), isRetry = true) {
         let isSent = false;
         let tailingSince: number | null = null;
@@ -258,7 +271,7 @@ export class Nodes {
       const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
       const needs = effectOf(ask) === 'read' && ask.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: hangUp, end });
+      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: termsOf(ask, hangUp), end });
     });
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
@@ -288,7 +301,7 @@ export class Nodes {
       }
       const isRedirected = isHidden || response.status === 307;
       if (this.token !== null && response.status < 400) this.token.wasAccepted ||= ask.path !== '/livez';
-      if (!isRedirected) this.record(base, response, askedAt);
+      if (!isRedirected) this.record(base, ask, response, askedAt);
       if (!isRedirected || next === null || this.wouldLeak(base, next)) return { base, response };
       this.cluster.recordMaster(next, askedAt);
       base = next;
@@ -310,25 +323,25 @@ export class Nodes {
     const { fetch } = this.options;
     const askedAt = performance.now();
     const { status, headers, body } = await fetch(`${base}/livez`, request);
-    const now = performance.now();
-    this.cluster.recordDelay(base, now, now - askedAt);
-    const state = stateIn(headers);
-    this.cluster.record(base, state, askedAt);
-    // A proxy answers for a node that it cannot reach. Nodes up to 0.3.0 name no role.
-    if (status < 500) {
-      const service = { askedAt, answeredAt: now };
-      this.cluster.recordService(base, 'any', service);
-      if ((state.role ?? 'master') === 'master') this.cluster.recordService(base, 'master', service);
+    const [{ cluster }, now, state] = [this, performance.now(), stateIn(headers)];
+    // With 5xx, a proxy answers for a node that it cannot reach.
+    const isAnswered = status < 500;
+    if (isAnswered) {
+      cluster.recordDelay(base, now, now - askedAt);
+      cluster.record(base, state, askedAt);
+      cluster.recordService(base, state.role, { askedAt, answeredAt: now });
     }
     await body?.cancel();
+    if (!isAnswered) throw new UnreachableError(`${base} has answered a probe with ${status}`, false);
     return headers;
   }
 
   /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
-  private record(base: string, { headers, ok }: TransportResponse, askedAt: number): void {
+  private record(base: string, { method }: Ask, { headers, ok }: TransportResponse, askedAt: number): void {
     const [{ cluster }, now] = [this, performance.now()];
     cluster.recordDelay(base, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
+    if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(base, master ? 'secondary' : 'master');
     if (master !== undefined && cluster.urls.includes(master)) cluster.recordMaster(master, askedAt);
     else if (master === undefined && ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);
   }

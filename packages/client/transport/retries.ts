@@ -58,7 +58,7 @@ export class Retries {
   private lateFailures = 0;
   private beganAt = 0;
   private lastAt = Number.NEGATIVE_INFINITY;
-  private readonly calledAt = performance.now();
+  private calledAt = performance.now();
 
   constructor(
     /** How long a series of failures may last. */
@@ -96,6 +96,12 @@ export class Retries {
     const isFailover = mayBeLocal && now - this.beganAt < FAILOVER.lastsMs;
     const pauseMs = isFailover ? this.roundPauseMs() : (asked ?? this.backOffMs());
     return now + pauseMs - this.beganAt > this.budgetMs ? null : pauseMs;
+  }
+
+  /** Counts a silence that the call has waited out in another's request. False: the budget is spent. */
+  takeOver(error: SilenceError): boolean {
+    this.calledAt = error.silentSince;
+    return this.afterFailure(error) !== null;
   }
 
   /** When a silence that began at this time has spent the budget. A token that was refused waits for none. */

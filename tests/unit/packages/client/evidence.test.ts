@@ -2,6 +2,7 @@
 import { Attempt } from '#client/transport/attempt';
 import { Cluster } from '#client/transport/cluster';
 import { decide } from '#client/transport/failover';
+import { Nodes } from '#client/transport/nodes';
 import { connect, delayed, endWithin, never, receipt, refusal } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
@@ -148,6 +149,62 @@ test('a tail keeps its connection to a node that is stalled', async () => {
   const answer = () => new Response(body(), { headers: { 'Rlog-First': '1' } });
   const { log, sent } = connect(answer, { probe: never, retryMs: 30_000 });
   expect([await endWithin(12_010, log.tail().next()), sent.length]).toMatchObject([{ value: { entry: {} } }, 1]);
+});
+
+describe('at a frozen first URL', () => {
+  const page = (host) => Response.json({ host }, { headers: { 'Rlog-Role': 'secondary' } });
+
+  test('gathered reads try the other URL before they fail, also without evidence', async () => {
+    const empty = () => new Response('', { headers: { 'Rlog-Commit': '0', 'Rlog-Count': '0' } });
+    const { log } = connect((_, host) => (host === 'a' ? never() : empty()), {
+      urls: ['a', 'b'],
+      probe: never,
+      retryMs: 10_000,
+    });
+    expect(await endWithin(10_100, Promise.all([read(log, 'x'), read(log, 'y')]))).toMatchObject([
+      { done: true },
+      { done: true },
+    ]);
+  });
+
+  test('a read leaves after 3 s for a node on a slow link', async () => {
+    const probe = (host) => (host === 'a' ? never() : delayed(1_000, as('secondary')));
+    const { log } = connect((_, host) => (host === 'a' ? never() : page(host)), {
+      urls: ['a', 'b'],
+      probe,
+      retryMs: 30_000,
+    });
+    expect(await endWithin(3_100, log.health())).toEqual({ host: 'b' });
+  });
+
+  test('an append leaves a known secondary after 1 s, although an older call rightly waits', async () => {
+    const forwarded = () => receipt(201, { 'Rlog-Master': 'http://master' });
+    const answer = (n, host) => (n === 1 || (host === 'b' && sent.at(-1).method === 'POST') ? forwarded() : never());
+    const probe = (host) => (host === 'a' ? never() : as('secondary'));
+    const { log, sent } = connect(answer, { urls: ['a', 'b'], probe, retryMs: 30_000 });
+    await endWithin(10, log.append('before'));
+    await endWithin(100, log.waitFor({ seq: 1 }, { w: 'all' }));
+    expect(await endWithin(1_100, log.append('m'))).toMatchObject({ seq: 1 });
+  });
+});
+
+test('a request that names its node fails there after 3 s, so that the next attempt can pick another', async () => {
+  const fetch = (_, { signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+  const nodes = new Nodes({ urls: ['http://a', 'http://b'], token: null, retryMs: 30_000, fetch });
+  const exchange = nodes.exchange({ path: '/messages', base: 'http://b' }, new Attempt(0, nodes.newRetries()));
+  expect(await endWithin(3_100, exchange)).toMatchObject({ name: 'UnreachableError' });
+});
+
+test('gathered reads at a silent address spend a short retryMs once', async () => {
+  const { log, sent } = connect(never, { probe: never, retryMs: 5_000 });
+  expect(await endWithin(5_100, Promise.all([read(log, 'x'), read(log, 'y')]))).toMatchObject({ stored: false });
+  expect(sent).toHaveLength(1);
+});
+
+test("a silent tail fails after retryMs if probes get a proxy's 503", async () => {
+  const answer = () => new Response(new ReadableStream(), { headers: { 'Rlog-First': '1' } });
+  const { log } = connect(answer, { probe: () => new Response('', { status: 503 }), retryMs: 10_000 });
+  expect(await endWithin(12_100, log.tail().next())).toMatchObject({ name: 'UnreachableError' });
 });
 
 describe('where only secondaries answer probes', () => {
