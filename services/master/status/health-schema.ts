@@ -29,7 +29,7 @@ const EXPOSURE = z
   .strictObject({
     masterOnly: WHOLE.describe('No other node is known to hold them.'),
     belowMajority: WHOLE.describe('They are not committed.'),
-    oldestMs: WHOLE.describe('The age of the oldest one that is not committed.'),
+    oldestMs: WHOLE.describe('The age of the oldest one that is not committed; 0: there is none.'),
   })
   .describe('Numbers of entries that are at risk if disks are lost now.') satisfies z.ZodType<Exposure>;
 

@@ -24,7 +24,7 @@ export const METRICS = {
   rlog_append_duration_seconds: {
     type: 'histogram',
     labels: ['w'],
-    help: 'Time from the arrival of an append to its answer, for those that got a seq.',
+    help: 'Time from the arrival of an append to its answer, for those that got a seq. A copy that is answered counts too, from its own arrival.',
   },
   rlog_amqp_appends_rejected_total: {
     type: 'counter',

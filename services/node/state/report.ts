@@ -18,7 +18,7 @@ const LIMIT = WHOLE.nullable();
 const NAMES = z.array(z.string());
 const RATE = z.number().min(0).max(1);
 const DIFFERS_AT = WHOLE.nullable().describe('Seq of its first divergent entry; 0: not located yet; null: none.');
-const time = (what: string): z.ZodInt => WHOLE.describe(`${what} Milliseconds since 1970 by the clock of the node.`);
+const time = (what: string): string => `${what} Milliseconds since 1970 by the clock of the node.`;
 
 const SETUP = z.strictObject({
   version: z.string(),
@@ -43,7 +43,7 @@ const STORAGE = z.strictObject({
 });
 
 const COMMON = {
-  atMs: time('When the report was made; an age is the difference to it.'),
+  atMs: WHOLE.describe(time('When the report was made; an age is the difference to it.')),
   httpUrl: z.string().describe('The address that this node tells others.'),
   log: z.string().nullable().describe("The log's id; null: this node holds no log, and has followed none."),
   epoch: WHOLE,
@@ -92,7 +92,7 @@ const MEMBER = z.strictObject({
   id: z.string(),
   status: MISSING_NODE.shape.status,
   acked: WHOLE.nullable().describe('The seq up to which it holds the log; null: this master has not heard it.'),
-  heardMs: time('When it was last heard; null: never.').nullable(),
+  heardMs: WHOLE.nullable().describe(time('When it was last heard; null: never.')),
   httpUrl: z.string().nullable(),
   isVoter: z.boolean().describe('As `voter` in `/members`.'),
   queue: z
@@ -107,7 +107,7 @@ const WAIT = z.strictObject({
   id: z.string(),
   w: WHOLE.describe('The number of nodes that have to hold it.'),
   acks: ACKS,
-  sinceMs: time('When its request arrived.'),
+  sinceMs: WHOLE.describe(time('When its request arrived.')),
 });
 
 const MASTER = z
@@ -130,7 +130,7 @@ const MASTER = z
       .strictObject({
         masterOnly: WHOLE,
         belowMajority: WHOLE,
-        oldestMs: time('When the oldest was appended; null: there is none.').nullable(),
+        oldestMs: WHOLE.nullable().describe(time('When the oldest was appended; null: there is none.')),
       })
       .describe('Numbers of entries that are at risk if disks are lost now.'),
     members: z.array(MEMBER).describe('The secondaries, as the master sees them.'),
@@ -139,7 +139,9 @@ const MASTER = z
       .describe('Nodes that hold another log.'),
     waiting: z
       .array(WAIT)
-      .describe(`The requests that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}.`),
+      .describe(
+        `The requests that have waited longest for their write concern; at most ${WAITS_REPORTED_MAX}. The copy of a request repeats its seq.`,
+      ),
     waitingCount: WHOLE.describe("The number of all requests that wait, a client's copies included."),
     waitingEntries: WHOLE.exactOptional().describe('The number of entries that they wait for. Older releases omit it.'),
     defaultW: z
