@@ -1,8 +1,10 @@
 /** `GET /stream-pages`, and the client's reads that share it. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import Router from '@koa/router';
 import fc from 'fast-check';
 import { RlogClient } from '#client/index';
+import { Nodes } from '#client/transport/nodes';
 import { createHttpApp } from '#http/app';
 import { addReadingRoutes } from '#http/reading/routes';
 import { StorageError } from '#storage/log-store';
@@ -209,6 +211,11 @@ describe('concurrent reads', () => {
   });
 
   test('also ask alone when the shared request is slow, and take the first answer', async () => {
+    // This file turns the failover policy off, which would find the evidence and send a copy.
+    const { exchange } = Nodes.prototype;
+    jest.spyOn(Nodes.prototype, 'exchange').mockImplementationOnce(function (ask, attempt) {
+      return exchange.call(this, ask, Object.assign(attempt, { isHedged: true }));
+    });
     log.append('a', 'b');
     let release = null;
     shared = (url, init) => {
