@@ -138,14 +138,14 @@ function withBackslashesEscaped(message: string): string {
 /** Says why a read that has reached the start of the log may show less than a person expects. */
 async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
   const { host, log } = context;
-  const { stream, from, prefix, types, headers } = selection;
+  const { stream, from } = selection;
   if (host.signal.aborted) return;
   if (stream !== undefined) {
     if (count > 0) return;
     const { version, firstVersion } = await log.streamInfo(stream);
     if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
-  } else if (from === undefined && isFiltering({ prefix, types, headers })) {
+  } else if (from === undefined && isFiltering({ ...selection, positions: true })) {
     const { first = 1 } = await log.health();
     if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
   }

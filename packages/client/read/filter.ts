@@ -14,37 +14,70 @@ export interface Filter {
   readonly positions?: boolean | undefined;
 }
 
-export const FILTER: Names<Filter> = { prefix: true, types: true, headers: true, positions: true };
-
 /** The parameters of `GET /messages` for a filter. Empty if the filter selects every entry. */
-export type FilterQuery = {
-  readonly prefix?: string;
-  readonly type?: readonly string[];
-  readonly header?: readonly string[];
-  readonly positions?: false;
+export type FilterQuery = Readonly<Record<string, readonly string[]>>;
+
+interface FilterRow<Value> {
+  readonly parameter: string;
+  /** The parameter's values; none if the option selects every entry. @throws TypeError */
+  readonly valuesOf: (option: Value) => readonly string[];
+}
+
+type FilterOptions = { readonly [Name in keyof Filter]-?: Exclude<Filter[Name], undefined> };
+
+/** An option of `Filter` without a row does not compile. The node checks which characters a value may have. */
+const FILTERS: { readonly [Name in keyof FilterOptions]: FilterRow<FilterOptions[Name]> } = {
+  prefix: { parameter: 'prefix', valuesOf: prefixValues },
+  types: { parameter: 'type', valuesOf: typeValues },
+  headers: { parameter: 'header', valuesOf: headerPairs },
+  positions: { parameter: 'positions', valuesOf: positionsValues },
 };
 
-const TYPES_MAX = 32;
-const NEW_PARAMETERS = ['prefix', 'type', 'header', 'positions', 'fromVersion', 'partial'];
+const FILTER_NAMES = Object.keys(FILTERS) as readonly (keyof Filter)[];
 
-/** The node checks which characters a prefix or a type may have. @throws TypeError */
-export function filterQuery({ prefix, types, headers, positions }: Filter): FilterQuery {
-  if (prefix !== undefined && !isText(prefix))
-    throw new TypeError(`prefix must be a non-empty string, not ${JSON.stringify(prefix)}`);
-  if (types !== undefined && !(Array.isArray(types) && types.length > 0 && [...types].every(isText)))
+export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true])) as Names<Filter>;
+
+const TYPES_MAX = 32;
+const NEW_PARAMETERS = [...Object.values(FILTERS).map(({ parameter }) => parameter), 'fromVersion', 'partial'];
+
+/** @throws TypeError */
+export function filterQuery(filter: Filter): FilterQuery {
+  const query: Record<string, readonly string[]> = {};
+  for (const name of FILTER_NAMES) {
+    const option = filter[name];
+    const values = option === undefined ? [] : valuesOf(name, option);
+    if (values.length > 0) query[FILTERS[name].parameter] = values;
+  }
+  return query;
+}
+
+function valuesOf<Name extends keyof Filter>(name: Name, option: FilterOptions[Name]): readonly string[] {
+  return FILTERS[name].valuesOf(option);
+}
+
+/** Whether the filter can omit an entry. @throws TypeError */
+export function isFiltering(filter: Filter): boolean {
+  return Object.keys(filterQuery(filter)).length > 0;
+}
+
+function prefixValues(prefix: string): readonly string[] {
+  if (!isText(prefix)) throw new TypeError(`prefix must be a non-empty string, not ${JSON.stringify(prefix)}`);
+  return [prefix];
+}
+
+function typeValues(types: readonly string[]): readonly string[] {
+  if (!(Array.isArray(types) && types.length > 0 && [...types].every(isText)))
     throw new TypeError(`types must be an array of one or more non-empty strings, not ${JSON.stringify(types)}`);
-  const type = types && [...new Set(types)];
-  if (type !== undefined && type.length > TYPES_MAX)
-    throw new TypeError(`types must have at most ${TYPES_MAX} members, not ${type.length}`);
-  if (positions !== undefined && typeof positions !== 'boolean')
+  const values = [...new Set<string>(types)];
+  if (values.length > TYPES_MAX)
+    throw new TypeError(`types must have at most ${TYPES_MAX} members, not ${values.length}`);
+  return values;
+}
+
+function positionsValues(positions: boolean): readonly string[] {
+  if (typeof positions !== 'boolean')
     throw new TypeError(`positions must be true or false, not ${JSON.stringify(positions)}`);
-  const header = headers === undefined ? [] : headerPairs(headers);
-  return {
-    ...(prefix && { prefix }),
-    ...(type && { type }),
-    ...(header.length > 0 && { header }),
-    ...(positions === false && { positions }),
-  };
+  return positions ? [] : ['false'];
 }
 
 /** A `Map`, or a value that is undefined by mistake, must not select every entry. */
@@ -60,11 +93,6 @@ function headerPairs(headers: Readonly<Record<string, string>>): string[] {
 
 function isText(value: unknown): boolean {
   return typeof value === 'string' && value !== '';
-}
-
-/** Whether the filter can omit an entry. */
-export function isFiltering({ prefix, types, headers = {}, positions }: Filter): boolean {
-  return prefix !== undefined || types !== undefined || Object.keys(headers).length > 0 || positions === false;
 }
 
 /** @throws TypeError unless `fromVersion` is left out, or is a version of `stream` and the only start */

@@ -1,14 +1,15 @@
 /**
  * Parses the query of `GET /messages`, as a whole so that all faults are reported at once. A
- * parameter is a field of `READING_QUERY`, and a row of `REFUSED_BY_TAILS`.
+ * filter is a row of filters/table.ts. Any other parameter is a field of `READING_QUERY`, and a row of
+ * `REFUSED_BY_TAILS`.
  */
 import { z } from 'zod';
-import { idFault } from '#protocol/entry';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import { type Position, parsePosition } from '#protocol/position';
-import { HEADER_NAME, HEADERS_MAX, STREAM_NAME, streamNameFault } from '#protocol/stream';
+import { STREAM_NAME, streamNameFault } from '#protocol/stream';
 import type { RequestFault } from '../problem';
 import { idField, isTrue, once, parseQuery, wholeNumber } from '../query';
+import { FILTER_FIELDS, type FilterName, prefixField } from './filters/table';
 
 const logField = once.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
   error: 'must be the id or the identity of a log',
@@ -32,48 +33,6 @@ const positionsField = z.union([z.string(), z.array(z.string())]).transform((giv
   return z.NEVER;
 });
 
-const prefixField = once
-  .superRefine((text, context) => {
-    const fault = streamNameFault(text);
-    if (fault !== null) context.addIssue({ code: 'custom', message: `${fault}, as a stream's name does` });
-  })
-  .meta({ pattern: STREAM_NAME.source });
-
-/** Each type is compared with each entry. */
-const TYPES_MAX = 32;
-
-const typesField = z.union([z.string(), z.array(z.string())]).transform((given, context): readonly string[] => {
-  const types = [given].flat();
-  const message =
-    types.length > TYPES_MAX
-      ? `must be given at most ${TYPES_MAX} times`
-      : types.map(idFault).find((fault) => fault !== null);
-  if (message === undefined) return types;
-  context.addIssue({ code: 'custom', message });
-  return z.NEVER;
-});
-
-/** A header must have one of the values. */
-interface WantedHeader {
-  readonly name: string;
-  readonly values: readonly string[];
-}
-
-const HEADER_RULE = `must be NAME:VALUE, at most ${HEADERS_MAX} times; a name has 1 to 64 characters from a-z 0-9 . _ - and begins with a letter`;
-
-const headersField = z.union([z.string(), z.array(z.string())]).transform((given, context): readonly WantedHeader[] => {
-  const pairs = [given].flat();
-  const names = pairs.map((pair) => pair.slice(0, Math.max(0, pair.indexOf(':'))));
-  if (pairs.length > HEADERS_MAX || !names.every((name) => HEADER_NAME.test(name))) {
-    context.addIssue({ code: 'custom', message: HEADER_RULE });
-    return z.NEVER;
-  }
-  return [...new Set(names)].map((name) => ({
-    name,
-    values: pairs.filter((_, at) => names[at] === name).map((pair) => pair.slice(name.length + 1)),
-  }));
-});
-
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
 export const READING_QUERY = z.strictObject({
   /** Null: the default. */
@@ -93,14 +52,7 @@ export const READING_QUERY = z.strictObject({
   id: idField.nullable().default(null).describe('Only the entry with this id, or none.'),
   /** Null: the whole log. */
   stream: streamField.nullable().default(null).describe('Only the entries of this stream.'),
-  prefix: prefixField.nullable().default(null).describe('Only the entries of streams whose name begins with this.'),
-  type: typesField.default([]).describe(`Only the entries of this type. Repeatable, up to ${TYPES_MAX} times.`),
-  header: headersField
-    .default([])
-    .describe(
-      `\`NAME:VALUE\`: only the entries with this header. Repeatable, up to ${HEADERS_MAX} times: every name must have one of its values.`,
-    ),
-  positions: isTrue.default(true).describe('`false`: omit the positions and fences of consumers.'),
+  ...FILTER_FIELDS,
   partial: isTrue
     .default(false)
     .describe('With a filter: answer after a bounded scan, even below `limit`. `Link` continues it.'),
@@ -217,10 +169,6 @@ const REFUSED_BY_TAILS = {
   limit: null,
   id: 'names one entry; text/event-stream follows the log',
   stream: null,
-  prefix: null,
-  type: null,
-  header: null,
-  positions: null,
   partial: 'is for a finite read; text/event-stream follows the log',
   order: 'must be asc: text/event-stream follows the log',
   committed: null,
@@ -229,7 +177,7 @@ const REFUSED_BY_TAILS = {
   timeoutMs: null,
   linearizable: 'is for a finite read; text/event-stream follows the log',
   log: null,
-} satisfies Readonly<Record<keyof ReadingQuery, string | null>>;
+} satisfies Readonly<Record<Exclude<keyof ReadingQuery, FilterName>, string | null>>;
 
 /**
  * Parses a query that Koa has split: each value a string, or a list when it was given more than
@@ -255,7 +203,7 @@ function combinationFaults({ id, stream, from, fromVersion }: ReadingQuery): rea
 
 /** The parameters of a query that a reader who follows the log cannot give, with the reason. */
 export function refusedByTails(query: ReadingQuery): readonly RequestFault[] {
-  const names = Object.keys(REFUSED_BY_TAILS) as (keyof ReadingQuery)[];
+  const names = Object.keys(REFUSED_BY_TAILS) as (keyof typeof REFUSED_BY_TAILS)[];
   return names.flatMap((path) => {
     const message = REFUSED_BY_TAILS[path];
     return message === null || query[path] === EVERYTHING[path] ? [] : [{ path, message }];

@@ -25,7 +25,7 @@ import {
   resetEvent,
   staleComment,
 } from './events';
-import { ignoresTrim, matches } from './filters/filter';
+import { ignoresTrim } from './filters/filter';
 import type { Progress } from './filters/progress';
 import { type Slice, type SliceEntry, Slices } from './filters/slices';
 import { type ForeignLog, type LogReader, windowOf } from './log-reader';
@@ -149,7 +149,7 @@ export class EntryTails {
     }
     const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan));
     const isMatch = (line: SliceEntry): boolean =>
-      (line.fields.version ?? 0) >= (fromVersion ?? 0) && (filter === null || matches(filter, line, slice.bytes));
+      (line.fields.version ?? 0) >= (fromVersion ?? 0) && (filter === null || filter.matches(line, slice.bytes));
     return cuts === this.cuts ? matchingEvents(this.options.reader, slice, { isMatch, limit: left }) : null;
   };
 

@@ -5,7 +5,7 @@
  */
 import type { Page } from '#protocol/stream-lookup';
 import { type EntryScan, scanAfter } from '../scan';
-import { type EntryFilter, matches } from './filter';
+import type { EntryFilter } from './filter';
 import type { Slices } from './slices';
 
 /** Seqs that one read remembers: half a chunk of memory. */
@@ -52,7 +52,7 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
       const { fields, start, end } = line;
       scanned.count += 1;
       scanned.last = fields.seq;
-      if (!matches(search.filter, line, slice.bytes)) continue;
+      if (!search.filter.matches(line, slice.bytes)) continue;
       if (found.count < KNOWN_MAX) found.known.push(fields.seq);
       found.count += 1;
       found.last = fields.seq;
