@@ -12,7 +12,7 @@ import { inOneLine } from './output';
 export const SEPARATOR = '\0';
 
 /** The nodes' limit for a filter. */
-const TYPES_MAX = 32;
+const VALUES_MAX = 32;
 
 export type EntryFields = Pick<NewEntry, 'stream' | 'type' | 'headers' | 'expectedVersion'>;
 
@@ -57,17 +57,19 @@ export const streamsField = settingField<readonly string[] | null>((text) => {
   return { value: names };
 }, null);
 
-const typesField = settingField<readonly string[] | null>((text) => {
-  const types = [...new Set(text.split(SEPARATOR))];
-  if (types.length > TYPES_MAX) return { fault: `may be given at most ${TYPES_MAX} times` };
-  for (const type of types) {
-    const fault = idFault(type);
-    if (fault !== null) return wrong(inOneLine(type), fault);
-  }
-  return { value: types };
-}, null);
+/** The values of a filter, of which an entry has to match one. */
+function alternativesField(faultOf: (text: string) => string | null): typeof streamsField {
+  return settingField<readonly string[] | null>((text) => {
+    const values = [...new Set(text.split(SEPARATOR))];
+    if (values.length > VALUES_MAX) return { fault: `may be given at most ${VALUES_MAX} times` };
+    for (const value of values) {
+      const fault = faultOf(value);
+      if (fault !== null) return wrong(inOneLine(value), fault);
+    }
+    return { value: values };
+  }, null);
+}
 
-/** What selects a consumer's input. The options can be combined. */
 /** Retention moves the start of the log, so it can be named by a word. */
 export function numberOrOldest(min: number): ReturnType<typeof settingField<number | 'oldest' | null>> {
   return settingField<number | 'oldest' | null>((text) => {
@@ -79,24 +81,29 @@ export function numberOrOldest(min: number): ReturnType<typeof settingField<numb
 
 export const FROM_VERSION = selector('N', 'with --stream: start at this version, or the oldest', numberOrOldest(1));
 
+const REPEATED = { isList: true, separator: SEPARATOR };
+
+/** What selects a consumer's input. The options can be combined. */
 export const FILTER_OPTIONS = {
   '--stream': STREAM_FILTER,
-  '--prefix': selector('TEXT', 'only the streams whose name begins with this text', checkedField(streamNameFault)),
-  '--type': option('TYPE', 'only the entries of this type; may be repeated', typesField, {
-    isList: true,
-    separator: SEPARATOR,
-  }),
+  '--prefix': option(
+    'TEXT',
+    'only the streams whose name begins with this text; may be repeated',
+    alternativesField(streamNameFault),
+    REPEATED,
+  ),
+  '--type': option('TYPE', 'only the entries of this type; may be repeated', alternativesField(idFault), REPEATED),
 };
 
 export interface Filter {
   readonly stream?: string;
-  readonly prefix?: string;
+  readonly prefix?: readonly string[];
   readonly types?: readonly string[];
 }
 
 export interface FilterValues {
   readonly '--stream': string | null;
-  readonly '--prefix': string | null;
+  readonly '--prefix': readonly string[] | null;
   readonly '--type': readonly string[] | null;
 }
 

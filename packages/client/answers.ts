@@ -39,7 +39,14 @@ export interface StreamInfo {
 export interface ConsumerInfo {
   readonly name: string;
   /** What it reads; without members, the whole log. Null: the entry that named it was trimmed. */
-  readonly input: { readonly stream?: string; readonly prefix?: string; readonly types?: readonly string[] } | null;
+  readonly input: {
+    readonly stream?: string;
+    /** With `prefixes`, the first of them. */
+    readonly prefix?: string;
+    /** All its prefixes, if it has more than one. */
+    readonly prefixes?: readonly string[];
+    readonly types?: readonly string[];
+  } | null;
   readonly position: number;
   /** Committed entries of its input after the position. */
   readonly lag: number;

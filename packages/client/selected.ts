@@ -8,7 +8,7 @@ export interface InStream {
 }
 
 /** Options that select only entries of streams. */
-export type OfStreams = { readonly stream: string } | { readonly prefix: string };
+export type OfStreams = { readonly stream: string } | { readonly prefix: string | readonly string[] };
 
 type TypeOf<Read extends Entry> = NonNullable<Read['type']>;
 

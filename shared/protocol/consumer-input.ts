@@ -2,11 +2,15 @@
 import { isBookkeeping } from './bookkeeping';
 import { parseBoundedJson } from './bounded-json';
 import type { EntryContent } from './entry';
+import { hasPrefixIn } from './stream';
 
 /** An entry must match all members. Without members, the input is the whole log. */
 export interface ConsumerInput {
   readonly stream?: string | undefined;
+  /** With `prefixes`, the first of them. Releases up to 0.7.0 know only this one, and so see a narrower input. */
   readonly prefix?: string | undefined;
+  /** An entry must match one of them. Left out unless there are several. */
+  readonly prefixes?: readonly string[] | undefined;
   readonly types?: readonly string[] | undefined;
 }
 
@@ -15,18 +19,32 @@ export function consumerInputIn(message: string): ConsumerInput {
   // An exception costs ten times as much as a parse.
   if (!message.includes('{')) return {};
   try {
-    const { stream, prefix, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
-    const hasTypes = Array.isArray(types) && types.length > 0 && types.every(isString);
-    return { ...(isString(stream) && { stream }), ...(isString(prefix) && { prefix }), ...(hasTypes && { types }) };
+    const { stream, prefix, prefixes, types } = parseBoundedJson(message) as Readonly<Record<string, unknown>>;
+    const all = prefixes ?? [prefix].flat();
+    return {
+      ...(isString(stream) && { stream }),
+      ...(isList(all) && { prefix: all[0], ...(all.length > 1 && { prefixes: all }) }),
+      ...(isList(types) && { types }),
+    };
   } catch {
     return {};
   }
 }
 
-export function isInputOf({ stream, prefix, types }: ConsumerInput, entry: Omit<EntryContent, 'message'>): boolean {
+/** Empty if it has none. */
+export function prefixesOf({ prefix, prefixes }: ConsumerInput): readonly string[] {
+  return prefixes ?? (prefix === undefined ? [] : [prefix]);
+}
+
+export function isInputOf(input: ConsumerInput, entry: Omit<EntryContent, 'message'>): boolean {
+  const { stream, prefix, types } = input;
   if (isBookkeeping(entry) || (stream !== undefined && entry.stream !== stream)) return false;
-  if (prefix !== undefined && entry.stream?.startsWith(prefix) !== true) return false;
+  if (prefix !== undefined && !hasPrefixIn(prefixesOf(input), entry.stream)) return false;
   return types === undefined || (entry.type !== undefined && types.includes(entry.type));
+}
+
+function isList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.length > 0 && value.every(isString);
 }
 
 function isString(value: unknown): value is string {

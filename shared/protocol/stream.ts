@@ -56,3 +56,8 @@ function isWithinBytes(json: string): boolean {
   if (json.length > HEADERS_BYTES_MAX) return false;
   return json.length * 3 <= HEADERS_BYTES_MAX || encoder.encode(json).length <= HEADERS_BYTES_MAX;
 }
+
+/** Whether a stream's name begins with one of the prefixes. An entry without a stream matches none. */
+export function hasPrefixIn(prefixes: readonly string[], stream: string | undefined): boolean {
+  return stream !== undefined && prefixes.some((prefix) => stream.startsWith(prefix));
+}

@@ -21,6 +21,8 @@ export function filters(target: Target) {
 
   it.each([
     [{ prefix: 'sift-' }, 'acde'],
+    [{ prefix: ['unsifted', 'sift-1', 'sift-1'] }, 'abde'],
+    [{ prefix: ['unsifted', 'sift-1'], types: ['Sifted'], order: 'desc' }, 'ba'],
     [{ prefix: 'sift-', positions: false, order: 'desc' }, 'eda'],
     [{ types: ['Sifted', 'Shaken'], limit: 2 }, 'ab'],
     [{ stream: 'sift-1', fromVersion: 2 }, 'de'],
@@ -31,6 +33,9 @@ export function filters(target: Target) {
 
   it.each([
     { prefix: '' },
+    { prefix: [] },
+    { prefix: ['a', ''] },
+    { prefix: Array.from({ length: 33 }, (_, at) => `p${at}`) },
     { types: [] },
     { types: 'Sifted' },
     { positions: 'false' },

@@ -11,6 +11,7 @@ import { consumers } from './consumers';
 import { deployments } from './deployments';
 import { emmett } from './emmett';
 import { filters } from './filters';
+import { prefixes } from './prefixes';
 import { standbys } from './standbys';
 import { starts } from './starts';
 import { streams } from './streams';
@@ -24,6 +25,7 @@ export function clientSuite(target: Target) {
   describe('streams', () => streams(target));
   describe('a check', () => checks(target));
   describe('filters', () => filters(target));
+  describe('several prefixes', () => prefixes(target));
   describe('a rejected append', () => writers(target));
   describe('an update', () => updates(target));
   describe('a subscription', () => subscriptions(target));

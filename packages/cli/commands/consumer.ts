@@ -1,8 +1,9 @@
 /** `rlog consumer`, `rlog consumers`: show, rewind and retire consumers. */
 import type { ConsumerInfo } from '#client/answers';
-import { type Input, inputOfMessage } from '#client/consume/input';
+import { inputOfMessage, storedForm } from '#client/consume/input';
 import { isRefusal, RefusedError, UnreachableError } from '#client/errors';
 import { defineProgram, selector } from '#process/cli/program';
+import { type ConsumerInput, prefixesOf } from '#protocol/consumer-input';
 import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
@@ -140,16 +141,24 @@ async function show(name: string, { log, output }: Context): Promise<void> {
   const start = input && (await inputStart(log, input, position));
   const lag = input && start?.isLost === false ? await lagOf(log, input, start.from).catch(nullIfDenied) : null;
   const waitingMs = lag && (lag.oldest === undefined ? 0 : Math.max(0, Date.now() - Date.parse(lag.oldest)));
-  const trimmed = start?.isLost ?? null;
+  const [trimmed, stored] = [start?.isLost ?? null, input && storedForm(input)];
   const lagText = lag === null ? (trimmed ? 'trimmed' : '?') : `${lag.entries}${lag.isExact ? '' : '+'}`;
   await output.table(
-    { consumer: name, position, input, lag: lag?.entries ?? null, lagExact: lag?.isExact ?? false, trimmed, waitingMs },
+    {
+      consumer: name,
+      position,
+      input: stored,
+      lag: lag?.entries ?? null,
+      lagExact: lag?.isExact ?? false,
+      trimmed,
+      waitingMs,
+    },
     ['consumer', 'position', 'input', 'lag', 'waiting'],
     [
       [
         name,
         position,
-        input === null ? '? (its last entry was trimmed)' : inputText(input),
+        stored === null ? '? (its last entry was trimmed)' : inputText(stored),
         lagText,
         ageText(waitingMs),
       ],
@@ -157,10 +166,11 @@ async function show(name: string, { log, output }: Context): Promise<void> {
   );
 }
 
-function inputText({ stream, prefix, types = [] }: Input): string {
+function inputText(input: ConsumerInput): string {
+  const { stream, types = [] } = input;
   const flags = [
     stream && `--stream ${stream}`,
-    prefix && `--prefix ${prefix}`,
+    ...prefixesOf(input).map((prefix) => `--prefix ${prefix}`),
     ...types.map((type) => `--type ${type}`),
   ];
   return flags.filter(Boolean).join(' ') || 'the whole log';

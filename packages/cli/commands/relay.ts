@@ -30,7 +30,7 @@ export const RELAY = defineCommand(
       ...FILTER_OPTIONS,
       '--from': selector('SEQ', 'skip unpublished entries below this seq, also after a rewind', numberField(1)),
       '--start-at': option('WHERE', 'oldest or now; applies only without a stored position', wordField(START_AT, null)),
-      '--allow-wider-input': flag('keep the position after adding a type or shortening the prefix'),
+      '--allow-wider-input': flag('keep the position after adding a type or a prefix, or shortening one'),
       '--in-flight': option(
         'N',
         'unconfirmed messages at a time; above 1, a refusal can change the order (1)',

@@ -68,7 +68,7 @@ Examples:
     if (isEmpty)
       notify(
         { host, output },
-        `no stream${prefix === null ? '' : ` that begins with "${prefix}"`} has a retained entry`,
+        `no stream${prefix === null ? '' : ` that begins with "${prefix.join('" or "')}"`} has a retained entry`,
       );
     return EXIT.done;
   },

@@ -3,7 +3,7 @@
  * expects the version that was checked. An instance that commits too often to be overtaken is fenced.
  */
 import type { RlogClient } from '#client/client';
-import { hasOldestStart, inputOfMessage, withOldestStart } from '#client/consume/input';
+import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#client/consume/input';
 import { ConflictError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
@@ -28,7 +28,7 @@ export async function rewindable(
   if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${remedy}`);
   const { from, isLost } = await inputStart(log, input, to);
   if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${remedy}`);
-  return { position, version, message: hasOldestStart(message) ? JSON.stringify(input) : message, to };
+  return { position, version, message: hasOldestStart(message) ? inputJson(input) : message, to };
 }
 
 /** @returns the new position, and the one that it replaces @throws RlogError */

@@ -2,7 +2,7 @@
 
 import type { ConsumerInfo, Entry, StreamInfo } from '#client/answers';
 import type { RlogClient } from '#client/client';
-import { type Input, isPlainStream } from '#client/consume/input';
+import { type Input, inputOfMessage, isPlainStream } from '#client/consume/input';
 import { isInputTrimmed } from '#client/consume/steps';
 import { isRefusal, type RefusedError, RlogError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
@@ -91,7 +91,8 @@ export async function lagOf(log: RlogClient, input: Input, from: number): Promis
 export async function keptInput(log: RlogClient, name: string): Promise<Input | null> {
   try {
     const listed = await log.call<ConsumerInfo[]>('GET', '/consumers');
-    return listed.find((each) => each.name === name)?.input ?? null;
+    const input = listed.find((each) => each.name === name)?.input;
+    return input ? inputOfMessage(JSON.stringify(input)) : null;
   } catch (error) {
     if (isRefusal(error, 'not-found') || isRefusal(error, 'not-permitted')) return null;
     throw error;

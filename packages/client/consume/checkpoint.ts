@@ -9,7 +9,7 @@ import { ConflictError, ConsumerError, isRefusal, RefusedError } from '../errors
 import { type Position, positionText } from '../position';
 import { ATTEMPTS, backOff, type StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
-import { FENCE_TYPE, type Input } from './input';
+import { FENCE_TYPE, type Input, inputJson } from './input';
 import { warn } from './run-options';
 import { inspect, readEntry, type StartOptions, type Stored, startOf } from './start';
 import { explained, otherHistory, type Step } from './steps';
@@ -42,7 +42,7 @@ export class Checkpoint {
     private readonly input: Input,
     private readonly options: StartOptions,
   ) {
-    this.message = JSON.stringify(input);
+    this.message = inputJson(input);
   }
 
   inspect(signal: AbortSignal): Promise<Stored> {

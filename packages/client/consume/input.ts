@@ -10,10 +10,18 @@ import { checkStreamName } from '../read/stream-info';
 export interface Input {
   /** Only the entries of this stream. */
   readonly stream?: string | undefined;
-  /** Only the entries of streams whose name begins with this. */
-  readonly prefix?: string | undefined;
+  /** Only the entries of streams whose name begins with this, or with one of these; at most 32. */
+  readonly prefix?: string | readonly string[] | undefined;
   /** Only the entries that have one of these types. */
   readonly types?: readonly string[] | undefined;
+}
+
+/** An input as position entries and `GET /consumers` name it. */
+export interface StoredInput extends Input {
+  /** With `prefixes`, the first of them. */
+  readonly prefix?: string | undefined;
+  /** Only if there are several. */
+  readonly prefixes?: readonly string[] | undefined;
 }
 
 /** The type of an unconditional entry that fences an instance which commits too often to be overtaken. */
@@ -27,8 +35,27 @@ export function isInput({ position, type }: Entry): boolean {
 /** The input among other options, in a form in which equal inputs have equal JSON. @throws TypeError */
 export function inputIn({ stream, prefix, types }: Input): Input {
   if (stream !== undefined) checkStreamName(stream);
-  filterQuery({ prefix, types });
-  return { stream, prefix, types: types && [...new Set(types)].sort() };
+  const { prefix: given = [] } = filterQuery({ prefix, types });
+  const prefixes = given.filter((each) => !given.some((other) => other !== each && each.startsWith(other))).sort();
+  return { stream, prefix: prefixes.length > 1 ? prefixes : prefixes[0], types: types && [...new Set(types)].sort() };
+}
+
+/**
+ * Release 0.7.0 takes an array in `prefix` for the whole log, and would skip entries. With the first prefix
+ * there, it sees a narrower input instead.
+ */
+export function storedForm({ stream, prefix, types }: Input): StoredInput {
+  const all = prefixesIn(prefix);
+  return { stream, prefix: all[0], prefixes: all.length > 1 ? all : undefined, types };
+}
+
+/** The message of a position entry. */
+export function inputJson(input: Input): string {
+  return JSON.stringify(storedForm(input));
+}
+
+function prefixesIn(prefix: Input['prefix']): readonly string[] {
+  return [prefix ?? []].flat();
 }
 
 export function isWholeLog({ stream, prefix, types }: Input): boolean {
@@ -46,7 +73,8 @@ export function isPlainStream(input: Input): input is { readonly stream: string 
  */
 export function inputOfMessage(message: string): Input {
   try {
-    return inputIn(Object(JSON.parse(message)) as Input);
+    const { stream, prefix, prefixes, types } = Object(JSON.parse(message)) as StoredInput;
+    return inputIn({ stream, prefix: prefixes ?? prefix, types });
   } catch {
     return {};
   }
@@ -55,9 +83,13 @@ export function inputOfMessage(message: string): Input {
 /** Whether every entry of `narrow` is one of `wide`. */
 export function covers(wide: Input, narrow: Input): boolean {
   const { stream, prefix, types } = wide;
+  const isCovered = (name: string): boolean => prefixesIn(prefix).some((each) => name.startsWith(each));
+  const hasCoveredNames =
+    (narrow.stream !== undefined && isCovered(narrow.stream)) ||
+    (narrow.prefix !== undefined && prefixesIn(narrow.prefix).every(isCovered));
   return (
     (stream === undefined || stream === narrow.stream) &&
-    (prefix === undefined || [narrow.stream, narrow.prefix].some((name) => name?.startsWith(prefix))) &&
+    (prefix === undefined || hasCoveredNames) &&
     (types === undefined || narrow.types?.every((type) => types.includes(type)) === true)
   );
 }
@@ -67,7 +99,7 @@ export function covers(wide: Input, narrow: Input): boolean {
  * then.
  */
 export function withOldestStart(input: Input): string {
-  return JSON.stringify({ ...input, startAt: 'oldest' });
+  return JSON.stringify({ ...storedForm(input), startAt: 'oldest' });
 }
 
 export function hasOldestStart(message: string): boolean {
@@ -77,6 +109,7 @@ export function hasOldestStart(message: string): boolean {
 /** A short name of an input or a consumer, for tokens and ids: FNV-1a of its JSON. */
 export function digestOf(input: Input | string): string {
   let hash = 0x811c9dc5;
-  for (const byte of new TextEncoder().encode(JSON.stringify(input))) hash = Math.imul(hash ^ byte, 0x01000193);
+  const json = typeof input === 'string' ? JSON.stringify(input) : inputJson(input);
+  for (const byte of new TextEncoder().encode(json)) hash = Math.imul(hash ^ byte, 0x01000193);
   return (hash >>> 0).toString(36);
 }

@@ -3,7 +3,7 @@ import type { Entry, StreamInfo } from '../answers';
 import { ConsumerError, isRefusal, RefusedError } from '../errors';
 import type { Position } from '../position';
 import type { StreamLog } from '../streams/stream-log';
-import { covers, hasOldestStart, type Input, inputOfMessage, isWholeLog } from './input';
+import { covers, hasOldestStart, type Input, inputJson, inputOfMessage, isWholeLog } from './input';
 import type { RunOptions } from './run-options';
 import { extentOf, isInputTrimmed, trimmed } from './steps';
 
@@ -56,11 +56,11 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
   if (narrower !== undefined && !(allowWiderInput && covers(input, stored))) {
     const remedy = covers(input, stored) ? 'start it with { allowWiderInput: true }' : 'choose another name';
-    const detail = `its position is of the input ${message}, so earlier entries of ${JSON.stringify(input)} would be skipped; ${remedy}, or stop all instances and rewind it`;
+    const detail = `its position is of the input ${message}, so earlier entries of ${inputJson(input)} would be skipped; ${remedy}, or stop all instances and rewind it`;
     throw new ConsumerError(name, 'other-input', detail);
   }
   // Other text names no input, and neither may a rewind after a trim.
-  const isNamed = entry !== undefined && message === JSON.stringify(stored);
+  const isNamed = entry !== undefined && message === inputJson(stored);
   const wider = isNamed && !covers(input, stored) ? message : undefined;
   // Nodes of earlier releases cannot tell that a trimmed entry was only this position.
   const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;

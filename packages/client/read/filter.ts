@@ -4,8 +4,8 @@ import type { Names } from '../options';
 
 /** An entry must match every member that is given. */
 export interface Filter {
-  /** Only entries of streams whose name begins with this text. */
-  readonly prefix?: string | undefined;
+  /** Only entries of streams whose name begins with this text, or with one of these; at most 32. */
+  readonly prefix?: string | readonly string[] | undefined;
   /** Only entries that have one of these types; at most 32. */
   readonly types?: readonly string[] | undefined;
   /** Only entries that have all these headers, with exactly these values; at most 32. */
@@ -28,7 +28,7 @@ type FilterOptions = { readonly [Name in keyof Filter]-?: Exclude<Filter[Name], 
 /** An option of `Filter` without a row does not compile. The node checks which characters a value may have. */
 const FILTERS: { readonly [Name in keyof FilterOptions]: FilterRow<FilterOptions[Name]> } = {
   prefix: { parameter: 'prefix', valuesOf: prefixValues },
-  types: { parameter: 'type', valuesOf: typeValues },
+  types: { parameter: 'type', valuesOf: (types) => alternatives('types', types) },
   headers: { parameter: 'header', valuesOf: headerPairs },
   positions: { parameter: 'positions', valuesOf: positionsValues },
 };
@@ -37,7 +37,7 @@ const FILTER_NAMES = Object.keys(FILTERS) as readonly (keyof Filter)[];
 
 export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true])) as Names<Filter>;
 
-const TYPES_MAX = 32;
+const VALUES_MAX = 32;
 const NEW_PARAMETERS = [...Object.values(FILTERS).map(({ parameter }) => parameter), 'fromVersion', 'partial'];
 
 /** @throws TypeError */
@@ -60,17 +60,19 @@ export function isFiltering(filter: Filter): boolean {
   return Object.keys(filterQuery(filter)).length > 0;
 }
 
-function prefixValues(prefix: string): readonly string[] {
-  if (!isText(prefix)) throw new TypeError(`prefix must be a non-empty string, not ${JSON.stringify(prefix)}`);
-  return [prefix];
+function prefixValues(prefix: string | readonly string[]): readonly string[] {
+  if (Array.isArray(prefix)) return alternatives('prefix', prefix);
+  if (isText(prefix)) return [prefix];
+  throw new TypeError(`prefix must be a non-empty string, or an array of them, not ${JSON.stringify(prefix)}`);
 }
 
-function typeValues(types: readonly string[]): readonly string[] {
-  if (!(Array.isArray(types) && types.length > 0 && [...types].every(isText)))
-    throw new TypeError(`types must be an array of one or more non-empty strings, not ${JSON.stringify(types)}`);
-  const values = [...new Set<string>(types)];
-  if (values.length > TYPES_MAX)
-    throw new TypeError(`types must have at most ${TYPES_MAX} members, not ${values.length}`);
+/** An empty array would select nothing, but without its parameter the node sends everything. */
+function alternatives(name: string, given: readonly string[]): readonly string[] {
+  if (!(Array.isArray(given) && given.length > 0 && [...given].every(isText)))
+    throw new TypeError(`${name} must be an array of one or more non-empty strings, not ${JSON.stringify(given)}`);
+  const values = [...new Set<string>(given)];
+  if (values.length > VALUES_MAX)
+    throw new TypeError(`${name} must have at most ${VALUES_MAX} members, not ${values.length}`);
   return values;
 }
 
@@ -91,7 +93,7 @@ function headerPairs(headers: Readonly<Record<string, string>>): string[] {
   });
 }
 
-function isText(value: unknown): boolean {
+function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }
 
@@ -117,8 +119,10 @@ export function explainOldNode(error: unknown): never {
   const unknown = faults.filter(
     ({ path, message }) => NEW_PARAMETERS.includes(path) && !/^(must|needs|cannot) /.test(message),
   );
-  if (unknown.length === 0) throw error;
+  const takesOnePrefix = faults.some(({ path, message }) => path === 'prefix' && message === 'must be given once');
+  if (unknown.length === 0 && !takesOnePrefix) throw error;
   const names = unknown.map(({ path }) => path).filter((path) => path !== 'partial');
+  if (takesOnePrefix) names.push('several prefixes');
   throw outdatedError(error, `support ${names.join(', ')}`);
 }
 

@@ -7,7 +7,7 @@ import type { Ask } from '../transport/ask';
 import type { Exchange, RequestOptions } from '../transport/nodes';
 import type { Reply } from '../transport/reply';
 import type { Iteration } from './abandon';
-import { filterQuery } from './filter';
+import { explainOldNode, filterQuery } from './filter';
 import { holding } from './holding';
 import { numberIn, RESUME_WAIT_MS, type ReadOptions } from './read';
 import type { ReadRouter } from './read-router';
@@ -18,8 +18,8 @@ export interface ConsumersOptions extends Pick<ReadOptions, 'linearizable' | 'mi
 }
 
 export interface StreamsOptions extends ConsumersOptions {
-  /** Only the streams whose name begins with this text. */
-  readonly prefix?: string | undefined;
+  /** Only the streams whose name begins with this text, or with one of these; at most 32. */
+  readonly prefix?: string | readonly string[] | undefined;
   /** Maximum number of streams. */
   readonly limit?: number | undefined;
 }
@@ -52,8 +52,8 @@ export async function* streamsOf(
   options: Located<StreamsOptions>,
   iteration: Iteration,
 ): AsyncGenerator<StreamInfo, void> {
-  const { prefix, limit, signal, onProgress } = options;
-  filterQuery({ prefix });
+  const { limit, signal, onProgress } = options;
+  const { prefix } = filterQuery({ prefix: options.prefix });
   if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1))
     throw new TypeError(`limit must be a whole number of 1 or more, not ${limit}`);
   let left = limit ?? Number.POSITIVE_INFINITY;
@@ -139,7 +139,8 @@ async function pageOf<Item>(
   }
   const exchange: Exchange = (...attempt) =>
     options.exchange(...attempt).catch((error: unknown) => {
-      throw isRefusal(error, 'not-found') ? outdatedError(error, `list ${ask.path.slice(1)}`) : error;
+      if (isRefusal(error, 'not-found')) throw outdatedError(error, `list ${ask.path.slice(1)}`);
+      return explainOldNode(error);
     });
   for await (const page of nodes.stream(() => ask, read, { ...options, exchange })) return page;
   throw new Error('an answer has one page');

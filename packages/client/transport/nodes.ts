@@ -19,6 +19,7 @@ import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
+import { checkFilters } from './filter-count';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, termsOf } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
@@ -377,17 +378,6 @@ export class Nodes {
       throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
     }
   }
-}
-
-/** Some gateways keep only one value of a repeated parameter. Releases up to 0.5.0 do not count them. */
-function checkFilters({ query }: Ask, { base, headers }: Reply): void {
-  if (query?.type === undefined && query?.header === undefined) return;
-  const [sent, applied] = [[query.type ?? [], query.header ?? []].flat().length, headers.get('Rlog-Filters')];
-  if (applied !== null && Number(applied) !== sent)
-    throw new RlogError(
-      `${base} received ${applied} of ${sent} types and headers: a proxy must pass on repeated parameters`,
-      false,
-    );
 }
 
 function needsOf(ask: Ask): Waiting['needs'] {

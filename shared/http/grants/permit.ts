@@ -26,11 +26,14 @@ export function notGranted({ name }: Grant, action: string): Problem {
 }
 
 /** @param selection with both, `stream` counts, because the response tells its version */
-export function permitRead(ctx: Context, selection: { stream?: string | null; prefix?: string | null }): void {
+export function permitRead(ctx: Context, selection: { stream?: string | null; prefix?: readonly string[] }): void {
   const grant = grantOf(ctx);
-  const { stream, prefix } = selection;
-  if (grant === undefined || covers(grant.read, stream ?? prefix ?? '')) return;
-  const streams = prefix ? `all streams with the prefix "${prefix}"` : 'the whole log';
+  if (grant === undefined) return;
+  const { stream, prefix: prefixes = [] } = selection;
+  const names = stream ? [stream] : prefixes.length > 0 ? prefixes : [''];
+  const denied = names.find((name) => !covers(grant.read, name));
+  if (denied === undefined) return;
+  const streams = denied === '' ? 'the whole log' : `all streams with the prefix "${denied}"`;
   const remedy = `it reads only by stream or prefix, within ${JSON.stringify(grant.read)}`;
   throw new ProblemError(notGranted(grant, `read ${stream ? `the stream "${stream}"` : streams}; ${remedy}`));
 }

@@ -1,5 +1,6 @@
 /** Builds the headers that say which state of the log was read. */
 import type { Context } from 'koa';
+import type { Query } from '../query';
 import type { ReaderPosition } from './log-reader';
 
 /** Names and values in turn. */
@@ -20,4 +21,14 @@ export function positionHeaders({ first, head, commit, epoch, log }: ReaderPosit
 
 export function setHeaders(ctx: Context, headers: readonly string[]): void {
   for (let at = 0; at < headers.length; at += 2) ctx.set(headers[at] as string, headers[at + 1] as string);
+}
+
+/**
+ * Lets a client notice a gateway that keeps only one value of a repeated parameter. A single prefix is not
+ * counted, because clients up to 0.7.0 compare the count with their types and headers.
+ */
+export function setFilterCount(ctx: Context, { prefix = [], type = [], header = [] }: Query): void {
+  const prefixes = [prefix].flat().length;
+  const count = [type, header].flat().length + (prefixes > 1 ? prefixes : 0);
+  if (count > 0) ctx.set('Rlog-Filters', String(count));
 }

@@ -67,7 +67,8 @@ const CONSUMER = z
     input: z
       .strictObject({
         stream: z.string().optional(),
-        prefix: z.string().optional(),
+        prefix: z.string().optional().describe('With `prefixes`, the first of them.'),
+        prefixes: z.array(z.string()).optional().describe('All its prefixes, if it has more than one.'),
         types: z.array(z.string()).optional(),
       })
       .nullable()
@@ -95,7 +96,7 @@ export const READING_OPERATIONS: Operations = {
         headers: {
           ...HEADERS,
           'Rlog-Count': 'Number of entries in the answer. A body with fewer is incomplete.',
-          'Rlog-Filters': 'Number of the values of `type` and `header` that have arrived, if any.',
+          'Rlog-Filters': 'Number of the values of `type`, `header` and a repeated `prefix` that have arrived, if any.',
           'Rlog-Role': 'master or secondary.',
           'Rlog-Position':
             'Resume token of the newest entry in the answer; with a filter, of the highest seq scanned; for a tail that does not resume, of the last committed entry before its start.',
@@ -132,6 +133,7 @@ export const READING_OPERATIONS: Operations = {
         content: { 'application/json': z.array(STREAM) },
         headers: {
           ...HEADERS,
+          'Rlog-Filters': 'Number of the values of a repeated `prefix` that have arrived.',
           'Rlog-Position': 'Resume token of the commit that the listing describes.',
           'Rlog-Next': 'The seq from which the scan continues backwards; 0 if it is complete.',
           Link: 'The next page, which any node serves.',

@@ -9,7 +9,7 @@ import { type Position, parsePosition } from '#protocol/position';
 import { STREAM_NAME, streamNameFault } from '#protocol/stream';
 import type { RequestFault } from '../problem';
 import { idField, isTrue, once, parseQuery, wholeNumber } from '../query';
-import { FILTER_FIELDS, type FilterName, prefixField } from './filters/table';
+import { FILTER_FIELDS, type FilterName, prefixesField, REPEATABLE } from './filters/table';
 
 const logField = once.refine((text) => text !== '' && text.length <= IDENTITY_LENGTH_MAX, {
   error: 'must be the id or the identity of a log',
@@ -98,7 +98,7 @@ export const STREAMS_LIMIT_MAX = 10_000;
 
 /** The query of `GET /streams`. */
 export const STREAMS_QUERY = CONSUMERS_QUERY.extend({
-  prefix: prefixField.nullable().default(null).describe('Only the streams whose name begins with this.'),
+  prefix: prefixesField.default([]).describe(`Only the streams whose name begins with this. ${REPEATABLE}`),
   limit: wholeNumber(1)
     .default(100)
     .describe(`Maximum number of streams in a page. No page has more than ${STREAMS_LIMIT_MAX}.`),

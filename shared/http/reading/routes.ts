@@ -20,7 +20,7 @@ import { JSON_CONTENT_TYPE } from '../text-answer';
 import { filterOf } from './filters/filter';
 import { Slices } from './filters/slices';
 import { isLookup, sendPage, viewOf } from './finite-read';
-import { positionHeaders, setHeaders } from './headers';
+import { positionHeaders, setFilterCount, setHeaders } from './headers';
 import { type Pin, pinHistory } from './history-check';
 import { addListRoutes, type ListParts } from './lists/routes';
 import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
@@ -301,8 +301,7 @@ function formatFor(ctx: Context): EntryFormat | 'events' {
 function queryOf(ctx: Context): ReadingQuery {
   if (ctx.querystring === '') return EVERYTHING;
   const given = queryIn(ctx);
-  const { type, header } = given;
-  if ((type ?? header) !== undefined) ctx.set('Rlog-Filters', String([type ?? [], header ?? []].flat().length));
+  setFilterCount(ctx, given);
   const read = parseReadingQuery(given);
   if ('faults' in read) throw new ProblemError(invalidRequest(read.faults));
   return read.query;

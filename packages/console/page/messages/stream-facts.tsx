@@ -1,5 +1,7 @@
 /** Shows a stream's version and, for a consumer's stream, its position and lag. */
+
 import type { NodeView } from '#console/model/view';
+import { prefixesOf } from '#protocol/consumer-input';
 import { count } from '../format';
 import { Waiting } from '../streams/consumers';
 import { useClock } from '../streams/use-clock';
@@ -55,7 +57,7 @@ export function StreamFacts({ node, stream }: { readonly node: NodeView; readonl
           {consumer.input !== null && (
             <li>
               Reads <a href={linkTo({ stream: consumer.input.stream })}>{consumer.input.stream ?? 'the whole log'}</a>
-              {consumer.input.prefix !== undefined && `, streams ${consumer.input.prefix}…`}
+              {consumer.input.prefix !== undefined && `, streams ${prefixesOf(consumer.input).join('…, ')}…`}
               {consumer.input.types !== undefined && `, types ${consumer.input.types.join(', ')}`}
             </li>
           )}

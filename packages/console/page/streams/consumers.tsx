@@ -2,6 +2,7 @@
 
 import type { ConsumerInfo, ConsumerList } from '#console/model/log-reader';
 import type { NodeView } from '#console/model/view';
+import { prefixesOf } from '#protocol/consumer-input';
 import { count, duration } from '../format';
 import { linkTo } from '../messages/address';
 import { Refused } from '../messages/refused';
@@ -101,6 +102,6 @@ function troubleOf({ trimmed, waitingMs }: ConsumerInfo): string | null {
 function inputText(input: ConsumerInfo['input']): string {
   if (input === null) return 'an unknown input';
   const { stream, prefix, types } = input;
-  const parts = [stream, prefix && `streams ${prefix}…`, types && `types ${types.join(', ')}`];
+  const parts = [stream, prefix && `streams ${prefixesOf(input).join('…, ')}…`, types && `types ${types.join(', ')}`];
   return parts.filter(Boolean).join('; ') || 'the whole log';
 }

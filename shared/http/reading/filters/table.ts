@@ -3,12 +3,12 @@
  * together with its test, so the query cannot accept a filter that is not applied.
  */
 import { z } from 'zod';
+import { isTrue } from '#http/query';
 import { isBookkeeping } from '#protocol/bookkeeping';
 import { idFault } from '#protocol/entry';
 import { scanHeader } from '#protocol/line/scanner';
 import { entryOf } from '#protocol/record';
-import { HEADER_NAME, HEADERS_MAX, STREAM_NAME, streamNameFault } from '#protocol/stream';
-import { isTrue, once } from '../../query';
+import { HEADER_NAME, HEADERS_MAX, hasPrefixIn, streamNameFault } from '#protocol/stream';
 import type { SliceEntry } from './slices';
 
 /** Whether an entry passes. `bytes` are those of the slice that has its line. */
@@ -23,6 +23,7 @@ export interface FilterRow<Value> {
 
 /** Each value is compared with each entry. */
 const VALUES_MAX = 32;
+export const REPEATABLE = `Repeatable, up to ${VALUES_MAX} times.`;
 
 const repeatable = z.union([z.string(), z.array(z.string())]);
 
@@ -40,12 +41,10 @@ function anyOf(faultOf: (text: string) => string | null) {
   });
 }
 
-export const prefixField = once
-  .superRefine((text, context) => {
-    const fault = streamNameFault(text);
-    if (fault !== null) context.addIssue({ code: 'custom', message: `${fault}, as a stream's name does` });
-  })
-  .meta({ pattern: STREAM_NAME.source });
+export const prefixesField = anyOf((text) => {
+  const fault = streamNameFault(text);
+  return fault && `${fault}, as a stream's name does`;
+});
 
 /** A header must have one of the values. */
 export interface WantedHeader {
@@ -79,12 +78,11 @@ function row<Value>(field: FilterRow<Value>['field'], testOf: FilterRow<Value>['
 
 const ROWS = {
   prefix: row(
-    prefixField.nullable().default(null).describe('Only the entries of streams whose name begins with this.'),
-    (prefix) => (prefix === null ? null : ({ fields }) => fields.stream?.startsWith(prefix) === true),
+    prefixesField.default([]).describe(`Only the entries of streams whose name begins with this. ${REPEATABLE}`),
+    (prefixes) => (prefixes.length === 0 ? null : ({ fields }) => hasPrefixIn(prefixes, fields.stream)),
   ),
-  type: row(
-    anyOf(idFault).default([]).describe(`Only the entries of this type. Repeatable, up to ${VALUES_MAX} times.`),
-    (types) => (types.length === 0 ? null : ({ fields: { type } }) => type !== undefined && types.includes(type)),
+  type: row(anyOf(idFault).default([]).describe(`Only the entries of this type. ${REPEATABLE}`), (types) =>
+    types.length === 0 ? null : ({ fields: { type } }) => type !== undefined && types.includes(type),
   ),
   header: row(
     headersField

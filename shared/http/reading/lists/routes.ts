@@ -10,7 +10,7 @@ import { parseQuery, queryIn, readsQuery } from '#http/query';
 import { JSON_CONTENT_TYPE } from '#http/text-answer';
 import { tokenAt, tokenText } from '#protocol/resume-token';
 import type { Slices } from '../filters/slices';
-import { positionHeaders, setHeaders } from '../headers';
+import { positionHeaders, setFilterCount, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';
 import { type LogReader, type ReaderPosition, windowOf } from '../log-reader';
 import { trimmed } from '../page';
@@ -59,6 +59,7 @@ export function addListRoutes(router: Router, parts: ListParts): void {
 async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, attempt = 1): Promise<void> {
   const { reader, stopping } = parts;
   const { prefix, limit, ...asked } = parsed(ctx, STREAMS_QUERY);
+  setFilterCount(ctx, { prefix });
   permitRead(ctx, { prefix });
   const minSeq = Math.max(asked.minSeq, asked.at ?? 0);
   const position = await parts.shown(ctx, { ...EVERYTHING, ...asked, minSeq });
@@ -71,10 +72,10 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const isIntact = pinHistory(reader, at);
   const read = parts.reads.begin(ctx.res);
   const page = await lists.page({
-    key: `${anchor} ${prefix ?? ''}`,
+    key: `${anchor} ${prefix.join()}`,
     at,
     from,
-    prefix: prefix ?? '',
+    prefix: prefix.length === 0 ? '' : prefix,
     limit: Math.min(limit, STREAMS_LIMIT_MAX),
     mayContinue: () => isIntact() && !ctx.res.closed && !stopping.aborted,
   });

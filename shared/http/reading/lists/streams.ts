@@ -4,6 +4,7 @@
  * can serve the next one.
  */
 import type { EntryFields } from '#protocol/line/scanner';
+import { hasPrefixIn } from '#protocol/stream';
 import type { StreamSummary } from '#protocol/stream-lookup';
 import type { Slice, Slices } from '../filters/slices';
 import type { LogReader } from '../log-reader';
@@ -17,13 +18,14 @@ const LISTINGS_MAX = 8;
 const IDLE_MS = 60_000;
 
 export interface StreamsRequest {
-  /** Names the listing: its commit in one history, and its prefix. */
+  /** Names the listing: its commit in one history, and its prefixes. */
   readonly key: string;
   /** The seq of the commit. */
   readonly at: number;
   /** The highest seq to scan. */
   readonly from: number;
-  readonly prefix: string;
+  /** A name must begin with this, or with one of these. */
+  readonly prefix: string | readonly string[];
   readonly limit: number;
   /** Checked after each read: the history is intact, and the answer is still wanted. */
   readonly mayContinue: () => boolean;
@@ -98,11 +100,12 @@ export class StreamLists {
     { at, prefix, limit }: StreamsRequest,
   ): Promise<{ readonly streams: readonly StreamSummary[]; readonly next: number | undefined }> {
     if (met.names.size >= this.namesMax) Object.assign(met, { names: new Set(), isComplete: false });
+    const prefixes = [prefix].flat();
     const candidates: StreamEntry[] = [];
     let next: number | undefined;
     for (const { fields } of entries) {
       const { stream, seq } = fields;
-      if (stream?.startsWith(prefix) && !met.names.has(stream)) {
+      if (stream !== undefined && hasPrefixIn(prefixes, stream) && !met.names.has(stream)) {
         if (candidates.length === limit) break;
         met.names.add(stream);
         candidates.push(fields as StreamEntry);

@@ -35,6 +35,20 @@ test('a denied call fails none of the calls that share its request', async () =>
     expect(await Promise.allSettled(streams.map(call))).toMatchObject([done, done, { reason: DENIED }, done]);
 });
 
+test('a team follows two granted prefixes, and is told which further one it may not read', async () => {
+  await shipping.append('8', { stream: 'shipping.1' });
+  const [prefix, seen] = [['shipping.1', 'orders.order-'], []];
+  const consumer = shipping.consume('shipping.both', { prefix }, (entries) => void seen.push(...messagesOf(entries)));
+  await consumer.caughtUp().finally(() => consumer.stop());
+  expect(seen).toEqual(['7', '8']);
+  const wider = { prefix: [...prefix, 'orders.card-'] };
+  for (const reading of [shipping.read(wider), shipping.tail(wider), shipping.streams(wider)])
+    await expect(reading.next()).rejects.toMatchObject({
+      ...DENIED,
+      message: expect.stringContaining('"orders.card-"'),
+    });
+});
+
 test('get() and waitFor() serve the entries of the grant only', async () => {
   const receipt = await shipping.append('m', { stream: 'shipping.1' });
   expect(await shipping.get(receipt)).toMatchObject({ message: 'm' });

@@ -92,7 +92,7 @@ test('pages, client reads and tails equal the filtered log', async () => {
   });
   const filters = fc
     .record({
-      prefix: optional('a-', 'a-1', 'c'),
+      prefix: optional('a-', 'a-1', 'c', ['ba', 'a-2'], ['a', 'a-1']),
       types: optional(['t'], types.slice(1)),
       positions: optional(false),
       stream: optional(undefined, 'a-1'),
@@ -110,7 +110,8 @@ test('pages, client reads and tails equal the filtered log', async () => {
     const { from, limit, order } = range;
     const expected = (order === 'desc' ? log.entries.toReversed() : log.entries)
       .filter(({ seq }) => from === undefined || (order === 'desc' ? seq <= from : seq >= from))
-      .filter(({ stream = '' }) => stream.startsWith(filter.prefix ?? '') && stream === (filter.stream ?? stream))
+      .filter(({ stream = '' }) => [filter.prefix ?? ''].flat().some((prefix) => stream.startsWith(prefix)))
+      .filter(({ stream = '' }) => stream === (filter.stream ?? stream))
       .filter(({ type = '' }) => filter.types?.includes(type) ?? true)
       .filter(({ type, position }) =>
         (filter.positions ?? true) ? true : position === undefined && type !== 'rlog.fence',
@@ -140,7 +141,8 @@ test('pages, client reads and tails equal the filtered log', async () => {
 test.each([
   ['prefix=', 'prefix'],
   ['prefix=a*', 'prefix'],
-  ['prefix=a&prefix=b', 'prefix'],
+  ['prefix=a&prefix=', 'prefix'],
+  ['prefix=a&'.repeat(33), 'prefix'],
   ['type=a&type=', 'type'],
   ['type=a&'.repeat(33), 'type'],
   ['positions=no', 'positions'],

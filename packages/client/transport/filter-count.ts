@@ -1,0 +1,19 @@
+/** Detects a gateway that keeps only one value of a repeated parameter, by the count in `Rlog-Filters`. */
+import { RlogError } from '../errors';
+import type { Ask } from './ask';
+import type { Reply } from './reply';
+
+/** @throws RlogError */
+export function checkFilters({ query }: Ask, { base, headers }: Reply): void {
+  if (query === undefined || (query.prefix ?? query.type ?? query.header) === undefined) return;
+  const { prefix = [], type = [], header = [] } = query;
+  // Nodes do not count a single prefix.
+  const prefixes = Array.isArray(prefix) && prefix.length > 1 ? prefix.length : 0;
+  const [sent, applied] = [[type, header].flat().length + prefixes, headers.get('Rlog-Filters')];
+  // Releases up to 0.5.0 send no count. They refuse several prefixes, except 0.1.0, which also lacks Rlog-First.
+  const isUncounted = applied === null && (prefixes === 0 || !headers.has('Rlog-First'));
+  if (isUncounted || Number(applied) === sent) return;
+  const received =
+    prefixes === 0 ? `${applied} of ${sent} types and headers` : 'only some of the prefixes, types and headers';
+  throw new RlogError(`${base} received ${received}: a proxy must pass on repeated parameters`, false);
+}
