@@ -6,10 +6,12 @@ import { flag, selector } from '#process/cli/program';
 import { given, numberField } from './command';
 import { FILTER_OPTIONS, type Filter, type FilterValues, FROM_VERSION, filterIn, HEADER_FILTER } from './entry-options';
 import { WrongUse } from './outcome';
+import { timeField } from './time-option';
 
 export const SELECTION_OPTIONS = {
   '--from': selector('SEQ', 'start at this entry', numberField(1)),
   '--from-version': FROM_VERSION,
+  '--from-time': selector('TIME', 'start at this time (ISO 8601 with a zone), or an age such as 2h', timeField),
   ...FILTER_OPTIONS,
   '--header': HEADER_FILTER,
   '--no-positions': flag('omit the positions and fences of consumers'),
@@ -19,6 +21,7 @@ export const SELECTION_OPTIONS = {
 interface SelectionValues extends FilterValues {
   readonly '--from': number | null;
   readonly '--from-version': number | 'oldest' | null;
+  readonly '--from-time': Date | null;
   readonly '--header': Record<string, string> | null;
   readonly '--no-positions': boolean;
   readonly '--committed': boolean;
@@ -28,6 +31,7 @@ export interface Selection extends Filter {
   readonly headers?: Record<string, string>;
   readonly from?: number;
   readonly fromVersion?: number | 'oldest';
+  readonly fromTime?: Date;
   readonly positions?: false;
   readonly committed: boolean;
 }
@@ -47,9 +51,12 @@ export function startIn(
  * @throws WrongUse
  */
 export function selectionIn(values: SelectionValues): Selection {
+  const { '--from-time': fromTime } = values;
+  const rival = (['--from', '--from-version'] as const).find((name) => values[name] !== null);
+  if (fromTime !== null && rival !== undefined) throw new WrongUse(`${rival} and --from-time are mutually exclusive`);
   return {
     ...filterIn(values),
-    ...given({ headers: values['--header'] }),
+    ...given({ headers: values['--header'], fromTime }),
     ...startIn(values),
     ...(values['--no-positions'] && { positions: false }),
     committed: values['--committed'] || values['--stream'] !== null,

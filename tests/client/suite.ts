@@ -16,6 +16,7 @@ import { standbys } from './standbys';
 import { starts } from './starts';
 import { streams } from './streams';
 import { subscriptions } from './subscriptions';
+import { times } from './times';
 import { updates } from './updates';
 import { values } from './values';
 import { writers } from './writers';
@@ -36,5 +37,6 @@ export function clientSuite(target: Target) {
   describe('with concurrency', () => concurrency(target));
   describe('a bad entry', () => badEntries(target));
   describe('a consumer', () => consumers(target));
+  describe('a time', () => times(target));
   describe('the start', () => starts(target));
 }

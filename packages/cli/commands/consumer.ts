@@ -8,11 +8,12 @@ import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
 import { retire } from '../consumer/retire';
-import { rewind, rewindable, type Target } from '../consumer/rewind';
+import { positionAtTime, rewind, rewindable, type Target } from '../consumer/rewind';
 import { inputStart, keptInput, lagOf, storedConsumer } from '../consumer/stored-consumer';
 import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
 import { entryCount, notify } from '../output';
+import { timeField } from '../time-option';
 import { Waits } from '../waits';
 
 const ACTIONS = ['show', 'rewind', 'retire'];
@@ -31,6 +32,7 @@ export const CONSUMER = defineCommand(
         'the new position: the entries after SEQ are processed again (0: all), or oldest',
         numberOrOldest(0),
       ),
+      '--to-time': selector('TIME', 'in place of --to: a time (ISO 8601 with a zone), or an age such as 2h', timeField),
       '--yes': YES,
     },
     operands: { min: 1, max: 2, rule: 'the name of one consumer is needed' },
@@ -39,15 +41,19 @@ export const CONSUMER = defineCommand(
 A rewind fences a running instance. With "standby" it continues from the new position by itself;
 any other must be restarted. Output and effects of the repeated entries happen again.
 --to oldest also serves a consumer whose input was trimmed: it continues with the retained entries.
+--to-time repeats the entries from that time on. A rewind never moves the position forward.
 
 Examples:
   rlog consumer mailer --json
-  rlog consumer rewind mailer --to 1000 --yes`,
+  rlog consumer rewind mailer --to 1000 --yes
+  rlog consumer rewind mailer --to-time 2h`,
   }),
-  async ({ values: { '--to': to, '--yes': isSure }, operands }, context) => {
+  async ({ values: { '--to': to, '--to-time': time, '--yes': isSure }, operands }, context) => {
     const { action, name } = requestIn(operands);
-    if (action === 'rewind') await rewindTo(to ?? 0, name, isSure, context);
-    else if (to !== null) throw new WrongUse('--to needs the action rewind');
+    if (to !== null && time !== null) throw new WrongUse('--to and --to-time are mutually exclusive');
+    if (action === 'rewind') await rewindTo(time ?? to ?? 0, name, isSure, context);
+    else if ((to ?? time) !== null)
+      throw new WrongUse(`${time === null ? '--to' : '--to-time'} needs the action rewind`);
     else await (action === 'retire' ? retireNow : show)(name, context);
     return EXIT.done;
   },
@@ -176,8 +182,9 @@ function inputText(input: ConsumerInput): string {
   return flags.filter(Boolean).join(' ') || 'the whole log';
 }
 
-async function rewindTo(target: Target, name: string, isSure: boolean, context: Context): Promise<void> {
+async function rewindTo(asked: Target | Date, name: string, isSure: boolean, context: Context): Promise<void> {
   const { log, output } = context;
+  const target = typeof asked === 'object' ? await positionAtTime(log, name, asked) : asked;
   if (!isSure) {
     const { position, to } = await rewindable(log, name, target);
     const effect = `This rewinds ${name} from position ${position} to ${to}: its output and effects happen again.`;

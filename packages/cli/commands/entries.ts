@@ -8,7 +8,7 @@ import { isErased } from '#protocol/entry';
 import { writerOf } from '#protocol/writer';
 import { type Context, defineCommand, given, type Local, numberField } from '../command';
 import { entryIn, IDENTITY } from '../entry-ref';
-import { EXIT } from '../outcome';
+import { EXIT, WrongUse } from '../outcome';
 import { inOneLine, notify } from '../output';
 import { SELECTION_OPTIONS, type Selection, selectionIn, startOfLast } from '../selection';
 
@@ -32,6 +32,7 @@ every field.
 
 Examples:
   rlog list --from 100 --limit 10
+  rlog list --from-time 2h
   rlog list --stream account-7 --reverse --limit 5
   rlog list --prefix order- --type paid --type refunded
   rlog list --header customer=c-7
@@ -42,6 +43,8 @@ Examples:
     const { '--limit': limit } = values;
     const order = values['--reverse'] ? ('desc' as const) : null;
     const selection = selectionIn(values);
+    if (order !== null && selection.fromTime !== undefined)
+      throw new WrongUse('--reverse and --from-time are mutually exclusive');
     const count = await print(context.log.read({ ...given({ limit, order }), ...selection }), context);
     const { from: _, ...unbounded } = selection;
     if (order === null) await explainGaps(selection, count, context);
@@ -100,7 +103,7 @@ Examples:
   async ({ values }, context) => {
     const { host, log, output, urls, connect } = context;
     const asked = selectionIn(values);
-    const hasStart = asked.from !== undefined || asked.fromVersion !== undefined;
+    const hasStart = (asked.from ?? asked.fromVersion ?? asked.fromTime) !== undefined;
     const selection = hasStart ? asked : { ...asked, from: await startOfLast(values['--lines'], asked, log) };
     if (!values['--follow']) {
       const count = await print(log.read(selection), context);
@@ -138,14 +141,14 @@ function withBackslashesEscaped(message: string): string {
 /** Says why a read that has reached the start of the log may show less than a person expects. */
 async function explainGaps(selection: Selection, count: number, context: Context): Promise<void> {
   const { host, log } = context;
-  const { stream, from } = selection;
+  const { stream, from, fromTime } = selection;
   if (host.signal.aborted) return;
   if (stream !== undefined) {
     if (count > 0) return;
     const { version, firstVersion } = await log.streamInfo(stream);
     if (version === 0) notify(context, `there is no stream "${stream}"; rlog streams lists those that exist`);
     else if (firstVersion > version) notify(context, `all entries of the stream "${stream}" were trimmed`);
-  } else if (from === undefined && isFiltering({ ...selection, positions: true })) {
+  } else if ((from ?? fromTime) === undefined && isFiltering({ ...selection, positions: true })) {
     const { first = 1 } = await log.health();
     if (first > 1) notify(context, `the entries before ${first} were trimmed, and not searched`);
   }

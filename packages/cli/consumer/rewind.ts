@@ -4,13 +4,43 @@
  */
 import type { RlogClient } from '#client/client';
 import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#client/consume/input';
-import { ConflictError, RlogError } from '#client/errors';
+import { ConflictError, ConsumerError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
 import { inputStart, keptInput, type StoredConsumer, storedConsumer } from './stored-consumer';
 
 /** A position, or the one before the oldest entry that is retained when the consumer next starts. */
 export type Target = number | 'oldest';
+
+const TO_OLDEST = 'to continue with the retained entries, use --to oldest';
+
+function notRewound(name: string, cause: string): RlogError {
+  return new RlogError(`"${name}" was not rewound: ${cause}`, false);
+}
+
+/** The position before the first entry from this time on. @throws RlogError if the consumer has not reached it */
+export async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
+  const { position, message } = await storedConsumer(log, name);
+  if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
+  // A subscription hands out the token of its start before any entry.
+  let to = 0;
+  const started = new AbortController();
+  const onProgress = (token: string): void => {
+    to = Number.parseInt(token, 10);
+    started.abort();
+  };
+  try {
+    await log.subscribe(
+      { ...inputOfMessage(message), startAt: time, onProgress, signal: started.signal },
+      () => undefined,
+    ).done;
+  } catch (error) {
+    if (!(error instanceof ConsumerError && error.reason === 'trimmed')) throw error;
+    throw notRewound(name, `entries from ${time.toISOString()} on may have been trimmed; ${TO_OLDEST}`);
+  }
+  if (to <= position) return to;
+  throw notRewound(name, `${time.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
+}
 
 /** The consumer, and the position entry that rewinds it. @throws RlogError */
 export async function rewindable(
@@ -22,12 +52,11 @@ export async function rewindable(
   const input = message === null ? ((await keptInput(log, name)) ?? {}) : inputOfMessage(message);
   if (to === 'oldest')
     return { position, version, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
-  const refusal = (cause: string) => new RlogError(`"${name}" was not rewound: ${cause}`, false);
-  const remedy = 'to continue with the retained entries, use --to oldest';
+  const refusal = (cause: string) => notRewound(name, cause);
   if (to > position) throw refusal(`${to} is ahead of its position ${position}; to skip entries, start it with "from"`);
-  if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${remedy}`);
+  if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const { from, isLost } = await inputStart(log, input, to);
-  if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${remedy}`);
+  if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${TO_OLDEST}`);
   return { position, version, message: hasOldestStart(message) ? inputJson(input) : message, to };
 }
 

@@ -1,15 +1,16 @@
 /** The options that consumers and subscriptions share. */
 import { subjectOf } from '../errors';
 import { checkCounts, checkFunctions, type Names } from '../options';
+import { isValidDate } from '../read/start';
 import { TIMER_MS_MAX } from '../transport/retries';
 import type { Input } from './input';
 
 export interface RunOptions extends Input {
   /**
-   * Where to begin if there is no stored position or `after`. Left out: at seq 1, which must not be
-   * trimmed.
+   * Where to begin if there is no stored position or `after`. A `Date` means the first entry whose `ts` is
+   * not earlier. Left out: at seq 1, which must not be trimmed.
    */
-  readonly startAt?: 'oldest' | 'now' | undefined;
+  readonly startAt?: 'oldest' | 'now' | Date | undefined;
   /** Continues from the position of a narrower input. Added input below it is skipped, with a warning. */
   readonly allowWiderInput?: boolean | undefined;
   /** Most entries in a batch, unless one atomic append has more; 500 when left out. */
@@ -45,8 +46,8 @@ export function checkRunOptions(options: RunOptions): void {
   const { startAt = 'oldest', allowWiderInput = false, batchSize, stopTimeoutMs, onWarning } = options;
   checkCounts({ batchSize, stopTimeoutMs, handlerTimeoutMs: Math.min(options.handlerTimeoutMs ?? 1, TIMER_MS_MAX) });
   if (onWarning !== undefined) checkFunctions({ onWarning });
-  if (startAt !== 'oldest' && startAt !== 'now')
-    throw new TypeError(`startAt must be 'oldest' or 'now', not ${String(startAt)}`);
+  if (startAt !== 'oldest' && startAt !== 'now' && !isValidDate(startAt))
+    throw new TypeError(`startAt must be 'oldest', 'now' or a valid Date, not ${String(startAt)}`);
   if (typeof allowWiderInput !== 'boolean')
     throw new TypeError(`allowWiderInput must be true or false, not ${String(allowWiderInput)}`);
 }

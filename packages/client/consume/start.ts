@@ -6,6 +6,7 @@ import type { StreamLog } from '../streams/stream-log';
 import { covers, hasOldestStart, type Input, inputJson, inputOfMessage, isWholeLog } from './input';
 import type { RunOptions } from './run-options';
 import { extentOf, isInputTrimmed, trimmed } from './steps';
+import { tokenAtTime, trimmedAtTime } from './time-start';
 
 const STRAYS_MAX = 1_000;
 
@@ -78,7 +79,12 @@ export async function startOf(
 ): Promise<Pick<Stored, 'position' | 'isOldest'>> {
   const isNew = info.version === 0;
   const startAt = isNew ? options.startAt : isOldest ? 'oldest' : undefined;
-  if (startAt !== undefined) {
+  if (typeof startAt === 'object') {
+    const token = await tokenAtTime(log, { input, time: startAt }, signal);
+    if (token !== null) return { position: Math.max(position, Number.parseInt(token, 10)), isOldest: false };
+    // Only a `from` among the retained entries is certain to be later than that time.
+    if (position < (await extentOf(log, signal)).first - 1) throw trimmedAtTime(name, startAt);
+  } else if (startAt !== undefined) {
     const { first, end } = await extentOf(log, signal);
     return { position: Math.max(position, startAt === 'now' ? end : first - 1), isOldest: startAt === 'oldest' };
   }

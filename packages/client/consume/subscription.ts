@@ -12,11 +12,12 @@ import { isToken, withoutInput } from '../read/tail';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { watched } from './handler-watch';
-import { digestOf, type Input, inputIn, isWholeLog } from './input';
+import { digestOf, type Input, inputIn, inputJson, isWholeLog } from './input';
 import { Job } from './job';
 import { Run, type Signals, type Sink } from './run';
 import { checkRunOptions, RUN, type RunOptions, warn } from './run-options';
 import { extentOf, type Step } from './steps';
+import { tokenAtTime, trimmedAtTime } from './time-start';
 
 export interface SubscribeOptions extends RunOptions {
   /** The token of the last batch that was stored, or a seq. Left out or null: as `startAt` says. */
@@ -70,7 +71,7 @@ export class Subscription {
       new Run(log, job, { ...options, name: '' }).perform((signals) => this.start(log, point, signals));
     this.job = new Job({ log, name: '', input, signal, work });
     this.job.token = isToken(point) ? point : undefined;
-    if (after !== null || startAt !== 'now') this.job.reach(Number.parseInt(point, 10));
+    if (after !== null || (startAt ?? 'oldest') === 'oldest') this.job.reach(Number.parseInt(point, 10));
     this.done = this.job.done;
   }
 
@@ -99,10 +100,10 @@ export class Subscription {
     const { input, options, after } = this;
     const own = digestOf(input);
     const digests = after === point ? [own] : after.slice(point.length + 1).split('_');
-    const passed = `skips the entries after ${Number.parseInt(point, 10)} that the input of its token has and ${JSON.stringify(input)} has not`;
+    const passed = `skips the entries after ${Number.parseInt(point, 10)} that the input of its token has and ${inputJson(input)} has not`;
     if (digests.indexOf(own) > 0) warn('', options, passed);
     if (!digests.includes(own)) {
-      const missing = `its token is of another stream, prefix or types, so entries of ${JSON.stringify(input)} up to ${Number.parseInt(point, 10)} may be missing`;
+      const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(point, 10)} may be missing`;
       const remedy =
         'rebuild without a token, or do without them: set { allowWiderInput: true }, or pass the part before "@"';
       if (!options.allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
@@ -110,6 +111,15 @@ export class Subscription {
       digests.unshift(own);
     }
     return isWholeLog(input) ? '' : `@${digests.slice(digests.indexOf(own)).slice(0, DIGESTS_MAX).join('_')}`;
+  }
+
+  /** Null: the start does not depend on the moment of this call. */
+  private async tokenAt(log: StreamLog, startAt: RunOptions['startAt'], signal: AbortSignal): Promise<string | null> {
+    if (startAt === undefined || startAt === 'oldest') return null;
+    if (startAt === 'now') return extentOf(log, signal).then(({ token, end }) => token ?? String(end));
+    const token = await tokenAtTime(log, { input: this.input, time: startAt }, signal);
+    if (token === null) throw trimmedAtTime('', startAt);
+    return token;
   }
 
   private async start(log: StreamLog, point: string, { closed, failed }: Signals): Promise<Sink> {
@@ -123,12 +133,11 @@ export class Subscription {
       await onProgress(token + suffix, { previous });
       previous = token + suffix;
     };
-    const now = startAt === 'now' ? await extentOf(log, closed) : null;
-    const start = now === null ? point : (now.token ?? String(now.end));
+    const found = await this.tokenAt(log, startAt, closed);
     // Otherwise a restart before the first batch would skip what has arrived meanwhile.
-    if (now !== null) await save({ token: start });
+    if (found !== null) await save({ token: found });
     return {
-      source: { name: '', input, after: start, isOldest: startAt === 'oldest' },
+      source: { name: '', input, after: found ?? point, isOldest: startAt === 'oldest' },
       isFenced: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;

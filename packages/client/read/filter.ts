@@ -38,7 +38,12 @@ const FILTER_NAMES = Object.keys(FILTERS) as readonly (keyof Filter)[];
 export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true])) as Names<Filter>;
 
 const VALUES_MAX = 32;
-const NEW_PARAMETERS = [...Object.values(FILTERS).map(({ parameter }) => parameter), 'fromVersion', 'partial'];
+const NEW_PARAMETERS = [
+  ...Object.values(FILTERS).map(({ parameter }) => parameter),
+  'fromVersion',
+  'fromTime',
+  'partial',
+];
 
 /** @throws TypeError */
 export function filterQuery(filter: Filter): FilterQuery {
@@ -97,21 +102,7 @@ function isText(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }
 
-/** @throws TypeError unless `fromVersion` is left out, or is a version of `stream` and the only start */
-export function checkFromVersion(options: {
-  readonly fromVersion?: number | undefined;
-  readonly from?: number | undefined;
-  readonly stream?: string | undefined;
-}): void {
-  const { fromVersion, from, stream } = options;
-  if (fromVersion === undefined) return;
-  if (!Number.isSafeInteger(fromVersion) || fromVersion < 1)
-    throw new TypeError(`fromVersion must be a whole number of 1 or more, not ${fromVersion}`);
-  if (stream === undefined) throw new TypeError('fromVersion needs stream');
-  if (from !== undefined) throw new TypeError('fromVersion cannot be combined with from');
-}
-
-/** Rethrows. If a node of an earlier release refused a filter or `fromVersion`, the error says to upgrade it. */
+/** Rethrows. If a node of an earlier release refused a filter or a start, the error says to upgrade it. */
 export function explainOldNode(error: unknown): never {
   if (!isRefusal(error, 'invalid-request')) throw error;
   const faults = (error.problem.errors ?? []) as readonly { readonly path: string; readonly message: string }[];

@@ -12,20 +12,13 @@ import type { Attempt } from '../transport/attempt';
 import type { CallOptions } from '../transport/call';
 import type { Reply } from '../transport/reply';
 import type { Iteration } from './abandon';
-import {
-  checkFromVersion,
-  explainOldNode,
-  FILTER,
-  type Filter,
-  filterQuery,
-  ignoredError,
-  isFiltering,
-} from './filter';
+import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError, isFiltering } from './filter';
 import { FilteredRead, type PageSource } from './filtered-read';
 import type { GatheredReads } from './gathered-reads';
 import { holding } from './holding';
 import type { Resolved } from './oldest';
 import type { ReadRouter } from './read-router';
+import { checkStart } from './start';
 
 export interface ReadOptions extends CallOptions, Filter {
   /** Only the entries of this stream. The read fails (`trimmed`) rather than omit a trimmed one. */
@@ -36,6 +29,8 @@ export interface ReadOptions extends CallOptions, Filter {
   readonly from?: number | undefined;
   /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
   readonly fromVersion?: number | 'oldest' | undefined;
+  /** In place of `from`: begin with the first entry whose `ts` is not earlier. */
+  readonly fromTime?: Date | undefined;
   /** Maximum number of entries. */
   readonly limit?: number | undefined;
   /** Only entries that are known to be committed. The default is true with `stream` or `prefix`. */
@@ -53,6 +48,7 @@ export const READ: Names<ReadOptions> = {
   timeoutMs: true,
   from: true,
   fromVersion: true,
+  fromTime: true,
   limit: true,
   committed: true,
   linearizable: true,
@@ -114,14 +110,14 @@ export class RangeRead {
     private readonly holds: readonly string[] = [],
   ) {
     filterQuery(options);
-    checkFromVersion(options);
+    checkStart(options);
     this.timeoutMs = options.timeoutMs;
   }
 
   /** Whether it is a plain read of a stream's committed entries. */
   get canGather(): boolean {
-    const { stream, order = 'asc', from, limit, linearizable = false } = this.options;
-    const isToEnd = stream !== undefined && order === 'asc' && from === undefined && limit === undefined;
+    const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
+    const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
     const isPlain = linearizable === false && this.required.length + this.holds.length === 0;
     return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
   }
@@ -204,7 +200,17 @@ export class RangeRead {
     }
     const { from, fromVersion, limit, linearizable } = this.options;
     const minSeq = this.required.length === 0 ? undefined : furthest(this.required).seq;
-    const query = { from, fromVersion, limit, committed: this.committed, linearizable, minSeq, ...this.selection };
+    const fromTime = this.options.fromTime?.toISOString();
+    const query = {
+      from,
+      fromVersion,
+      fromTime,
+      limit,
+      committed: this.committed,
+      linearizable,
+      minSeq,
+      ...this.selection,
+    };
     return { path: '/messages', query, headers: HEADERS, isForMaster: linearizable === true };
   }
 
@@ -279,9 +285,10 @@ export class RangeRead {
 
   /** Takes the headers of the first answer. @returns `end` */
   private begin(reply: Reply): number {
-    const { fromVersion, linearizable } = this.options;
+    const { fromVersion, fromTime, linearizable } = this.options;
     const version = reply.headers.get('Rlog-Version');
     if (version === null && fromVersion !== undefined) throw ignoredError(reply.base, ['fromVersion']);
+    if (fromTime !== undefined && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, ['fromTime']);
     this.version = version === null ? null : Number(version);
     this.token = reply.headers.get('Rlog-Position');
     this.first = Number(reply.headers.get('Rlog-First') ?? 1);
@@ -297,6 +304,11 @@ export class RangeRead {
       const highest = token === null ? end : Number.parseInt(token, 10);
       return { count: numberIn(reply, 'Rlog-Count'), from: null, highest, token };
     }
+    if (this.options.fromTime !== undefined) {
+      const count = numberIn(reply, 'Rlog-Count');
+      const highest = count === 0 ? end : Number.parseInt(headerIn(reply, 'Rlog-Position'), 10);
+      return { count, from: highest - count + 1, highest, token };
+    }
     const isAscending = this.step === 1;
     const from = isAscending ? Number(this.options.from ?? first) : Math.min(this.options.from ?? end, end);
     const count = Math.max(0, Math.min(limit, (isAscending ? end - from : from - first) + 1));
@@ -304,8 +316,12 @@ export class RangeRead {
   }
 }
 
-export function numberIn({ base, headers }: Reply, name: string): number {
+export function numberIn(reply: Reply, name: string): number {
+  return Number(headerIn(reply, name));
+}
+
+export function headerIn({ base, headers }: Reply, name: string): string {
   const text = headers.get(name);
-  if (text !== null) return Number(text);
+  if (text !== null) return text;
   throw new UnreachableError(`the answer of ${base} has no header ${name}; a proxy must pass on Rlog-*`, false);
 }

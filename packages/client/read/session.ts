@@ -89,7 +89,8 @@ export class Session {
     } catch (error) {
       if (isRefusal(error, 'other-history')) this.recordLoss(Number(error.problem.seq), writes);
       // The entry that the session has seen last was trimmed: start at the first one that is kept.
-      const isFromFirst = options.from === undefined && options.stream === undefined && options.order !== 'desc';
+      const isFromFirst =
+        (options.from ?? options.fromTime ?? options.stream) === undefined && options.order !== 'desc';
       if (hasBegun || !isFromFirst || !isRefusal(error, 'trimmed')) throw error;
       yield* this.entriesOf({ ...options, from: Number(error.problem.first) }, read);
     }

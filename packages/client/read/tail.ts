@@ -13,9 +13,11 @@ import { checked, type Names } from '../options';
 import type { Ask } from '../transport/ask';
 import type { Reply } from '../transport/reply';
 import { Iteration } from './abandon';
-import { checkFromVersion, explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
+import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
 import { fromOldest, type Resolved } from './oldest';
+import { headerIn } from './read';
 import type { ReadRouter } from './read-router';
+import { checkStart } from './start';
 
 /** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
 export type TailEvent<Read = Entry> =
@@ -45,7 +47,9 @@ export interface TailOptions {
   readonly from?: number | undefined;
   /** With `stream`, in place of `from`: the version to begin at, or the oldest one that is retained. */
   readonly fromVersion?: number | 'oldest' | undefined;
-  /** Token of the last event that was seen, or a seq; takes precedence over `from`. */
+  /** In place of `from`: begin with the first entry whose `ts` is not earlier. */
+  readonly fromTime?: Date | undefined;
+  /** Token of the last event that was seen, or a seq; takes precedence over `from` and `fromTime`. */
   readonly after?: string | number | undefined;
   /** Only the entries of this stream. `from` then defaults to 1. */
   readonly stream?: string | undefined;
@@ -73,6 +77,7 @@ export interface TailStart {
 const TAIL: Names<FilteredTailOptions> = {
   from: true,
   fromVersion: true,
+  fromTime: true,
   after: true,
   committed: true,
   signal: true,
@@ -113,7 +118,8 @@ async function* follow(
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const { from, fromVersion, after, stream, prefix, signal } = checked('tail', options, TAIL);
   const { committed = stream !== undefined || prefix !== undefined } = options;
-  checkFromVersion(options);
+  checkStart(options);
+  const fromTime = options.fromTime?.toISOString();
   const recent = { ...filterQuery(options), ...(fromVersion !== undefined && { fromVersion }) };
   let token = after === undefined ? null : withoutInput(String(after));
   // The token of the start is never beyond the commit, so it may lead to earlier entries than were asked for.
@@ -121,7 +127,7 @@ async function* follow(
   const ask = (): Ask => ({
     path: '/messages',
     query: {
-      ...(token === null && { from }),
+      ...(token === null && { from, fromTime }),
       ...(!isToken(token ?? '') && { holds: anchor }),
       committed,
       stream,
@@ -133,8 +139,11 @@ async function* follow(
   let base = '';
   const exchange = router.route((each, hangUp) => nodes.exchange(each, hangUp).catch(explainOldNode));
   const read = (reply: Reply): AsyncIterable<TailEvent | TailProgress> => {
-    const names = Object.keys(recent);
+    const isTimed = token === null && fromTime !== undefined;
+    const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, names);
+    // Without the token, a reconnect would resolve the time again. Only a blank node has none.
+    if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;

@@ -187,6 +187,7 @@ function nextLink(ctx: Context, from: number, anchor: ResumeToken | null): strin
   const query = new URLSearchParams(ctx.querystring);
   if (anchor !== null) query.set('holds', tokenText(anchor));
   query.delete('fromVersion');
+  query.delete('fromTime');
   query.set('from', String(from));
   return `</messages?${query.toString()}>; rel="next"`;
 }

@@ -61,3 +61,9 @@ export function trimmed(seq: number, range: TrimmedRange): ProblemError {
   const detail = `entry ${seq} was trimmed: the log is kept from entry ${range.first} on`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: trimmedRange(range) });
 }
+
+/** The error (410) for a time that no retained entry precedes. */
+export function trimmedTime(range: TrimmedRange): ProblemError {
+  const detail = `entries from this time on may have been trimmed: the log is kept from entry ${range.first} on; to read the retained entries, omit the time`;
+  return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: trimmedRange(range) });
+}

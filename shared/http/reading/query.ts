@@ -4,6 +4,7 @@
  * `REFUSED_BY_TAILS`.
  */
 import { z } from 'zod';
+import { isoTimeOf, TIME_EXAMPLE } from '#process/iso-time';
 import { IDENTITY_LENGTH_MAX } from '#protocol/identity';
 import { type Position, parsePosition } from '#protocol/position';
 import { STREAM_NAME, streamNameFault } from '#protocol/stream';
@@ -33,6 +34,15 @@ const positionsField = z.union([z.string(), z.array(z.string())]).transform((giv
   return z.NEVER;
 });
 
+const timeField = once
+  .transform((text, context): number => {
+    const time = isoTimeOf(text) ?? { fault: `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}` };
+    if ('ms' in time) return time.ms;
+    context.addIssue({ code: 'custom', message: time.fault });
+    return z.NEVER;
+  })
+  .meta({ format: 'date-time' });
+
 /** The query of `GET /messages`. The descriptions are shown by `GET /docs`. */
 export const READING_QUERY = z.strictObject({
   /** Null: the default. */
@@ -46,6 +56,11 @@ export const READING_QUERY = z.strictObject({
     .nullable()
     .default(null)
     .describe('With `stream`, in place of `from`: the first version.'),
+  /** In ms since 1970. */
+  fromTime: timeField
+    .nullable()
+    .default(null)
+    .describe('In place of `from`: begin with the first entry whose `ts` is not earlier. ISO 8601 with a zone.'),
   /** Null: all. */
   limit: wholeNumber(1).nullable().default(null).describe('Maximum number of entries.'),
   /** Null: every entry. */
@@ -166,6 +181,7 @@ export const EVERYTHING: ReadingQuery = Object.freeze(READING_QUERY.parse({}));
 const REFUSED_BY_TAILS = {
   from: null,
   fromVersion: null,
+  fromTime: null,
   limit: null,
   id: 'names one entry; text/event-stream follows the log',
   stream: null,
@@ -192,12 +208,15 @@ export function parseReadingQuery(
   return faults.length === 0 ? { query: read.data } : { faults };
 }
 
-function combinationFaults({ id, stream, from, fromVersion }: ReadingQuery): readonly RequestFault[] {
+function combinationFaults({ id, stream, from, fromVersion, fromTime, order }: ReadingQuery): readonly RequestFault[] {
   const faults = [];
   if (id !== null && stream !== null) faults.push({ path: 'id', message: 'cannot be combined with stream' });
   if (fromVersion !== null && stream === null) faults.push({ path: 'fromVersion', message: 'needs stream' });
   if (fromVersion !== null && from !== null)
     faults.push({ path: 'fromVersion', message: 'cannot be combined with from' });
+  const rival = from !== null ? 'from' : fromVersion !== null ? 'fromVersion' : order === 'desc' ? 'order=desc' : null;
+  if (fromTime !== null && rival !== null)
+    faults.push({ path: 'fromTime', message: `cannot be combined with ${rival}` });
   return faults;
 }
 

@@ -36,10 +36,11 @@ import {
 } from './query';
 import { Reads } from './reads';
 import { staleNode } from './staleness';
-import { checkedStart, type ReadRequest, withStart } from './start';
+import { checkedStart, type ReadRequest, withStart, withTimeStart } from './start';
 import { type EntryFormat, JSON_ARRAY, JSON_LINES } from './stream';
 import { sendStreamPages } from './stream-pages';
 import { EntryTails, EVENT_STREAM, foreignLog } from './tail';
+import type { TailQuery } from './tail-connection';
 import { waitUntilShown } from './wait';
 
 /** Limits that are left out are the defaults. */
@@ -151,7 +152,9 @@ async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise
   checkLog(asked.log, reader);
   const query = asked.linearizable ? await linearized(ctx, asked, reading) : asked;
   const isStillHeld = await required(ctx, query, reading);
-  const request = { asked, query, isStillHeld, attempt };
+  const waited = { asked, query, isStillHeld, attempt };
+  const isTimed = query.fromTime !== null && (format !== 'events' || resumePoint(ctx) === null);
+  const request = isTimed ? await withTimeStart(waited, format === 'events', reader) : waited;
   const isSent =
     format === 'events' ? sendTail(ctx, request, reading) : await sendFinite(ctx, request, format, reading);
   if (!isSent) return sendEntries(ctx, reading, attempt + 1);
@@ -225,12 +228,16 @@ function sendTail(ctx: Context, request: ReadRequest, reading: Reading): boolean
   const before = seq === null || seq > position.commit ? null : tokenAt(seq, position, reader.outline);
   if (before !== null) ctx.set('Rlog-Position', tokenText(before));
   setPosition(ctx, position);
-  follow(ctx, { ...query, from }, reading);
+  follow(ctx, { ...query, from, early: request.early ?? null }, reading);
   return true;
 }
 
 /** Hands the response over to the tail: Koa would wait for the end of the stream. */
-function follow(ctx: Context, query: ReadingQuery & { readonly from: number }, { reader, tails }: Reading): void {
+function follow(
+  ctx: Context,
+  query: ReadingQuery & Pick<TailQuery, 'from' | 'early'>,
+  { reader, tails }: Reading,
+): void {
   if (query.log === null && reader.staleness() === 'removed') return sendProblem(ctx, staleNode('removed'));
   const { refusal } = tails;
   if (refusal !== null) return sendProblem(ctx, refusal);

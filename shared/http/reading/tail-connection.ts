@@ -51,6 +51,8 @@ export interface TailQuery {
   readonly filter?: EntryFilter | null;
   /** Lower versions of `stream` are omitted, also when the client resumes. */
   readonly fromVersion?: number | null;
+  /** Entries below this seq are omitted if they are earlier than this time, in ms since 1970. */
+  readonly early?: { readonly below: number; readonly ms: number } | null;
   /** The log that was asked for; null for the log of this node's master. */
   readonly log: string | null;
   /** Called before the reader is cut off for taking nothing. */

@@ -11,6 +11,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
+import { entryWithoutHeadersOf } from '#protocol/record';
 import { judge, judgeSeq, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
 import { overloaded } from '../places';
 import { PROBLEM_KINDS, type Problem } from '../problem';
@@ -143,13 +144,16 @@ export class EntryTails {
   private readonly read = async (scan: EntryScan, query: TailQuery, left: number): Promise<EventChunk | null> => {
     const { cuts } = this;
     const { filter = null, fromVersion = null } = query;
-    if (filter === null && fromVersion === null) {
+    const early = query.early && scan.from < query.early.below ? query.early : null;
+    if (filter === null && fromVersion === null && early === null) {
       const chunk = await this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) });
       return cuts === this.cuts ? chunk : null;
     }
     const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan));
     const isMatch = (line: SliceEntry): boolean =>
-      (line.fields.version ?? 0) >= (fromVersion ?? 0) && (filter === null || filter.matches(line, slice.bytes));
+      (line.fields.version ?? 0) >= (fromVersion ?? 0) &&
+      (early === null || line.fields.seq >= early.below || timeOf(line, slice) >= early.ms) &&
+      (filter === null || filter.matches(line, slice.bytes));
     return cuts === this.cuts ? matchingEvents(this.options.reader, slice, { isMatch, limit: left }) : null;
   };
 
@@ -224,6 +228,10 @@ export class EntryTails {
   private cutOffAll(problem: Problem): void {
     for (const tail of this.tails) tail.cutOff(problem);
   }
+}
+
+function timeOf({ start, end }: SliceEntry, { bytes }: Slice): number {
+  return Date.parse(entryWithoutHeadersOf(bytes.subarray(start, end)).ts);
 }
 
 /** The result of `read`, or of a recent read of the same scan. */

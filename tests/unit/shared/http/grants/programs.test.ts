@@ -49,6 +49,20 @@ test('a team follows two granted prefixes, and is told which further one it may 
     });
 });
 
+test('a time starts and rewinds a consumer within the grant, and opens no other entries', async () => {
+  const [startAt, seen] = [new Date(0), []];
+  const consumer = shipping.consume(
+    'shipping.timed',
+    { ...INPUT, startAt },
+    (all) => void seen.push(...messagesOf(all)),
+  );
+  await consumer.caughtUp().finally(() => consumer.stop());
+  expect(seen).toEqual(['7']);
+  expect(await rlog('shipping', 'consumer rewind shipping.timed --to-time 1h --yes')).toMatchObject({ code: 0 });
+  for (const more of [{}, { limit: 1 }])
+    await expect(all(shipping.read({ fromTime: startAt, ...more }))).rejects.toMatchObject(DENIED);
+});
+
 test('get() and waitFor() serve the entries of the grant only', async () => {
   const receipt = await shipping.append('m', { stream: 'shipping.1' });
   expect(await shipping.get(receipt)).toMatchObject({ message: 'm' });
