@@ -17,6 +17,7 @@ export type { EachOptions, Writer, WriterOptions } from './append/writer';
 export { type ClientOptions, type EventsOptions, RlogClient } from './client';
 export type { ConsumeOptions, Consumer } from './consume/consumer';
 export type { Handler, RetryOptions } from './consume/handling';
+export type { ConsumerState, ConsumerStatus } from './consume/status';
 export type { SubscribeOptions, Subscriber, Subscription } from './consume/subscription';
 export {
   AbortedError,

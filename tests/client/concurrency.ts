@@ -17,11 +17,11 @@ export function concurrency(target: Target) {
     const calls = [];
     const start = () =>
       running(
-        target.log.consume(name, { prefix, concurrency: 3, ...options }, async (entries) => {
+        target.log.consume(name, { prefix, concurrency: 3, ...options }, async (entries, { signal }) => {
           const word = messagesOf(entries).join('+');
           if (word === 'gate') return fill();
           calls.push(word);
-          return (await handle(word, out)) ?? copyTo(out)(entries);
+          return (await handle(word, out, signal)) ?? copyTo(out)(entries);
         }),
       );
     const filled = gate();
@@ -83,6 +83,38 @@ export function concurrency(target: Target) {
     await expect(consumer.done).rejects.toThrow('bad');
     await called('a1 b1');
     expect(await output()).toBe('a1');
+  });
+
+  const untilAborted = (signal) => new Promise((resolve) => signal.addEventListener('abort', resolve));
+  test.each([
+    ['returns', (signal) => untilAborted(signal).then(() => undefined)],
+    ['throws', (signal) => untilAborted(signal).then(() => signal.throwIfAborted())],
+    ['ignores it', () => new Promise(() => undefined)],
+  ])('a failure aborts a running call that then %s; only the finished start commits', async (_, wait) => {
+    const signals = {};
+    const park = jest.fn((__, error) => Promise.reject(error));
+    const options = { stopTimeoutMs: 3_000, retry: { attempts: 1, park } };
+    const { consumer, output } = await consuming('a1 b1 c1', options, (word, __, signal) => {
+      signals[word] = signal;
+      if (word === 'b1') return wait(signal);
+      return word === 'c1' ? Promise.reject(new Error('the first failure')) : undefined;
+    });
+    await expect(consumer.done).rejects.toThrow('the first failure');
+    expect([await output(), signals.a1.aborted, signals.b1.reason.message]).toEqual(['a1', false, 'the first failure']);
+    expect(park.mock.calls).toMatchObject([[[{ message: 'c1' }], expect.anything()]]);
+  });
+
+  test('a stop reports the first failure, and a later one is a warning', async () => {
+    const [{ opened, open }, onWarning] = [gate(), jest.fn()];
+    const { consumer, called } = await consuming('a1 b1', { onWarning }, async (word) => {
+      if (word === 'a1') await opened;
+      throw new Error(`${word} is bad`);
+    });
+    await called('a1 b1');
+    const stopped = consumer.stop();
+    open();
+    await expect(stopped).rejects.toThrow('b1 is bad');
+    expect(onWarning.mock.calls).toEqual([[expect.stringContaining('a1 is bad')]]);
   });
 
   test('stop() ends at the last call that has started, and a restart repeats none', async () => {

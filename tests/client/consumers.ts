@@ -271,8 +271,22 @@ export function consumers(target: Target) {
     });
     consumer.done.catch(() => undefined);
     await eventually('it is handled', () => expect(aborted).toBeDefined());
-    await expect(consumer.stop()).rejects.toMatchObject({ reason: 'stop-timeout' });
+    await expect(consumer.stop()).rejects.toMatchObject({
+      reason: 'stop-timeout',
+      message: expect.stringMatching(/batchSize.*concurrency/),
+    });
     expect([aborted?.aborted, consumer.position]).toEqual([true, 0]);
+  });
+
+  it('gives each call its own signal, and aborts that of the call that ends it', async () => {
+    await fill('signalled', 'a', 'b', 'bad');
+    const signals = [];
+    const { done } = target.log.consume('signaller', { stream: 'signalled', batchSize: 1 }, ([entry], { signal }) => {
+      signals.push(signal);
+      if (entry.message === 'bad') throw new Error('broken');
+    });
+    await expect(done).rejects.toThrow('broken');
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false, false, true]);
   });
 
   it('retries a failing handler, and ends after the last attempt', async () => {

@@ -14,6 +14,7 @@ import { filters } from './filters';
 import { prefixes } from './prefixes';
 import { standbys } from './standbys';
 import { starts } from './starts';
+import { statuses } from './statuses';
 import { streams } from './streams';
 import { subscriptions } from './subscriptions';
 import { times } from './times';
@@ -31,6 +32,7 @@ export function clientSuite(target: Target) {
   describe('an update', () => updates(target));
   describe('a subscription', () => subscriptions(target));
   describe('a standby', () => standbys(target));
+  describe('the status', () => statuses(target));
   describe('a JSON view', () => values(target));
   describe('the Emmett store', () => emmett(target));
   describe('in a deployment', () => deployments(target));

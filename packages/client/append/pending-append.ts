@@ -208,8 +208,8 @@ export class PendingAppend {
   }
 
   fail(error: RlogError): void {
-    this.settle();
     const whole = this.call.errorFor(error);
+    this.settle();
     this.reject(whole.withStored(whole.stored, whole.ids?.slice(this.acknowledged)));
   }
 

@@ -2,8 +2,12 @@
  * Calls a consumer's handler once for each step (`concurrency`), and keeps the outputs until they are
  * committed. Halving a batch therefore repeats no call. That also finds the finished start of a batch that a
  * stop or a failure has cut short.
+ *
+ * After a failure, the running calls have half of `stopTimeoutMs` until they are aborted. The other half is for
+ * the commit. An aborted call may have returned early, so its result is discarded.
  */
 import type { BulkLine } from '../append/check-lines';
+import { TIMER_MS_MAX } from '../transport/retries';
 import { whenAborted } from '../transport/shared-aborts';
 import type { Batch, Handled } from './run';
 import type { Step } from './steps';
@@ -13,8 +17,8 @@ import { inStreamOrder, streamsOf } from './stream-order';
 export type Produced = readonly BulkLine[] | Handled;
 
 export class ConcurrentCalls {
-  /** A call has failed or was abandoned, so no other starts or is retried. */
-  isHalted = false;
+  /** A call has failed or was abandoned, so no other starts. */
+  private isHalted = false;
   /** In the order of completion, which keeps that of each stream. */
   private readonly outputs = new Map<Step, readonly BulkLine[]>();
   /** Highest seq whose call has started. A stop finishes those before it, so that a restart repeats none. */
@@ -22,15 +26,36 @@ export class ConcurrentCalls {
   /** When the stop came. */
   private closedAt = Number.POSITIVE_INFINITY;
   private readonly failures: unknown[] = [];
+  private readonly running = new Set<Promise<void>>();
+  private readonly aborter = new AbortController();
+  private abortTimer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
     private readonly limits: { readonly concurrency: number; readonly stopTimeoutMs: number },
     private readonly closed: AbortSignal,
-    private readonly call: (step: Step) => Promise<Produced>,
+    private readonly call: (step: Step, aborted: AbortSignal) => Promise<Produced>,
+    /** Gets the error of each call that fails. */
+    private readonly onFailure: (error: unknown, step: Step, isFirst: boolean) => void = () => undefined,
   ) {
     whenAborted(closed, () => {
       this.closedAt = performance.now();
     });
+  }
+
+  get hasFailed(): boolean {
+    return this.failures.length > 0;
+  }
+
+  /** Aborts the running calls. */
+  abort(reason: unknown): void {
+    this.isHalted = true;
+    clearTimeout(this.abortTimer);
+    this.aborter.abort(reason);
+  }
+
+  /** Resolves when the aborted calls have returned. */
+  async settle(): Promise<void> {
+    await Promise.all(this.running);
   }
 
   /**
@@ -58,14 +83,37 @@ export class ConcurrentCalls {
     const isLate = performance.now() - this.closedAt >= this.limits.stopTimeoutMs / 2;
     if (this.isHalted || isLate || (this.closed.aborted && step.seq > this.started)) return;
     this.started = Math.max(this.started, step.seq);
+    const call = this.recordOutput(step);
+    this.running.add(call);
+    await new Promise<void>((resolve) => {
+      const unwatch = whenAborted(this.aborter.signal, resolve);
+      void call.then(() => {
+        unwatch();
+        this.running.delete(call);
+        if (this.running.size === 0) clearTimeout(this.abortTimer);
+        resolve();
+      });
+    });
+  }
+
+  private async recordOutput(step: Step): Promise<void> {
+    const aborted = this.aborter.signal;
     try {
-      const output = await this.call(step);
-      if (output === 'abandoned') this.isHalted = true;
+      const output = await this.call(step, aborted);
+      if (output === 'abandoned' || aborted.aborted) this.isHalted = true;
       else this.outputs.set(step, typeof output === 'string' ? [] : output);
     } catch (error) {
-      this.isHalted = true;
-      this.failures.push(error);
+      if (!aborted.aborted) this.fail(error, step);
     }
+  }
+
+  private fail(error: unknown, step: Step): void {
+    const isFirst = !this.hasFailed;
+    this.isHalted = true;
+    this.failures.push(error);
+    const leftMs = this.limits.stopTimeoutMs / 2 - Math.max(0, performance.now() - this.closedAt);
+    if (isFirst) this.abortTimer = setTimeout(() => this.abort(error), Math.min(Math.max(0, leftMs), TIMER_MS_MAX));
+    this.onFailure(error, step, isFirst);
   }
 
   /** The later steps of its streams are handled again too, so that each stream's last call is its newest. */

@@ -12,14 +12,16 @@ import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { pause } from '../transport/retries';
 import { Checkpoint } from './checkpoint';
+import { FailureWarnings } from './failure-warnings';
 import { checkRetry, type Handler, Handling, type RetryOptions } from './handling';
 import { type Input, inputIn } from './input';
 import { Job } from './job';
 import { CLAIM_MS, type Lease } from './lease';
 import { Run, type Signals, type Sink } from './run';
-import { checkRunOptions, RUN } from './run-options';
+import { checkRunOptions, RUN, warn } from './run-options';
 import { observe, standBy } from './standby';
 import type { StartOptions } from './start';
+import type { ConsumerStatus } from './status';
 import { explained } from './steps';
 
 export interface ConsumeOptions<Retry = RetryOptions> extends StartOptions {
@@ -53,6 +55,7 @@ export class Consumer {
   readonly done: Promise<void>;
   private readonly input: Input;
   private readonly job: Job;
+  private readonly warnings = new FailureWarnings((text) => warn(this.name, this.options, text));
   /** A new one for each turn as the active instance. */
   private checkpoint: Checkpoint;
   /** When the first batch of that turn began, and at which position. */
@@ -82,7 +85,7 @@ export class Consumer {
       name,
       input,
       signal: options.signal,
-      work: () => this.work(),
+      work: () => this.work().finally(() => this.warnings.flush()),
       verify: (call) => this.verify(call),
     });
     this.done = this.job.done;
@@ -91,6 +94,11 @@ export class Consumer {
   /** The committed position: the last seq that was processed. Null while starting, and for a standby. */
   get position(): number | null {
     return this.checkpoint.position;
+  }
+
+  /** What it is doing, for health probes. Reading it sends no request. */
+  get status(): ConsumerStatus {
+    return this.job.tracker.status;
   }
 
   /**
@@ -134,6 +142,7 @@ export class Consumer {
       this.firstBatch = undefined;
       this.checkpoint = this.newCheckpoint();
       job.reach(-1);
+      job.tracker.enter('standby');
       await pause(CLAIM_MS + (fruitlessTurns > 1 ? 2 * wastedMs : 0), job.stopping);
     }
   }
@@ -158,6 +167,7 @@ export class Consumer {
   }
 
   private async beActive(): Promise<void> {
+    this.job.tracker.enter('starting');
     const ended = new AbortController();
     const released = this.lease.keep(ended.signal);
     try {
@@ -171,7 +181,7 @@ export class Consumer {
   private async start(signals: Signals): Promise<Sink> {
     const { name, input, handler, checkpoint } = this;
     const acquired = await checkpoint.acquire(signals.closed);
-    const handling = new Handling(this.log, checkpoint, { ...this.options, name, handler }, signals);
+    const handling = new Handling(this.log, checkpoint, { ...this.options, name, handler }, signals, this.warnings);
     this.job.token = acquired.anchor;
     return {
       source: { name, input, after: String(checkpoint.position), anchor: acquired.anchor, isOldest: acquired.isOldest },
@@ -181,6 +191,7 @@ export class Consumer {
         return handling.handle(batch);
       },
       save: (step) => handling.save(step),
+      settle: () => handling.settle(),
       watch: () => checkpoint.watch(acquired, signals.closed),
     };
   }

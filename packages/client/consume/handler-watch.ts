@@ -11,19 +11,22 @@ interface HandlerCall {
   readonly name: string;
   readonly seq: number | undefined;
   readonly failed: AbortSignal;
-  /** It gets a signal of its own, because Node warns of more than ten listeners on one. */
-  readonly isConcurrent?: boolean;
+  /** If it throws, its consumer fails, so the work that it has left running is aborted. */
+  readonly isLast?: boolean;
 }
 
-/** Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. */
+/**
+ * Runs a handler. Rejects after `handlerTimeoutMs`, and aborts the handler's signal then. Each call has its own
+ * signal, because a shared one would keep every listener, and the entries in its closure.
+ */
 export async function watched<Result>(
   handle: (signal: AbortSignal) => Result,
-  { name, seq, failed, isConcurrent = false }: HandlerCall,
+  { name, seq, failed, isLast = false }: HandlerCall,
   options: RunOptions,
 ): Promise<Awaited<Result>> {
   const { handlerTimeoutMs: limitMs } = options;
   const isLimited = limitMs !== undefined && limitMs < TIMER_MS_MAX;
-  const own = isLimited || isConcurrent ? new AbortController() : null;
+  const own = new AbortController();
   const late = (ms: number): string => `has been handling the batch from entry ${seq} for ${ms} ms`;
   let timer: ReturnType<typeof setTimeout> | undefined;
   const overdue = new Promise<never>((_, reject) => {
@@ -32,17 +35,20 @@ export async function watched<Result>(
       // With `retry`, the consumer has not stopped.
       error.message = `${subjectOf(name)} ${late(limitMs ?? 0)} (handlerTimeoutMs)`;
       reject(error);
-      own?.abort(error);
+      own.abort(error);
     };
     if (isLimited) timer = setTimeout(expire, limitMs);
     else if (limitMs === undefined) timer = setTimeout(() => warn(name, options, late(SLOW_MS)), SLOW_MS);
   });
   const unwatch = whenAborted(failed, () => {
     clearTimeout(timer);
-    own?.abort(failed.reason);
+    own.abort(failed.reason);
   });
   try {
-    return await Promise.race([handle(own?.signal ?? failed), overdue]);
+    return await Promise.race([handle(own.signal), overdue]);
+  } catch (error) {
+    if (isLast) own.abort(error);
+    throw error;
   } finally {
     clearTimeout(timer);
     unwatch();

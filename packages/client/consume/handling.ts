@@ -11,11 +11,12 @@ import { ConflictError, ConsumerError, RefusedError, RlogError } from '../errors
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
 import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
-import { pause } from '../transport/retries';
+import { whenAborted } from '../transport/shared-aborts';
 import { withWriter } from '../writer-header';
+import { attempted, IS_ENDING } from './attempts';
 import type { Checkpoint } from './checkpoint';
 import { ConcurrentCalls, type Produced } from './concurrent-calls';
-import { watched } from './handler-watch';
+import type { FailureWarnings } from './failure-warnings';
 import { digestOf, isWholeLog } from './input';
 import { type Batch, type Handled, type Signals, STOP_TIMEOUT_MS } from './run';
 import { type RunOptions, warn } from './run-options';
@@ -27,7 +28,8 @@ export type HandlerOutput<Line> = Output<WithoutId<Line> | CheckLine | void>;
 
 /**
  * Gets one or more entries and returns the entries to append, if any. It may get an entry again, but
- * only one run's output is stored. `signal` aborts when the consumer has failed or was fenced.
+ * only one run's output is stored. `signal` is this call's own, and aborts if the consumer fails or is fenced
+ * meanwhile.
  */
 export type Handler<Read = Entry, Line = NewEntry> = (
   entries: readonly Read[],
@@ -90,11 +92,20 @@ export class Handling {
     private readonly checkpoint: Checkpoint,
     private readonly options: HandlingOptions,
     private readonly signals: Signals,
+    private readonly warnings: FailureWarnings,
   ) {
     const { concurrency, stopTimeoutMs = STOP_TIMEOUT_MS } = options;
-    const call = (step: Step): Promise<Produced> => this.outputOrParked(step);
+    const { closed, failed } = signals;
+    const call = (step: Step, aborted: AbortSignal): Promise<Produced> => this.outputOrParked(step, aborted);
+    const onFailure = (error: unknown, { entries }: Step, isFirst: boolean): void =>
+      isFirst ? signals.failAfterBatch(error) : warnings.record({ entries, error, sequel: IS_ENDING });
     this.calls =
-      concurrency === undefined ? null : new ConcurrentCalls({ concurrency, stopTimeoutMs }, signals.closed, call);
+      concurrency === undefined ? null : new ConcurrentCalls({ concurrency, stopTimeoutMs }, closed, call, onFailure);
+    whenAborted(failed, () => this.calls?.abort(failed.reason));
+  }
+
+  async settle(): Promise<void> {
+    await this.calls?.settle();
   }
 
   /** A batch whose output the log refuses is halved, until the entry is found that causes it. */
@@ -105,7 +116,7 @@ export class Handling {
     // Separate calls can conflict with each other, and then succeed only in separate commits.
     const halvesAtConflict = isDivisible && (parks || this.calls !== null);
     const produce = (isRetry: boolean): Promise<Produced> =>
-      this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch);
+      this.calls?.outputFor(batch, isRetry) ?? this.outputFor(batch, this.signals.failed);
     let failure: unknown;
     try {
       return await this.commit(last, produce, halvesAtConflict ? 1 : attempts);
@@ -155,12 +166,12 @@ export class Handling {
   }
 
   /** One call under `concurrency`. It is parked before the next call of its stream starts. */
-  private async outputOrParked(step: Step): Promise<Produced> {
+  private async outputOrParked(step: Step, aborted: AbortSignal): Promise<Produced> {
     const { name, retry } = this.options;
     const { entries } = step;
     this.parkedSteps.delete(step);
     try {
-      return await this.outputFor({ entries, isDivisible: false }).catch((error: unknown) => {
+      return await this.outputFor({ entries, isDivisible: false }, aborted).catch((error: unknown) => {
         if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
         this.parkedSteps.add(step);
         return this.parked(entries, error.cause);
@@ -170,31 +181,17 @@ export class Handling {
     }
   }
 
-  /**
-   * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that
-   * fail.
-   */
-  private async outputFor({ entries, isDivisible }: Pick<Batch, 'entries' | 'isDivisible'>): Promise<Produced> {
-    const { name, handler, retry } = this.options;
-    const { attempts = 5, minMs = 100, maxMs = 10_000, park } = retry ?? { attempts: 1 };
-    const { closed, failed } = this.signals;
-    const call = { name, seq: entries[0]?.seq, failed, isConcurrent: this.calls !== null };
-    for (let attempt = 1; ; attempt += 1) {
-      failed.throwIfAborted();
-      let output: Awaited<HandlerOutput<NewEntry>>;
-      try {
-        output = await watched((signal) => handler([...entries], { signal }), call, this.options);
-      } catch (error) {
-        failed.throwIfAborted();
-        if (attempt === attempts && park === undefined) throw error;
-        if (closed.aborted) return 'abandoned';
-        if (park !== undefined && (isDivisible || attempt === attempts)) throw new Unfit(error);
-        await pause(Math.min(minMs * 2 ** (attempt - 1), maxMs) * (1 - Math.random() / 4), closed);
-        if (closed.aborted || this.calls?.isHalted) return 'abandoned';
-        continue;
-      }
-      return this.linesOf(output, 'a handler');
-    }
+  /** @throws Unfit, or the handler's error */
+  private async outputFor(batch: Pick<Batch, 'entries' | 'isDivisible'>, aborted: AbortSignal): Promise<Produced> {
+    const { options, warnings } = this;
+    const { handler } = options;
+    const { closed, activity } = this.signals;
+    const isStopping = (): boolean => closed.aborted && this.calls?.hasFailed !== true;
+    const parts = { closed, aborted, activity, warnings, isStopping };
+    const result = await attempted((signal) => handler([...batch.entries], { signal }), batch, options, parts);
+    if (result === 'abandoned') return result;
+    if ('toPark' in result) throw new Unfit(result.toPark);
+    return this.linesOf(result.output, 'a handler');
   }
 
   /**

@@ -1,10 +1,11 @@
-/** What the owner of a consumer or a subscription sees of it: its end, its stop, and how far it has got. */
+/** What the owner of a consumer or a subscription sees of it: its end, its status, and how far it has got. */
 import { AbortedError, ConsumerError, subjectOf } from '../errors';
 import { checked, type Names } from '../options';
 import type { StreamLog } from '../streams/stream-log';
 import type { CallOptions } from '../transport/call';
 import { whenAborted } from '../transport/shared-aborts';
 import { type Input, isPlainStream } from './input';
+import { StatusTracker } from './status';
 import { explained, otherHistory } from './steps';
 
 export interface JobParts {
@@ -28,6 +29,7 @@ const CAUGHT_UP: Names<CallOptions> = { signal: true, timeoutMs: true };
 
 export class Job {
   readonly done: Promise<void>;
+  readonly tracker: StatusTracker = new StatusTracker();
   /** Resume token of the last step that was read; undefined before the first. */
   token: string | undefined;
   /** Called when somebody begins to wait. */
@@ -41,6 +43,7 @@ export class Job {
 
   constructor(private readonly parts: JobParts) {
     const { signal, work } = parts;
+    this.tracker.outages.observe(this.stopping);
     if (signal?.aborted) this.stopper.abort();
     const unwatch = signal && whenAborted(signal, () => this.stopper.abort());
     // The work starts once its owner is constructed.
@@ -48,6 +51,11 @@ export class Job {
       .then(work)
       .then(() => {
         if (this.failure !== null) throw this.failure;
+        this.tracker.end({ state: 'stopped' });
+      })
+      .catch((error: unknown) => {
+        this.tracker.end({ state: 'failed', error });
+        throw error;
       })
       .finally(() => {
         unwatch?.();

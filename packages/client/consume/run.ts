@@ -2,7 +2,8 @@
  * Hands steps to a sink in batches, from one start to a stop or a failure.
  *
  *     starting   has its source → running
- *     running    `stop` → closing; any failure → closing, and the current batch is abandoned
+ *     running    `stop`, or the failure of one of several calls → closing; any other failure → closing, and
+ *                the current batch is abandoned
  *     closing    the batch is finished and the position saved, or `stopTimeoutMs` has passed → ended
  *
  * One task reads ahead by a batch, and one handles batches. A position that no output carries is saved
@@ -16,6 +17,7 @@ import { whenAborted } from '../transport/shared-aborts';
 import { BatchBuffer } from './batch-buffer';
 import type { Job } from './job';
 import type { RunOptions } from './run-options';
+import type { Activity } from './status';
 import { type Source, type Step, stepsOf } from './steps';
 
 export interface Signals {
@@ -23,6 +25,9 @@ export interface Signals {
   readonly closed: AbortSignal;
   /** Its reason is the first failure. */
   readonly failed: AbortSignal;
+  /** Closes like a stop, after which the run fails with this error. */
+  failAfterBatch(error: unknown): void;
+  readonly activity: Activity;
 }
 
 /**
@@ -46,6 +51,8 @@ export interface Sink {
   readonly isFenced: boolean;
   /** Stores the position after this step. */
   save(step: Step): Promise<void>;
+  /** Resolves when the calls that a failed batch has left behind have returned. */
+  settle?(): Promise<void>;
   /** Runs beside the batches until `closed` aborts. Its failure is that of the run. */
   watch?(): Promise<void>;
 }
@@ -60,6 +67,8 @@ export class Run {
   private readonly closer = new AbortController();
   private readonly failer = new AbortController();
   private readonly buffer: BatchBuffer;
+  private readonly activity: Activity;
+  private firstFailure: unknown;
   /** The last step that was handled; null before the first. */
   private last: Step | null = null;
   /** Up to this seq, a restart repeats nothing. */
@@ -74,6 +83,8 @@ export class Run {
     private readonly options: RunOptions & { readonly name: string },
   ) {
     this.buffer = new BatchBuffer(options.batchSize ?? BATCH_SIZE, this.closer.signal);
+    this.activity = job.tracker.newActivity();
+    for (const { signal } of [this.closer, this.failer]) job.tracker.outages.observe(signal);
   }
 
   /** Resolves after a stop; rejects with the first failure. */
@@ -90,6 +101,7 @@ export class Run {
       }),
     );
     await Promise.race([this.work(start), overdue.then(() => this.fail(stopTimeout(name, stopTimeoutMs)))]);
+    if (this.firstFailure !== undefined) this.fail(this.firstFailure);
     unwatch();
     clearTimeout(timer);
     clearTimeout(this.saveTimer);
@@ -99,8 +111,11 @@ export class Run {
   private async work(start: (signals: Signals) => Promise<Sink>): Promise<void> {
     const closed = this.closer.signal;
     const failUnlessClosed = (error: unknown): undefined => void (closed.aborted || this.fail(error));
-    const sink = await start({ closed, failed: this.failer.signal }).catch(failUnlessClosed);
+    const { activity } = this;
+    const failAfterBatch = (error: unknown): void => this.failAfterBatch(error);
+    const sink = await start({ closed, failed: this.failer.signal, failAfterBatch, activity }).catch(failUnlessClosed);
     if (sink === undefined) return;
+    this.job.tracker.enter(activity);
     this.saved = Number.parseInt(sink.source.after, 10);
     this.job.reach(this.saved);
     await Promise.all([
@@ -111,8 +126,18 @@ export class Run {
   }
 
   private fail(error: unknown): void {
-    this.failer.abort(error ?? new Error(`a handler threw ${String(error)}`));
+    this.recordFailure(error);
+    this.failer.abort(this.firstFailure);
     this.closer.abort();
+  }
+
+  private failAfterBatch(error: unknown): void {
+    this.recordFailure(error);
+    this.closer.abort();
+  }
+
+  private recordFailure(error: unknown): void {
+    this.firstFailure ??= error ?? new Error(`a handler threw ${String(error)}`);
   }
 
   private async fill(source: Source): Promise<void> {
@@ -133,7 +158,9 @@ export class Run {
       } catch (error) {
         // The batches before this one need not be repeated. But the failed one may have stored a later
         // position.
+        this.recordFailure(error);
         if (sink.isFenced) await this.save(sink).catch(() => undefined);
+        await sink.settle?.();
         throw error;
       }
       await this.saveIfDue(sink);
@@ -147,8 +174,8 @@ export class Run {
     if (last === undefined) return true;
     this.failer.signal.throwIfAborted();
     const entries = steps.flatMap((step) => step.entries);
-    const handled =
-      entries.length > 0 ? await sink.handle({ entries, steps, last, isDivisible: steps.length > 1 }) : 'unsaved';
+    const batch = { entries, steps, last, isDivisible: steps.length > 1 };
+    const handled = entries.length > 0 ? await this.activity.handling(() => sink.handle(batch)) : 'unsaved';
     if (handled === 'abandoned') return false;
     if (handled === 'halve') {
       const half = Math.ceil(steps.length / 2);
@@ -185,6 +212,7 @@ export class Run {
 }
 
 function stopTimeout(name: string, ms: number): ConsumerError {
-  const detail = `its last batch was not finished ${ms} ms after the stop (stopTimeoutMs), and may be handled again. A handler must not await stop() or caughtUp()`;
+  const sooner = name === '' ? 'lower batchSize' : 'lower batchSize, set concurrency so that a stop ends at an entry,';
+  const detail = `its last batch was not finished ${ms} ms after the stop, and may be handled again: ${sooner} or raise stopTimeoutMs. (A handler that waits for stop() or caughtUp() never finishes.)`;
   return new ConsumerError(name, 'stop-timeout', detail);
 }

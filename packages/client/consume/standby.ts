@@ -37,6 +37,7 @@ export async function standBy(waiting: Waiting, lease: Lease, { info }: Stored):
   for (let hasNeverRun = info.version === 0; !signal.aborted; hasNeverRun = false) {
     try {
       if (await lease.claim(hasNeverRun, signal)) return void (await observe(waiting));
+      job.tracker.enter('standby');
       if (job.isAwaited(Number.MAX_SAFE_INTEGER) || performance.now() - observedAt > OBSERVE_MS) {
         await answerWaiters(waiting, await observe(waiting));
         observedAt = performance.now();

@@ -16,6 +16,7 @@ import { digestOf, type Input, inputIn, inputJson, isWholeLog } from './input';
 import { Job } from './job';
 import { Run, type Signals, type Sink } from './run';
 import { checkRunOptions, RUN, type RunOptions, warn } from './run-options';
+import type { ConsumerStatus } from './status';
 import { extentOf, type Step } from './steps';
 import { tokenAtTime, trimmedAtTime } from './time-start';
 
@@ -75,6 +76,11 @@ export class Subscription {
     this.done = this.job.done;
   }
 
+  /** What it is doing, for health probes. Reading it sends no request. */
+  get status(): ConsumerStatus {
+    return this.job.tracker.status;
+  }
+
   /**
    * Resolves once all input that was committed before this call is handled. Rejects if the
    * subscription ends first.
@@ -122,7 +128,7 @@ export class Subscription {
     return token;
   }
 
-  private async start(log: StreamLog, point: string, { closed, failed }: Signals): Promise<Sink> {
+  private async start(log: StreamLog, point: string, { closed, failed, activity }: Signals): Promise<Sink> {
     const { input, handler, options } = this;
     const { after = null, onProgress } = options;
     const suffix = this.suffixAfter(point);
@@ -130,7 +136,7 @@ export class Subscription {
     let previous = after === null ? null : this.after;
     const save = async ({ token }: Pick<Step, 'token'>): Promise<void> => {
       if (onProgress === undefined) return;
-      await onProgress(token + suffix, { previous });
+      await activity.handling(async () => onProgress(token + suffix, { previous }));
       previous = token + suffix;
     };
     const found = await this.tokenAt(log, startAt, closed);
@@ -141,7 +147,7 @@ export class Subscription {
       isFenced: false,
       handle: async ({ entries, last }) => {
         const token = last.token + suffix;
-        const call = { name: '', seq: entries[0]?.seq, failed };
+        const call = { name: '', seq: entries[0]?.seq, failed, isLast: true };
         await watched((signal) => handler(entries, { token, previous, signal }), call, options);
         previous = token;
         return 'saved';

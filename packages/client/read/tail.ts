@@ -11,6 +11,7 @@ import type { Entry } from '../answers';
 import { cutOffError, errorOf, type Problem, RlogError } from '../errors';
 import { checked, type Names } from '../options';
 import type { Ask } from '../transport/ask';
+import type { Contact } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 import { Iteration } from './abandon';
 import { explainOldNode, FILTER, type Filter, filterQuery, ignoredError } from './filter';
@@ -18,6 +19,7 @@ import { fromOldest, type Resolved } from './oldest';
 import { headerIn } from './read';
 import type { ReadRouter } from './read-router';
 import { checkStart } from './start';
+import { TailContact } from './tail-contact';
 
 /** What a tail hands over. `token` resumes behind it: `tail({ after: token })`. */
 export type TailEvent<Read = Entry> =
@@ -138,7 +140,7 @@ async function* follow(
   const { nodes } = router;
   let base = '';
   const exchange = router.route((each, hangUp) => nodes.exchange(each, hangUp).catch(explainOldNode));
-  const read = (reply: Reply): AsyncIterable<TailEvent | TailProgress> => {
+  const read = (reply: Reply, contact: Contact | undefined): AsyncIterable<TailEvent | TailProgress> => {
     const isTimed = token === null && fromTime !== undefined;
     const names = [...Object.keys(recent), ...(isTimed ? ['fromTime'] : [])];
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, names);
@@ -149,7 +151,7 @@ async function* follow(
     token = start ?? token;
     if (base !== '') onResume?.();
     base = reply.base;
-    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }));
+    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }), contact);
   };
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
@@ -178,15 +180,23 @@ function isBefore(event: TailEvent | TailProgress, seq: number): boolean {
 async function* eventsOf(
   reply: Reply,
   leave: (stale: string) => Promise<boolean>,
+  contact: Contact | undefined,
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const events: EventSourceMessage[] = [];
   const comments: string[] = [];
   const parser = createParser({ onEvent: (event) => events.push(event), onComment: (text) => comments.push(text) });
+  const report = contact && new TailContact(reply, contact);
+  report?.expectBytes();
   for await (const text of reply.texts(SILENT_MS_MAX)) {
     parser.feed(text);
+    const stale = comments
+      .splice(0)
+      .find((comment) => comment.startsWith('stale '))
+      ?.slice('stale '.length);
+    report?.record(events.length > 0, stale);
     for (const event of events.splice(0)) yield tailEventOf(event);
-    const stale = comments.splice(0).find((comment) => comment.startsWith('stale '));
-    if (stale !== undefined && (await leave(stale.slice('stale '.length)))) return;
+    if (stale !== undefined && (await leave(stale))) return;
+    report?.expectBytes();
   }
   throw cutOffError(reply.base, new Error('the stream ended'));
 }

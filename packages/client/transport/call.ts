@@ -3,6 +3,7 @@
  * is known about whether it stored anything. Appends, reads and all other requests share these rules.
  */
 import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError, UnreachableError } from '../errors';
+import { type Contact, contactOf } from './outages';
 import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
 
@@ -30,6 +31,9 @@ const GRACE_MS = 1_000;
 export const ATTEMPT_MS_MIN = 20;
 
 export class Call {
+  /** Only for the calls of a consumer or a subscription. */
+  readonly contact: Contact | undefined;
+  private hasFailed = false;
   private isInFlight = false;
   private sentAt = 0;
   /** An attempt of this call may have stored the entry. */
@@ -46,6 +50,7 @@ export class Call {
     readonly retries: Retries,
   ) {
     this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    this.contact = contactOf(options.signal);
   }
 
   /** Remaining time in ms, 0 or more; infinite without a deadline. */
@@ -63,6 +68,7 @@ export class Call {
       else expire();
     };
     if (signal?.aborted) return interrupt(abortedError(signal, false));
+    this.contact?.expectAnswer();
     this.unwatch = signal && whenAborted(signal, () => interrupt(abortedError(signal, fate())));
     // A very short timeout asks the node not to wait; the request still needs time to leave.
     if (timeoutMs !== undefined && timeoutMs < TIMER_MS_MAX)
@@ -78,6 +84,7 @@ export class Call {
   returned(error: RlogError | null): void {
     if (this.isInFlight && error !== null && this.endsWait(error)) this.retries.recordServed(this.sentAt);
     this.isInFlight = false;
+    if (error !== null) this.contact?.recordFailure(error);
     this.mayBeStored ||= error === null || mayHaveStored(error);
     if (error instanceof RefusedError && isLocal(error)) this.refusal = { error, later: 0 };
     else if (this.refusal !== null) this.refusal.later += 1;
@@ -115,12 +122,14 @@ export class Call {
 
   /** The error for the caller: with `stored` over all attempts, and the ids to retry with. */
   errorFor(error: RlogError): RlogError {
+    this.hasFailed = true;
     return this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
   }
 
   end(): void {
     clearTimeout(this.timer);
     this.unwatch?.();
+    this.contact?.end(!this.hasFailed);
   }
 
   /** Whether a node has ended a wait that it was serving: at its own limit, its shutdown or a failover. */

@@ -23,6 +23,7 @@ import { checkFilters } from './filter-count';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, termsOf } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
+import type { Contact } from './outages';
 import { type Connection, PROMPT_MS, Prober } from './prober';
 import { Reply } from './reply';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
@@ -127,7 +128,7 @@ export class Nodes {
    */
   async *stream<Item>(
     nextAsk: () => Ask,
-    read: (reply: Reply) => AsyncIterable<Item>,
+    read: (reply: Reply, contact: Contact | undefined) => AsyncIterable<Item>,
     options: RequestOptions,
   ): AsyncGenerator<Item, void> {
     let ask = nextAsk();
@@ -168,7 +169,8 @@ export class Nodes {
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
           if (ask.headers?.Accept === 'text/event-stream') tailingSince = performance.now();
-          for await (const item of read(reply)) {
+          call.contact?.recordAnswer();
+          for await (const item of read(reply, call.contact)) {
             throwIfInterrupted();
             call.liftDeadline();
             call.retries.reset();

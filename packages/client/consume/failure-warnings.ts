@@ -1,0 +1,63 @@
+/** Warns of the failures of a handler that `done` does not report, at a bounded rate. */
+import type { Entry } from '../answers';
+
+const INTERVAL_MS = 10_000;
+const ERROR_LENGTH_MAX = 500;
+
+export interface Failure {
+  readonly entries: readonly Entry[];
+  readonly error: unknown;
+  /** What the consumer does next, such as "retries". */
+  readonly sequel: string;
+}
+
+/** The first failure is reported at once. Those within the interval become one warning at its end. */
+export class FailureWarnings {
+  private warnedAt = Number.NEGATIVE_INFINITY;
+  private unreported: { readonly latest: Failure; readonly count: number } | null = null;
+  private timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(private readonly warn: (text: string) => void) {}
+
+  record(failure: Failure): void {
+    const dueInMs = this.warnedAt + INTERVAL_MS - performance.now();
+    this.defer(failure, dueInMs);
+    if (dueInMs <= 0) this.flush();
+  }
+
+  /** For a failure that a more precise one is likely to follow. */
+  defer(failure: Failure, ms: number = INTERVAL_MS): void {
+    this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
+    this.timer ??= setTimeout(() => this.flush(), Math.max(0, ms));
+  }
+
+  flush(): void {
+    const { unreported } = this;
+    clearTimeout(this.timer);
+    this.timer = undefined;
+    this.unreported = null;
+    if (unreported === null) return;
+    this.warnedAt = performance.now();
+    const { entries, error, sequel } = unreported.latest;
+    const [first, last] = [entries[0]?.seq, entries.at(-1)?.seq];
+    const input = first === last ? `entry ${first}` : `the entries ${first} to ${last}`;
+    const others = unreported.count > 1 ? ` (the last of ${unreported.count} failures)` : '';
+    this.warn(`has failed on ${input}${others}, and ${sequel}: ${lineOf(error)}`);
+  }
+}
+
+/** An error may quote an entry, whose control characters must not reach a terminal. */
+function lineOf(error: unknown): string {
+  const { message } = Object(error) as { readonly message?: unknown };
+  const text = typeof message === 'string' && message !== '' ? message : textOf(error);
+  const line = text.slice(0, ERROR_LENGTH_MAX).replace(/[\p{Cc}\u2028\u2029]+/gu, ' ');
+  return text.length > ERROR_LENGTH_MAX ? `${line}…` : line;
+}
+
+function textOf(value: unknown): string {
+  try {
+    return typeof value === 'object' && !(value instanceof Error) ? JSON.stringify(value) : String(value);
+  } catch {
+    return 'a value that has no text';
+  }
+}

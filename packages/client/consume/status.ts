@@ -1,0 +1,99 @@
+/** Derives the `status` of a consumer or a subscription from what it is doing. */
+import { Outages } from '../transport/outages';
+
+/**
+ *     starting       reads its position
+ *     standby        another instance is active
+ *     idle           waits for input
+ *     handling       a batch is with the handler, or being committed
+ *     retrying       the handler has failed, and has not succeeded since
+ *     disconnected   the log does not answer, or its node receives no entries
+ *     stopped        `done` has resolved
+ *     failed         `done` has rejected
+ */
+export type ConsumerState =
+  'starting' | 'standby' | 'idle' | 'handling' | 'retrying' | 'disconnected' | 'stopped' | 'failed';
+
+export interface ConsumerStatus {
+  readonly state: ConsumerState;
+  /** When this state began. For `handling`, that is the start of the current batch. */
+  readonly since: Date;
+  /** The cause of `retrying`, `disconnected` and `failed`; otherwise undefined. */
+  readonly error: unknown;
+}
+
+type Condition = Pick<ConsumerStatus, 'state'> & { readonly error?: unknown };
+
+/** The work of one turn as the active instance. A handler can outlive its turn, which then changes no status. */
+export class Activity {
+  private isHandling = false;
+  private readonly retries = new Map<object, unknown>();
+
+  constructor(private readonly onChange: () => void) {}
+
+  get condition(): Condition {
+    if (this.retries.size > 0) return { state: 'retrying', error: this.retries.values().next().value };
+    return { state: this.isHandling ? 'handling' : 'idle' };
+  }
+
+  async handling<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.isHandling = true;
+    this.onChange();
+    try {
+      return await work();
+    } finally {
+      this.isHandling = false;
+      this.onChange();
+    }
+  }
+
+  recordRetry(call: object, error: unknown): void {
+    this.retries.set(call, error);
+    this.onChange();
+  }
+
+  endRetries(call: object): void {
+    if (this.retries.delete(call)) this.onChange();
+  }
+}
+
+export class StatusTracker {
+  readonly outages: Outages = new Outages(() => this.update());
+  private phase: 'starting' | 'standby' | Activity = 'starting';
+  private outcome: Condition | null = null;
+  private state: ConsumerState = 'starting';
+  private sinceMs = Date.now();
+
+  get status(): ConsumerStatus {
+    return { state: this.state, since: new Date(this.sinceMs), error: this.condition.error };
+  }
+
+  newActivity(): Activity {
+    return new Activity(() => this.update());
+  }
+
+  enter(phase: 'starting' | 'standby' | Activity): void {
+    this.phase = phase;
+    this.update();
+  }
+
+  end(outcome: Condition): void {
+    this.outcome = outcome;
+    this.update();
+  }
+
+  private get condition(): Condition {
+    const { outcome, phase } = this;
+    if (outcome !== null) return outcome;
+    const { cause } = this.outages;
+    if (cause !== undefined) return { state: 'disconnected', error: cause };
+    return typeof phase === 'string' ? { state: phase } : phase.condition;
+  }
+
+  private update(): void {
+    const { state } = this.condition;
+    if (state === this.state) return;
+    this.state = state;
+    this.sinceMs = Date.now();
+  }
+}

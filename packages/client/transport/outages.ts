@@ -1,0 +1,91 @@
+/**
+ * Tells a consumer whether its calls reach the log, which they otherwise retry in silence. A call is recognised
+ * by its signal, so that reads, tails, appends and leases need no option for it.
+ */
+import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
+import { isLocal } from './retries';
+
+/** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
+const UNANSWERED_MS = 5_000;
+
+const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
+
+/** Undefined unless the signal is observed. */
+export function contactOf(signal: AbortSignal | undefined): Contact | undefined {
+  const outages = signal && BY_SIGNAL.get(signal);
+  return outages && new Contact(outages);
+}
+
+/** The failures of the calls of one consumer or subscription. */
+export class Outages {
+  private readonly failing = new Map<Contact, RlogError>();
+  /** Of a call that has given up. The outage lasts until another one is answered. */
+  private last: RlogError | undefined;
+
+  constructor(private readonly onChange: () => void) {}
+
+  /** Undefined: there is no outage. */
+  get cause(): RlogError | undefined {
+    return this.failing.values().next().value ?? this.last;
+  }
+
+  observe(signal: AbortSignal): void {
+    BY_SIGNAL.set(signal, this);
+  }
+
+  /** @param error undefined: the call was answered */
+  record(contact: Contact, error: RlogError | undefined): void {
+    if (error === undefined && this.cause === undefined) return;
+    if (error === undefined) this.failing.delete(contact);
+    else this.failing.set(contact, error);
+    this.last = undefined;
+    this.onChange();
+  }
+
+  giveUp(contact: Contact): void {
+    this.last = this.failing.get(contact) ?? this.last;
+    this.failing.delete(contact);
+  }
+
+  isFailing(contact: Contact): boolean {
+    return this.failing.has(contact);
+  }
+}
+
+/** Reports on one call, over all its attempts. */
+export class Contact {
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  private hasEnded = false;
+
+  constructor(private readonly outages: Outages) {}
+
+  /** The call waits for an answer, or for the next bytes of one. */
+  expectAnswer(): void {
+    clearTimeout(this.timer);
+    if (this.hasEnded || this.outages.isFailing(this)) return;
+    const silence = (): RlogError => new UnreachableError(`no answer has come for ${UNANSWERED_MS} ms`, false);
+    this.timer = setTimeout(() => this.recordFailure(silence()), UNANSWERED_MS);
+  }
+
+  recordAnswer(): void {
+    this.record(undefined);
+  }
+
+  /** A refusal that no other node would lift is an answer, and a move to a better node is no failure. */
+  recordFailure(error: RlogError): void {
+    if (error instanceof MovedError) this.expectAnswer();
+    else this.record(error instanceof RefusedError && !isLocal(error) ? undefined : error);
+  }
+
+  end(hasSucceeded: boolean): void {
+    clearTimeout(this.timer);
+    if (hasSucceeded) this.recordAnswer();
+    else this.outages.giveUp(this);
+    this.hasEnded = true;
+  }
+
+  private record(error: RlogError | undefined): void {
+    clearTimeout(this.timer);
+    if (!this.hasEnded) this.outages.record(this, error);
+  }
+}
