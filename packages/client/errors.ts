@@ -255,9 +255,30 @@ export class ConsumerError extends RlogError {
   }
 }
 
+const isPlainInstance = Function.prototype[Symbol.hasInstance];
+
 const CLASSES = { RlogError, RefusedError, ConflictError, TimeoutError, UnreachableError, AbortedError, ConsumerError };
-// A minifier renames classes, but not the keys of an object.
-for (const [value, errorClass] of Object.entries(CLASSES)) Object.defineProperty(errorClass, 'name', { value });
+for (const [name, errorClass] of Object.entries(CLASSES)) {
+  // A minifier renames classes, but not the keys of an object.
+  Object.defineProperty(errorClass, 'name', { value: name });
+  Object.defineProperty(errorClass, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      return isPlainInstance.call(this, value) || (this === errorClass && isOfAnotherCopy(value, name));
+    },
+  });
+}
+
+/**
+ * A program can load several copies of this package, or releases of it. Their errors are recognised by the names
+ * of their classes.
+ */
+function isOfAnotherCopy(value: unknown, name: string): boolean {
+  if (typeof value !== 'object' || value === null || !('stored' in value)) return false;
+  const names: unknown[] = [];
+  for (let at: object | null = Object.getPrototypeOf(value); at !== null; at = Object.getPrototypeOf(at))
+    names.push(at.constructor?.name);
+  return names.includes(name) && names.includes('RlogError');
+}
 
 const OUTDATED = 'this node is of an earlier release';
 
