@@ -99,7 +99,7 @@ const RETRY_MS = 30_000;
 const PATIENCE_MS_MIN = 5_000;
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
-type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
+export type WaitOptions = Pick<AppendOptions, 'w' | 'timeoutMs' | 'signal'>;
 
 export class RlogClient {
   private readonly nodes: Nodes;

@@ -1,4 +1,7 @@
-/** Lists what the package `replicated-log` exports; package.json's `exports` leads here. */
+/**
+ * Lists what the package `replicated-log` exports; package.json's `exports` leads here. That includes every type
+ * in a public signature, because the declarations of a library that wraps one have to name it.
+ */
 export type {
   BulkReceipt,
   ConsumerInfo,
@@ -11,14 +14,17 @@ export type {
   StreamInfo,
   WriteConcern,
 } from './answers';
-export type { CheckLine } from './append/check-lines';
+export type { BulkLine, CheckLine } from './append/check-lines';
 export type { AppendOptions, BulkOptions, EachReceipt, EntryFields, NewEntry } from './append/pending-append';
 export type { EachOptions, Writer, WriterOptions } from './append/writer';
-export { type ClientOptions, type EventsOptions, RlogClient } from './client';
-export type { ConsumeOptions, Consumer } from './consume/consumer';
-export type { Handler, RetryOptions } from './consume/handling';
+export { type ClientOptions, type EventsOptions, RlogClient, type WaitOptions } from './client';
+export type { ConsumeArguments, ConsumeOptions, Consumer } from './consume/consumer';
+export type { Handler, HandlerOutput, RetryOptions } from './consume/handling';
+export type { Input } from './consume/input';
+export type { RunOptions } from './consume/run-options';
+export type { StartOptions } from './consume/start';
 export type { ConsumerState, ConsumerStatus } from './consume/status';
-export type { SubscribeOptions, Subscriber, Subscription } from './consume/subscription';
+export type { SubscribeArguments, SubscribeOptions, Subscriber, Subscription } from './consume/subscription';
 export {
   AbortedError,
   ConflictError,
@@ -34,17 +40,20 @@ export {
 } from './errors';
 export type { EntryRef, Position } from './position';
 export type { ProblemKind } from './problem-kind';
+export type { Filter } from './read/filter';
 export type { ConsumersOptions, StreamsOptions } from './read/lists';
 export type { ReadOptions } from './read/read';
 export type { Session } from './read/session';
 export type { StreamInfoOptions } from './read/stream-info';
-export type { FilteredTailOptions, TailEvent, TailOptions, TailProgress } from './read/tail';
-export type { InStream } from './selected';
-export type { EventEntry, EventLog, JsonLog, NewEvent } from './streams/json-log';
-export type { Snapshot } from './streams/snapshot';
+export type { FilteredTailOptions, TailEvent, TailOptions, TailProgress, UnfilteredTailOptions } from './read/tail';
+export type { InStream, OfStreams, OfTypes, Selected, TypeOf } from './selected';
+export type { EventArguments, EventEntry, EventLog, JsonLog, NewEvent, Types, ValueLog } from './streams/json-log';
+export type { Snapshot, Start } from './streams/snapshot';
+export type { Output, WithoutId } from './streams/stream-log';
 export type { UpdateOptions } from './streams/update';
-export type { UpdateResult } from './streams/update-result';
+export type { UpdateResult, UpdateSummary } from './streams/update-result';
 export type { CallOptions } from './transport/call';
 export type { TokenSource } from './transport/token';
-export type { Schema, StandardSchema } from './values/schema';
+export type { Awaitable } from './values/awaitable';
+export type { InputOf, Issue, Schema, StandardSchema, ValueOf, Verdict } from './values/schema';
 export type { JsonEntry, NewJsonEntry } from './values/value-codec';

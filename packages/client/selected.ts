@@ -10,7 +10,7 @@ export interface InStream {
 /** Options that select only entries of streams. */
 export type OfStreams = { readonly stream: string } | { readonly prefix: string | readonly string[] };
 
-type TypeOf<Read extends Entry> = NonNullable<Read['type']>;
+export type TypeOf<Read extends Entry> = NonNullable<Read['type']>;
 
 /** The option `types`, which takes only the types of the view. A list of any strings is not checked. */
 export interface OfTypes<Read extends Entry, Type extends string> {

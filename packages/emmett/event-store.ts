@@ -36,7 +36,7 @@ import type { ConflictError, Entry, NewEntry, RlogClient } from '#client/index';
 import { checked } from '#client/options';
 import { parseStored, undecodable } from '#client/values/value-codec';
 
-type Metadata = ReadEventMetadataWithGlobalPosition;
+export type Metadata = ReadEventMetadataWithGlobalPosition;
 
 export interface RlogEventStoreOptions {
   /** Deadline of each request, in ms; 30,000 when left out. */

@@ -248,7 +248,8 @@ describe('with Emmett', () => {
     const files = ['client.mts', 'client.cts'];
     for (const file of files) cpSync(join(__dirname, 'types/client.mts'), pathOf('tarball', file));
     const target = ['--target', 'es2022', '--lib', 'es2022,dom,esnext.disposable', '--module', 'node16'];
-    expect(await run('tarball', tsc('node16'), '--noEmit', '--strict', '--skipLibCheck', ...target, ...files)).toBe('');
+    const checks = ['--noEmit', '--declaration', '--strict', '--skipLibCheck'];
+    expect(await run('tarball', tsc('node16'), ...checks, ...target, ...files)).toBe('');
   });
 });
 

@@ -26,7 +26,7 @@ export type JsonLog<Value, Input = Value> = ValueLog<
 /** The view of `RlogClient.events`. `Events` and `Inputs` map each type to its value. */
 export type EventLog<Events, Inputs = Events> = ValueLog<EventEntry<Events>, NewEvent<Inputs>, EventArguments<Inputs>>;
 
-type Types<Events> = keyof Events & string;
+export type Types<Events> = keyof Events & string;
 
 /** An entry whose `type` narrows its `value`. */
 export type EventEntry<Events> = {
@@ -37,7 +37,7 @@ export type NewEvent<Events> = {
   [Type in Types<Events>]: NewJsonEntry<Events[Type]> & { readonly type: Type };
 }[Types<Events>];
 
-type EventArguments<Events> = {
+export type EventArguments<Events> = {
   [Type in Types<Events>]: [value: Events[Type], options: AppendOptions & { readonly type: Type }];
 }[Types<Events>];
 

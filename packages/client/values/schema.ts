@@ -1,12 +1,13 @@
 /** Turns a schema, or a schema for each type of event, into one function that parses a value. */
 import { type Awaitable, isThenable } from './awaitable';
 
-interface Issue {
+export interface Issue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-type Verdict<Value> = { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+export type Verdict<Value> =
+  { readonly value: Value; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 /** What the client uses of https://standardschema.dev, which Zod, Valibot and ArkType implement. */
 export interface StandardSchema<Value = unknown, Input = Value> {

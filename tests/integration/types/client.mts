@@ -1,6 +1,7 @@
 /** Compiled by package.test.ts against the installed package, and never run. */
 import { CommandHandler, type EventStore } from '@event-driven-io/emmett';
 import {
+  type Handler,
   isRefusal,
   type JsonLog,
   type ProblemKind,
@@ -16,6 +17,13 @@ import { z } from 'zod';
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 declare function typeOf<Actual>(value: Actual): { is<Expected>(proof: Same<Actual, Expected>): void };
 const log = new RlogClient({ urls: [] });
+
+/** The declarations of these have to name the client's types. */
+export const wrapped =
+  (handler: Handler) =>
+  (...given: Parameters<Handler>) =>
+    handler(...given);
+export const statusOf = () => log.consume('a', { prefix: ['a', 'b'], startAt: new Date() }, () => undefined).status;
 
 export function errors(error: unknown): ProblemKind | '' {
   // @ts-expect-error: misspelt
