@@ -30,6 +30,8 @@ export function messageOf(error: RlogError): string {
   if (error.kind === 'trimmed' && typeof firstVersion === 'number')
     return `The stream was trimmed below version ${firstVersion} (410). To read the rest, use --from-version oldest.`;
   if (error.kind !== 'unauthorized') return error.message;
+  if (error.problem.detail?.startsWith('the token was refused'))
+    return `The token was refused (${error.status}). It is wrong, or has been revoked or rotated.`;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }
 

@@ -28,6 +28,8 @@ const UNKNOWN: Problem = {
   headers: { 'WWW-Authenticate': 'Bearer' },
 };
 
+const REFUSED: Problem = { ...UNKNOWN, detail: `the token was refused; ${UNKNOWN.detail}` };
+
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS']);
 const LEASE_PATH = /^\/leases\/[^/]+\/?$/i;
 
@@ -63,7 +65,8 @@ export function tokenGuard(
       return rightFor(ctx) === 'operate' ? needsOperator(grant) : routeRefusal(ctx, grant, router);
     }
     const token = given === undefined ? null : strongestMatch(digestOf(given), known);
-    if (token === null) return PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx) ? null : UNKNOWN;
+    if (token === null && (PROBE_PATHS.has(ctx.path) || isConsoleFile(ctx))) return null;
+    if (token === null) return given === undefined ? UNKNOWN : REFUSED;
     token.admit(ctx.res);
     const { reach } = token;
     if (reach === RIGHTS.length - 1 || PROBE_PATHS.has(ctx.path)) return null;

@@ -40,6 +40,8 @@ interface Outline {
   readonly options: Readonly<Record<string, Option<unknown>>>;
   /** Arguments that are no options. Left out: there are none. */
   readonly operands?: Operands;
+  /** Follows a word that is no option, if there are no operands. Left out: advice for npm scripts. */
+  readonly strayAdvice?: string;
   /** What the usage says below the options. */
   readonly notes?: string;
   /** Exit code for wrong use; 2 when left out. */
@@ -83,6 +85,8 @@ export type ValuesOf<Declared> = Declared extends Program<infer Values> ? Values
 
 const EXIT_USAGE = 2;
 const HELP = { name: '--help', short: 'h', help: 'this text' };
+
+export const NPM_ADVICE = '; with npm, options come after a "--"';
 
 /** The whole usage would push the faults off the screen. */
 const SEE_HELP = '--help shows how it is used.';
@@ -209,7 +213,7 @@ function sort(program: Outline, args: readonly string[]) {
     else given.set(name, before === undefined ? value : `${before}${separator}${value}`);
   }
   if (program.operands !== undefined || !faults.some(({ message }) => message.startsWith(UNKNOWN)))
-    faults.push(...operandFaults(program.operands, operands));
+    faults.push(...operandFaults(program, operands));
   return { given, operands, rest, faults, isHelp };
 }
 
@@ -268,9 +272,9 @@ function dashedFault(program: Outline, word: string): SettingFault {
   return { variable: word, message: isOperandLike ? `${fault} (if it is not an option, put -- before it)` : fault };
 }
 
-function operandFaults(operands: Operands | undefined, given: readonly string[]): SettingFault[] {
+function operandFaults({ operands, strayAdvice = NPM_ADVICE }: Outline, given: readonly string[]): SettingFault[] {
   if (operands === undefined)
-    return given.map((text) => ({ variable: text, message: 'is not an option; with npm, options come after a "--"' }));
+    return given.map((text) => ({ variable: text, message: `is not an option${strayAdvice}` }));
   const isRight = given.length >= operands.min && given.length <= operands.max;
   return isRight ? [] : [{ variable: '', message: operands.rule }];
 }

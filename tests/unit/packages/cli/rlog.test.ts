@@ -196,6 +196,16 @@ it('wrong use is answered in two lines, so that the error stays in sight', async
   expect(complaints).toBe('unknown option --bogus\n--help shows how it is used.\n');
 });
 
+it.each([
+  ['list', {}, '; to select by name, put --stream before it'],
+  ['streams', {}, '; to select by name, put --prefix before it'],
+  ['status', {}, ''],
+  ['status', { npm_lifecycle_event: 'rlog' }, '; with npm, options come after a "--"'],
+])('a stray word after %s in the environment %j gets the advice "%s"', async (command, environment, advice) => {
+  const { complaints } = await runRlog([command, 'order-1'], { environment });
+  expect(complaints.split('\n')[0]).toBe(`order-1 is not an option${advice}`);
+});
+
 it('a node that wants a token is answered with how rlog takes one', async () => {
   const closed = await serveMaster(master, { ...LIMITS, tokens: apiToken('secret') });
   const ask = (...args: string[]) => run([...args, '--url', closed.url]);
@@ -203,6 +213,11 @@ it('a node that wants a token is answered with how rlog takes one', async () => 
     const said = 'A valid token is needed: add --token or --token-file, or set RLOG_TOKEN (401)';
     expect(await ask('list')).toMatchObject({ code: 1, complaints: `rlog: ${said}\n` });
     expect((await ask('status')).out).toContain(said);
+    for (const command of ['list', 'status']) {
+      const { out, complaints } = await ask(command, '--token', 'wrong');
+      expect(out + complaints).toContain('The token was refused (401)');
+      expect(out + complaints).not.toContain('add --token');
+    }
     expect(await ask('list', '--token', 'secret')).toMatchObject({ code: 0, complaints: '' });
   } finally {
     await closed.stop();
