@@ -1,10 +1,14 @@
 /** Folds all orders into PostgreSQL, each entry exactly once. Run any number of replicas. */
+import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsumerError } from 'replicated-log';
 import { db, evolve, initial, log } from './model.mjs';
 
 const ADVANCE = 'UPDATE projection SET token = $2 WHERE token IS NOT DISTINCT FROM $1';
 const UPSERT = 'INSERT INTO orders VALUES ($1, $2, $3) ON CONFLICT (stream) DO UPDATE SET version = $2, state = $3';
+const STUCK_MS = 120_000;
+
+let subscription;
 
 const storedToken = async () => (await db.query('SELECT token FROM projection')).rows[0].token;
 
@@ -41,8 +45,20 @@ async function follow() {
   // While no entries arrive, only this check notices a restored dump.
   const check = async () => (await storedToken()) === after || outdated.abort();
   const timer = setInterval(() => check().catch(() => outdated.abort()), 1_000);
-  await log.subscribe(options, save).done.finally(() => clearInterval(timer));
+  subscription = log.subscribe(options, save);
+  await subscription.done.finally(() => clearInterval(timer));
 }
+
+// Ready: it follows the log. Live: no batch is stuck, which is the only fault that a restart would cure.
+const probes = createServer(({ url }, response) => {
+  const { state = 'starting', since, error } = subscription?.status ?? {};
+  const isReady = state === 'idle' || state === 'handling';
+  const isLive = state !== 'handling' || Date.now() - since < STUCK_MS;
+  const status = url === '/readyz' ? (isReady ? 200 : 503) : url === '/livez' ? (isLive ? 200 : 503) : 404;
+  response.writeHead(status, { 'Content-Type': 'application/json' });
+  response.end(`${JSON.stringify({ state, since, error: error?.message })}\n`);
+});
+probes.listen(process.env.PROBE_PORT ?? 0, '127.0.0.1', () => console.log(`http://127.0.0.1:${probes.address().port}`));
 
 for (; ; await sleep(1_000))
   await follow().catch((error) => {

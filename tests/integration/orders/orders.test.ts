@@ -32,6 +32,7 @@ testWithPostgres(
     await system.start();
     await customers.send('dormant', 'add');
     await untilAllEqualsLog('the start');
+    await untilProbesSay(200, 'idle');
     await dump('expired.dump');
 
     await customers.during(killEachProcess);
@@ -65,6 +66,11 @@ testWithPostgres(
     await untilAllEqualsLog('a restore while idle');
     await expectRefusals();
     expect([...system.parts].filter(([, { isRunning }]) => !isRunning).map(([name]) => name)).toEqual([]);
+
+    for (const id of NODES) await cluster.node(id).stop();
+    await untilProbesSay(503, 'disconnected');
+    await Promise.all(NODES.map((id) => system.startNode(id)));
+    await untilProbesSay(200, 'idle');
 
     await restore('expired.dump');
     await expectLoudFailure();
@@ -100,6 +106,16 @@ async function fillSegment() {
   for (let at = 0; at < PADDING.count; at += 1) await system.log.append(PADDING.message, { stream: 'padding' });
   const { seq } = await system.log.streamInfo('padding', { linearizable: true });
   await untilStoredPositionsReach(seq);
+}
+
+async function untilProbesSay(status: number, state: string) {
+  await eventually(`the replicas are ${state}`, async () => {
+    for (const name of REPLICAS) {
+      const url = system.parts.get(name)?.said.stdout.trim();
+      const [ready, live] = [await fetch(`${url}/readyz`), await fetch(`${url}/livez`)];
+      expect([ready.status, live.status, await ready.json()]).toMatchObject([status, 200, { state }]);
+    }
+  });
 }
 
 async function untilReadersAreIdle() {
