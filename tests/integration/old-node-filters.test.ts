@@ -19,8 +19,10 @@ needing('the full Git history').each(['8ae4093', 'c9158b94'])(
         header: { headers: { a: 'b' } },
         positions: { positions: false },
         fromVersion: { stream: 'a', fromVersion: 1 },
+        fromTime: { fromTime: new Date(0) },
       }))
         await expect(all(client.read(options))).rejects.toThrow(new RegExp(`${name}: upgrade it`));
+      await expect(all(client.read({ prefix: ['a', 'b'] }))).rejects.toThrow(/prefix: upgrade it/);
       expect(await all(client.read({ positions: true }))).toHaveLength(1);
       await expect(all(client.tail({ headers: { a: 'b' } }))).rejects.toThrow(/header: upgrade it/);
       await expect(all(client.streams())).rejects.toThrow(/does not list streams: upgrade it/);

@@ -97,6 +97,35 @@ it(
 );
 
 it(
+  'readers from a time and of two prefixes keep their start through a failover, and show the outage',
+  onCluster(EQUAL, async (cluster) => {
+    const master = await cluster.start();
+    await cluster.untilAllVote();
+    const log = new RlogClient({ urls: urlsOf(cluster) });
+    await log.append('early', { stream: 'a', w: 'all' });
+    // It follows all entries that exist, and precedes none that will: resolving it again would skip them.
+    const [startAt, prefix] = [new Date(Date.now() + 3_600_000), ['a', 'b']];
+    const seen = [];
+    const consumer = running(log.consume('worker', { prefix, startAt }, copyTo('out')));
+    const pinned = new RlogClient({ urls: [cluster.node('secondary-1').url] });
+    const subscription = running(pinned.subscribe({ prefix, startAt }, (all) => seen.push(...messagesOf(all))));
+    for (const worker of [consumer, subscription]) await worker.caughtUp();
+
+    const others = [master, cluster.node('secondary-2')];
+    await Promise.all(others.map((node) => node.kill()));
+    for (const worker of [consumer, subscription])
+      await eventually('it is disconnected', () => expect(worker.status.state).toBe('disconnected'));
+    await startAgain(cluster, 'secondary-2');
+    for (const stream of 'bca') await log.append(stream, { stream });
+    for (const worker of [consumer, subscription]) {
+      await worker.caughtUp();
+      await eventually('it is idle', () => expect(worker.status.state).toBe('idle'));
+    }
+    expect([seen, await stored(log, 'out')]).toEqual([[...'ba'], [...'ba']]);
+  }),
+);
+
+it(
   'two standbys make progress though their handler blocks for longer than a lease',
   onCluster({ secondaries: ['secondary-1'] }, async (cluster) => {
     const log = new RlogClient({ urls: [(await cluster.start()).url] });

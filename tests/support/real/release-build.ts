@@ -41,6 +41,21 @@ export function buildClientBeside(dist: string): typeof RlogClient {
   return createRequire(outfile)(outfile).RlogClient;
 }
 
+/** The program `rlog` of that commit, for 0.7.0 and later. */
+export function buildCliBeside(dist: string): string {
+  const outfile = join(dist, 'packages/cli/main.js');
+  const entryPoints = ['packages/cli/main.ts'];
+  buildSync({
+    absWorkingDir: join(dist, '..'),
+    entryPoints,
+    outfile,
+    bundle: true,
+    platform: 'node',
+    packages: 'external',
+  });
+  return outfile;
+}
+
 /** Sources have moved between releases. */
 function firstThere(folder: string, path: string, formerPath: string): string {
   return existsSync(join(folder, path)) ? path : formerPath;
