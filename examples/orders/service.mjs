@@ -24,6 +24,7 @@ async function handle({ method, url, headers: { 'idempotency-key': key } }) {
   // The token ties the snapshot to this log.
   const { rows } = await db.query('SELECT state, version, token FROM projection, orders WHERE stream = $1', [stream]);
   const { snapshots } = await log.update({
+    // Ids are unique in the whole log. Another service that writes to orders needs its own name in them.
     id: `${stream}:${key}`,
     streams: [stream],
     start: { [stream]: rows[0] },

@@ -42,7 +42,10 @@ export interface UpdateOptions<State, Streams extends readonly string[], Read = 
    * turn out to be outdated.
    */
   readonly decide: (states: { readonly [At in keyof Streams]: State }) => Output<WithoutId<Written> | CheckLine>;
-  /** Makes the update idempotent across calls, such as the id of the request that it serves. */
+  /**
+   * Makes the update idempotent across calls. Ids are unique in the whole log, so combine the service's name
+   * with the id of the request that it serves.
+   */
   readonly id?: string | undefined;
   /** How often to decide before a `ConflictError` is thrown; 25 when left out. */
   readonly attempts?: number | undefined;
