@@ -5,7 +5,16 @@
 
 import type { WriteConcern } from '#client/answers';
 import { RlogClient } from '#client/client';
-import { type Arguments, flag, NPM_ADVICE, option, type Program, readArguments, UsageError, usageOf } from '#process/cli/program';
+import {
+  type Arguments,
+  flag,
+  NPM_ADVICE,
+  option,
+  type Program,
+  readArguments,
+  UsageError,
+  usageOf,
+} from '#process/cli/program';
 import type { BaseUnit } from '#process/config/quantities';
 import { wholeNumberField, wrong } from '#process/setting-fields';
 import { type Environment, settingField } from '#process/settings';
@@ -93,7 +102,7 @@ export function defineLocal<Values>(
   const whole = { ...program, options: { ...program.options, ...JSON_OPTION } } as unknown as Program<Whole>;
   const usage = usageOf(whole);
   const start = async (args: readonly string[], host: Host): Promise<number> => {
-    const strayAdvice = adviceOnStrayWord(program, host.environment);
+    const strayAdvice = adviceOnStrayWord(program.options, host.environment);
     const given = readArguments({ ...whole, strayAdvice }, args, variablesFor(args, host.environment));
     if (given === null) {
       await host.write(`${usage}\n`);
@@ -113,7 +122,7 @@ export function defineLocal<Values>(
 }
 
 /** `npm run rlog list --from 5` passes on only the 5. */
-function adviceOnStrayWord({ options }: Program<object>, { npm_lifecycle_event: script }: Environment): string {
+function adviceOnStrayWord(options: object, { npm_lifecycle_event: script }: Environment): string {
   const selector = ['--stream', '--prefix'].find((name) => name in options);
   const naming = selector === undefined ? '' : `; to select by name, put ${selector} before it`;
   return naming + (script === 'rlog' ? NPM_ADVICE : '');

@@ -92,7 +92,9 @@ export function concurrency(target: Target) {
     ['ignores it', () => new Promise(() => undefined)],
   ])('a failure aborts a running call that then %s; only the finished start commits', async (_, wait) => {
     const signals = {};
-    const park = jest.fn((__, error) => Promise.reject(error));
+    const park = jest.fn((__, error) => {
+      throw error;
+    });
     const options = { stopTimeoutMs: 3_000, retry: { attempts: 1, park } };
     const { consumer, output } = await consuming('a1 b1 c1', options, (word, __, signal) => {
       signals[word] = signal;

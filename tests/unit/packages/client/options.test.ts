@@ -35,12 +35,12 @@ test.each<[call: string, run: (log: RlogClient) => Promise<unknown>, remedy: str
   [
     'read',
     (log) => log.read(wrong).next(),
-    'it has signal, timeoutMs, from, fromVersion, limit, committed, linearizable, minSeq, stream, order, prefix, types, headers, positions',
+    'it has signal, timeoutMs, from, fromVersion, fromTime, limit, committed, linearizable, minSeq, stream, order, prefix, types, headers, positions',
   ],
   [
     'tail',
     (log) => log.tail(wrong).next(),
-    'it has from, fromVersion, after, committed, signal, stream, prefix, types, headers, positions',
+    'it has from, fromVersion, fromTime, after, committed, signal, stream, prefix, types, headers, positions',
   ],
   ['get', (log) => log.get(1, wrong), 'it has signal, timeoutMs'],
   ['history', (log) => log.history(1, wrong), 'it has signal, timeoutMs'],
