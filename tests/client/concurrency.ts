@@ -101,7 +101,10 @@ export function concurrency(target: Target) {
       if (word === 'b1') return wait(signal);
       return word === 'c1' ? Promise.reject(new Error('the first failure')) : undefined;
     });
-    await expect(consumer.done).rejects.toThrow('the first failure');
+    const states = [];
+    const watch = setInterval(() => states.push(consumer.status.state), 20);
+    await expect(consumer.done.finally(() => clearInterval(watch))).rejects.toThrow('the first failure');
+    expect(states.at(-1)).toBe('handling');
     expect([await output(), signals.a1.aborted, signals.b1.reason.message]).toEqual(['a1', false, 'the first failure']);
     expect(park.mock.calls).toMatchObject([[[{ message: 'c1' }], expect.anything()]]);
   });

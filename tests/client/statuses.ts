@@ -62,6 +62,12 @@ export function statuses(target: Target) {
     });
   });
 
+  it('is disconnected while the time of its start cannot be resolved', async () => {
+    const refusing = (url, init) => (url.includes('fromTime') ? Promise.reject(new Error('down')) : fetch(url, init));
+    const log = new RlogClient({ urls: target.urls, fetch: refusing });
+    await becomes(running(log.subscribe({ startAt: new Date() }, () => undefined)), { state: 'disconnected' });
+  });
+
   it('of a standby returns after an outage, and ends with its takeover', async () => {
     const { log, cut, restore } = switchable();
     const active = start(target.log, 'consume', 'spare', () => undefined, { standby: true });

@@ -85,7 +85,7 @@ export class Consumer {
       name,
       input,
       signal: options.signal,
-      work: () => this.work().finally(() => this.warnings.flush()),
+      work: () => this.work().finally(() => this.warnings.flushQuietly()),
       verify: (call) => this.verify(call),
     });
     this.done = this.job.done;

@@ -28,10 +28,19 @@ export class FailureWarnings {
   /** For a failure that a more precise one is likely to follow. */
   defer(failure: Failure, ms: number = INTERVAL_MS): void {
     this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
-    this.timer ??= setTimeout(() => this.flush(), Math.max(0, ms));
+    this.timer ??= setTimeout(() => this.flushQuietly(), Math.max(0, ms));
   }
 
-  flush(): void {
+  /** An error of `onWarning` must neither be uncaught in a timer, nor replace the error that ends the consumer. */
+  flushQuietly(): void {
+    try {
+      this.flush();
+    } catch {
+      // There is no other place to report it.
+    }
+  }
+
+  private flush(): void {
     const { unreported } = this;
     clearTimeout(this.timer);
     this.timer = undefined;

@@ -159,8 +159,10 @@ export class Run {
         // The batches before this one need not be repeated. But the failed one may have stored a later
         // position.
         this.recordFailure(error);
-        if (sink.isFenced) await this.save(sink).catch(() => undefined);
-        await sink.settle?.();
+        await this.activity.handling(async () => {
+          if (sink.isFenced) await this.save(sink).catch(() => undefined);
+          await sink.settle?.();
+        });
         throw error;
       }
       await this.saveIfDue(sink);

@@ -22,33 +22,39 @@ export interface ConsumerStatus {
   readonly error: unknown;
 }
 
-type Condition = Pick<ConsumerStatus, 'state'> & { readonly error?: unknown };
+type Condition = Pick<ConsumerStatus, 'state'> & {
+  readonly error?: unknown;
+  /** When it began, if an outage that has hidden it does not interrupt it. */
+  readonly sinceMs?: number;
+};
+
+const IDLE: Condition = { state: 'idle' };
 
 /** The work of one turn as the active instance. A handler can outlive its turn, which then changes no status. */
 export class Activity {
-  private isHandling = false;
-  private readonly retries = new Map<object, unknown>();
+  private current: Condition = IDLE;
+  /** By call, the oldest first. */
+  private readonly retries = new Map<object, Condition>();
 
   constructor(private readonly onChange: () => void) {}
 
   get condition(): Condition {
-    if (this.retries.size > 0) return { state: 'retrying', error: this.retries.values().next().value };
-    return { state: this.isHandling ? 'handling' : 'idle' };
+    return this.retries.values().next().value ?? this.current;
   }
 
   async handling<Result>(work: () => Promise<Result>): Promise<Result> {
-    this.isHandling = true;
+    this.current = { state: 'handling', sinceMs: Date.now() };
     this.onChange();
     try {
       return await work();
     } finally {
-      this.isHandling = false;
+      this.current = IDLE;
       this.onChange();
     }
   }
 
   recordRetry(call: object, error: unknown): void {
-    this.retries.set(call, error);
+    this.retries.set(call, { state: 'retrying', error, sinceMs: this.retries.get(call)?.sinceMs ?? Date.now() });
     this.onChange();
   }
 
@@ -65,7 +71,8 @@ export class StatusTracker {
   private sinceMs = Date.now();
 
   get status(): ConsumerStatus {
-    return { state: this.state, since: new Date(this.sinceMs), error: this.condition.error };
+    const { state, error, sinceMs = this.sinceMs } = this.condition;
+    return { state, since: new Date(sinceMs), error };
   }
 
   newActivity(): Activity {

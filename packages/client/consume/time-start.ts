@@ -1,7 +1,6 @@
 /** Resolves the time at which a consumer or a subscription starts. */
 import { ConsumerError, isRefusal } from '../errors';
 import type { StreamLog } from '../streams/stream-log';
-import { whenAborted } from '../transport/shared-aborts';
 import type { Input } from './input';
 import { extentOf } from './steps';
 
@@ -17,25 +16,20 @@ export async function tokenAtTime(
   signal: AbortSignal,
 ): Promise<string | null> {
   const { token: commit, end } = await extentOf(log, signal);
-  signal.throwIfAborted();
-  const ended = new AbortController();
-  const unwatch = whenAborted(signal, () => ended.abort());
   let start: string | undefined;
   const onStart = (token: string): void => {
     start = token;
-    ended.abort();
+    void events.return();
   };
-  const options = { ...input, fromTime: time, positions: false, committed: true, signal: ended.signal };
+  const options = { ...input, fromTime: time, positions: false, committed: true, signal };
   const events = log.tail(options, { anchor: commit ?? String(end), onStart });
   try {
     await events.next();
   } catch (error) {
     if (isRefusal(error, 'trimmed')) return null;
     throw error;
-  } finally {
-    unwatch();
-    await events.return();
   }
+  await events.return();
   signal.throwIfAborted();
   return start ?? '0';
 }

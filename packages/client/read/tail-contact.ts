@@ -22,10 +22,13 @@ export class TailContact {
     if (this.reply.headers.has('Rlog-First')) this.contact.expectAnswer();
   }
 
-  /** Takes what has arrived: events or a keep-alive, and the reason in a `stale` comment. */
+  /**
+   * Takes what has arrived: events or a keep-alive, and the reason in a `stale` comment. Beside events, that
+   * comment may have waited for a slow handler, so only its repetition counts.
+   */
   record(hasEvents: boolean, stale: string | undefined): void {
     const now = performance.now();
-    if (stale !== undefined && stale !== 'lagging' && stale !== 'catching-up') {
+    if (!hasEvents && stale !== undefined && stale !== 'lagging' && stale !== 'catching-up') {
       this.staleAt = now;
       this.contact.recordFailure(new UnreachableError(`${this.reply.base} receives no entries: ${stale}`, false));
     } else if (hasEvents || now - this.staleAt > STALE_MS) this.contact.recordAnswer();

@@ -31,6 +31,15 @@ test('a deferred failure does not delay a more precise one, and is reported if n
   expect(said.at(-1)).toBe('has failed on the entries 3 to 4, and retries: c');
 });
 
+test('an error of the logger is not thrown from a timer', () => {
+  const warn = jest.fn(() => {
+    throw new Error('closed');
+  });
+  new FailureWarnings(warn).defer(failure('a', 1));
+  expect(() => jest.runAllTimers()).not.toThrow();
+  expect(warn).toHaveBeenCalledTimes(1);
+});
+
 test.each([
   [new Error('a\n\u001b[2Jb'), 'a [2Jb'],
   [new Error('x'.repeat(501)), `${'x'.repeat(500)}…`],

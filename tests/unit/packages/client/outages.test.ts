@@ -4,6 +4,7 @@ import { RlogClient } from '#client/index';
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
+const eventOf = (seq) => `id: ${seq}\ndata: ${JSON.stringify({ seq, message: '' })}\n\n`;
 const pass = (ms) => jest.advanceTimersByTimeAsync(ms);
 
 async function subscribed({ handler = () => undefined, probed = () => new Promise(() => undefined) } = {}) {
@@ -57,10 +58,25 @@ test('a node without a master is one outage, despite its keep-alives', async () 
   await subscription.stop();
 });
 
-test('a tail that waits for a slow handler is no outage', async () => {
+test('an outage does not renew the start of a batch', async () => {
   const handler = () => new Promise((resolve) => setTimeout(resolve, 20_000));
   const { subscription, send } = await subscribed({ handler });
-  for (const seq of [1, 2, 3]) send(`id: ${seq}\ndata: ${JSON.stringify({ seq, message: '' })}\n\n`);
+  send(eventOf(1));
+  await pass(100);
+  const handling = subscription.status;
+  await pass(6_000);
+  const outage = subscription.status;
+  send(':\n\n');
+  await pass(1);
+  expect([handling.state, outage.state, subscription.status]).toEqual(['handling', 'disconnected', handling]);
+  const stopped = subscription.stop().catch(() => undefined);
+  await Promise.all([stopped, pass(20_000)]);
+});
+
+test('a tail that waits for a slow handler is no outage, even behind an old stale comment', async () => {
+  const handler = () => new Promise((resolve) => setTimeout(resolve, 20_000));
+  const { subscription, send } = await subscribed({ handler });
+  send(`: stale no-master\n\n${[1, 2, 3].map(eventOf).join('')}`);
   await pass(19_000);
   expect(subscription.status.state).toBe('handling');
   await Promise.all([subscription.stop(), pass(2_000)]);
