@@ -58,6 +58,7 @@ const probes = createServer(({ url }, response) => {
   response.writeHead(status, { 'Content-Type': 'application/json' });
   response.end(`${JSON.stringify({ state, since, error: error?.message })}\n`);
 });
+// In a container, listen on 0.0.0.0 instead.
 probes.listen(process.env.PROBE_PORT ?? 0, '127.0.0.1', () => console.log(`http://127.0.0.1:${probes.address().port}`));
 
 for (; ; await sleep(1_000))

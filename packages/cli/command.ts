@@ -123,8 +123,8 @@ export function defineLocal<Values>(
 
 /** `npm run rlog list --from 5` passes on only the 5. */
 function adviceOnStrayWord(options: object, { npm_lifecycle_event: script }: Environment): string {
-  const selector = ['--stream', '--prefix'].find((name) => name in options);
-  const naming = selector === undefined ? '' : `; to select by name, put ${selector} before it`;
+  const selectors = ['--stream', '--prefix'].filter((name) => name in options);
+  const naming = selectors.length === 0 ? '' : `; streams are selected with ${selectors.join(' or ')}`;
   return naming + (script === 'rlog' ? NPM_ADVICE : '');
 }
 

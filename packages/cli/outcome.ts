@@ -28,10 +28,10 @@ export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
   const { firstVersion } = error.problem;
   if (error.kind === 'trimmed' && typeof firstVersion === 'number')
-    return `The stream was trimmed below version ${firstVersion} (410). To read the rest, use --from-version oldest.`;
+    return `The stream was trimmed below version ${firstVersion} (410). To read the rest, use --from-version oldest as the only start.`;
   if (error.kind !== 'unauthorized') return error.message;
   if (error.problem.detail?.startsWith('the token was refused'))
-    return `The token was refused (${error.status}). It is wrong, or has been revoked or rotated.`;
+    return `The token was refused (${error.status}): it is wrong, or has been revoked or rotated`;
   return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
 }
 

@@ -5,7 +5,7 @@ import { wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
 import { inOneLine } from './output';
 
-const RULE = `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}, or an age such as 90m, 2h or 7d`;
+const RULE = `must be a time in ISO 8601 with a zone, such as ${TIME_EXAMPLE}, or an age such as 90m, 2h or 7d (one whole number with a unit)`;
 
 export const timeField = settingField<Date | null>((text) => {
   const age = ageOf(text);

@@ -77,7 +77,10 @@ export function badEntries(target: Target) {
       const parked = async () => (await stored(`${prefix}-retry`)).length;
       // It has ended when handling all stored entries adds none.
       for (let count = -1; count < (await parked()); await consumer.caughtUp()) count = await parked();
-      expect([await parked(), onWarning.mock.calls.length]).toEqual(ends);
+      const passes = onWarning.mock.calls.filter(([warning]) => warning.includes('passes over'));
+      expect([await parked(), passes.length]).toEqual(ends);
+      await consumer.stop();
+      expect(onWarning).toHaveBeenCalledWith(expect.stringMatching(/called park.*: poison/));
     },
   );
 

@@ -99,8 +99,8 @@ export function statuses(target: Target) {
       expect([...seen, consumer.status]).toMatchObject([{ state: 'handling' }, ...retries, { state: 'idle' }]);
       await consumer.stop();
       expect(onWarning.mock.calls.flat()).toEqual([
-        `consumer "of-${stream}" has failed on entry ${seq}, and retries: failure 1`,
-        expect.stringMatching(/the last of 3 failures.*failure 4$/),
+        `consumer "of-${stream}" has failed on entry ${seq} and scheduled a retry: failure 1`,
+        expect.stringMatching(/the latest of 3 new failures.*failure 4$/),
       ]);
     },
   );

@@ -83,7 +83,7 @@ export const TAIL = defineCommand(
       '--follow': { ...flag('follow the log; fails over between nodes without gaps or duplicates'), short: 'f' },
       '--lines': option(
         'N',
-        `number of entries to show (${LAST})`,
+        `number of entries to show, unless a start is given (${LAST})`,
         wholeNumberField({ min: 0, max: 1e9, fallback: LAST }),
         {
           short: 'n',

@@ -28,7 +28,7 @@ export interface AttemptParts extends Pick<Signals, 'closed' | 'activity'> {
 /** `toPark`: the error with which the entries have to be halved or parked. */
 export type Attempted<Output> = { readonly output: Output } | { readonly toPark: unknown } | 'abandoned';
 
-export const IS_ENDING = 'ends without another attempt';
+export const IS_ENDING = 'made no further attempt';
 
 /**
  * With `park`, a failing batch is halved at once, so that the attempts are spent on the entries that fail.
@@ -54,10 +54,10 @@ export async function attempted<Output>(
         aborted.throwIfAborted();
         if (isLast) throw error;
         if (park !== undefined && !isStopping() && (isDivisible || attempt === attempts)) {
-          if (isDivisible) warnings.defer({ entries, error, sequel: 'retries them in smaller batches' });
+          warnings.defer({ entries, error, sequel: isDivisible ? 'halved the batch for a retry' : 'called park' });
           return { toPark: error };
         }
-        warnings.record({ entries, error, sequel: closed.aborted ? IS_ENDING : 'retries' });
+        warnings.record({ entries, error, sequel: closed.aborted ? IS_ENDING : 'scheduled a retry' });
         if (!closed.aborted) activity.recordRetry(call, error);
       }
       await pause(Math.min(minMs * 2 ** (attempt - 1), maxMs) * (1 - Math.random() / 4), closed);

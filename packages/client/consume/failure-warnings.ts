@@ -7,7 +7,7 @@ const ERROR_LENGTH_MAX = 500;
 export interface Failure {
   readonly entries: readonly Entry[];
   readonly error: unknown;
-  /** What the consumer does next, such as "retries". */
+  /** What the consumer did next, such as "scheduled a retry". The warning may come seconds later. */
   readonly sequel: string;
 }
 
@@ -25,7 +25,7 @@ export class FailureWarnings {
     if (dueInMs <= 0) this.flush();
   }
 
-  /** For a failure that a more precise one is likely to follow. */
+  /** For a failure that `park` gets, or that a more precise one is likely to follow. */
   defer(failure: Failure, ms: number = INTERVAL_MS): void {
     this.unreported = { latest: failure, count: (this.unreported?.count ?? 0) + 1 };
     this.timer ??= setTimeout(() => this.flushQuietly(), Math.max(0, ms));
@@ -50,8 +50,8 @@ export class FailureWarnings {
     const { entries, error, sequel } = unreported.latest;
     const [first, last] = [entries[0]?.seq, entries.at(-1)?.seq];
     const input = first === last ? `entry ${first}` : `the entries ${first} to ${last}`;
-    const others = unreported.count > 1 ? ` (the last of ${unreported.count} failures)` : '';
-    this.warn(`has failed on ${input}${others}, and ${sequel}: ${lineOf(error)}`);
+    const others = unreported.count > 1 ? ` (the latest of ${unreported.count} new failures)` : '';
+    this.warn(`has failed on ${input} and ${sequel}${others}: ${lineOf(error)}`);
   }
 }
 

@@ -1,7 +1,7 @@
 /** The options that consumers and subscriptions share. */
 import { subjectOf } from '../errors';
 import { checkCounts, checkFunctions, type Names } from '../options';
-import { isValidDate } from '../read/start';
+import { isValidDate, shown } from '../read/start';
 import { TIMER_MS_MAX } from '../transport/retries';
 import type { Input } from './input';
 
@@ -47,7 +47,7 @@ export function checkRunOptions(options: RunOptions): void {
   checkCounts({ batchSize, stopTimeoutMs, handlerTimeoutMs: Math.min(options.handlerTimeoutMs ?? 1, TIMER_MS_MAX) });
   if (onWarning !== undefined) checkFunctions({ onWarning });
   if (startAt !== 'oldest' && startAt !== 'now' && !isValidDate(startAt))
-    throw new TypeError(`startAt must be 'oldest', 'now' or a valid Date, not ${String(startAt)}`);
+    throw new TypeError(`startAt must be 'oldest', 'now' or a valid Date, not ${shown(startAt)}`);
   if (typeof allowWiderInput !== 'boolean')
     throw new TypeError(`allowWiderInput must be true or false, not ${String(allowWiderInput)}`);
 }

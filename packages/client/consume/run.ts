@@ -137,6 +137,7 @@ export class Run {
   }
 
   private recordFailure(error: unknown): void {
+    this.activity.recordFailure();
     this.firstFailure ??= error ?? new Error(`a handler threw ${String(error)}`);
   }
 
@@ -159,10 +160,8 @@ export class Run {
         // The batches before this one need not be repeated. But the failed one may have stored a later
         // position.
         this.recordFailure(error);
-        await this.activity.handling(async () => {
-          if (sink.isFenced) await this.save(sink).catch(() => undefined);
-          await sink.settle?.();
-        });
+        if (sink.isFenced) await this.save(sink).catch(() => undefined);
+        await sink.settle?.();
         throw error;
       }
       await this.saveIfDue(sink);

@@ -33,6 +33,7 @@ const IDLE: Condition = { state: 'idle' };
 /** The work of one turn as the active instance. A handler can outlive its turn, which then changes no status. */
 export class Activity {
   private current: Condition = IDLE;
+  private between: Condition = IDLE;
   /** By call, the oldest first. */
   private readonly retries = new Map<object, Condition>();
 
@@ -48,9 +49,15 @@ export class Activity {
     try {
       return await work();
     } finally {
-      this.current = IDLE;
+      this.current = this.between;
       this.onChange();
     }
+  }
+
+  /** It takes no more input, so it is not idle while it winds down. */
+  recordFailure(): void {
+    this.between = this.current = { state: 'handling', sinceMs: this.current.sinceMs ?? Date.now() };
+    this.onChange();
   }
 
   recordRetry(call: object, error: unknown): void {

@@ -11,7 +11,7 @@ interface Start {
 /** @throws TypeError unless there is at most one start, and that is valid */
 export function checkStart({ from, fromVersion, fromTime, stream, order }: Start): void {
   if (fromTime !== undefined) {
-    if (!isValidDate(fromTime)) throw new TypeError(`fromTime must be a valid Date, not ${String(fromTime)}`);
+    if (!isValidDate(fromTime)) throw new TypeError(`fromTime must be a valid Date, not ${shown(fromTime)}`);
     if (from !== undefined) throw new TypeError('fromTime cannot be combined with from');
     if (fromVersion !== undefined) throw new TypeError('fromTime cannot be combined with fromVersion');
     if (order === 'desc') throw new TypeError(`fromTime cannot be combined with order: 'desc'`);
@@ -26,4 +26,9 @@ export function checkStart({ from, fromVersion, fromTime, stream, order }: Start
 /** Unlike `instanceof`, it also knows the dates of another realm and of a fake clock. */
 export function isValidDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === '[object Date]' && !Number.isNaN((value as Date).getTime());
+}
+
+/** A time as text would look like a valid date in an error message. */
+export function shown(value: unknown): string {
+  return typeof value === 'string' ? `the string "${value}"` : String(value);
 }

@@ -165,9 +165,9 @@ describe('wrong use ends with 2', () => {
 describe('an option that is given twice', () => {
   it.each(
     Object.entries({
-      list: '--stream --prefix --from --from-version',
-      tail: '--stream --prefix --from --from-version',
-      'relay r': '--stream --prefix --from',
+      list: '--stream --from --from-version',
+      tail: '--stream --from --from-version',
+      'relay r': '--stream --from',
       export: '--stream --from',
       'append m': '--stream --type --id --expect --expect-version',
       import: '--stream --type --stream-field --type-field --id-field --id-prefix',
@@ -197,8 +197,8 @@ it('wrong use is answered in two lines, so that the error stays in sight', async
 });
 
 it.each([
-  ['list', {}, '; to select by name, put --stream before it'],
-  ['streams', {}, '; to select by name, put --prefix before it'],
+  ['list', {}, '; streams are selected with --stream or --prefix'],
+  ['streams', {}, '; streams are selected with --prefix'],
   ['status', {}, ''],
   ['status', { npm_lifecycle_event: 'rlog' }, '; with npm, options come after a "--"'],
 ])('a stray word after %s in the environment %j gets the advice "%s"', async (command, environment, advice) => {

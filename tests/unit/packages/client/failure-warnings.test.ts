@@ -3,7 +3,7 @@ import { FailureWarnings } from '#client/consume/failure-warnings';
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
-const failure = (error, ...seqs) => ({ entries: seqs.map((seq) => ({ seq })), error, sequel: 'retries' });
+const failure = (error, ...seqs) => ({ entries: seqs.map((seq) => ({ seq })), error, sequel: 'retried' });
 
 test('a failure in every millisecond causes a warning at once, and then one in ten seconds', () => {
   const said = [];
@@ -14,9 +14,9 @@ test('a failure in every millisecond causes a warning at once, and then one in t
   }
   jest.runAllTimers();
   expect(said).toEqual([
-    'has failed on entry 7, and retries: at 0',
-    'has failed on entry 7 (the last of 9999 failures), and retries: at 9999',
-    'has failed on entry 7 (the last of 5000 failures), and retries: at 14999',
+    'has failed on entry 7 and retried: at 0',
+    'has failed on entry 7 and retried (the latest of 9999 new failures): at 9999',
+    'has failed on entry 7 and retried (the latest of 5000 new failures): at 14999',
   ]);
 });
 
@@ -26,9 +26,9 @@ test('a deferred failure does not delay a more precise one, and is reported if n
   warnings.defer(failure('a', 1, 2));
   warnings.record(failure('b', 2));
   warnings.defer(failure('c', 3, 4));
-  expect(said).toEqual(['has failed on entry 2 (the last of 2 failures), and retries: b']);
+  expect(said).toEqual(['has failed on entry 2 and retried (the latest of 2 new failures): b']);
   jest.runAllTimers();
-  expect(said.at(-1)).toBe('has failed on the entries 3 to 4, and retries: c');
+  expect(said.at(-1)).toBe('has failed on the entries 3 to 4 and retried: c');
 });
 
 test('an error of the logger is not thrown from a timer', () => {
@@ -49,5 +49,5 @@ test.each([
 ])('error %# becomes one short line', (error, line) => {
   const warn = jest.fn();
   new FailureWarnings(warn).record(failure(error, 1));
-  expect(warn).toHaveBeenCalledWith(`has failed on entry 1, and retries: ${line}`);
+  expect(warn).toHaveBeenCalledWith(`has failed on entry 1 and retried: ${line}`);
 });
