@@ -35,6 +35,8 @@ interface RepairerParts {
 
 /** Longer than a round of a repair among five nodes. */
 const SOUGHT_MS = 15_000;
+/** A hard disk serves nothing else while it retries a bad sector, so rereads get an eleventh of its time. */
+const REST_FACTOR = 10;
 const REPAIR_MESSAGES: ReadonlySet<string> = new Set(['entries', 'trimmed', 'diverged', 'fetch', 'abandon']);
 
 export class Repairer {
@@ -45,23 +47,30 @@ export class Repairer {
   /** Operations of the store that are under way. The next question depends on their result. */
   private working = 0;
   private rereading: Promise<void> | null = null;
+  /** Rounds before this time ask the other nodes without a reread. */
+  private restsUntil = 0;
 
   constructor(private readonly parts: RepairerParts) {
     this.fetches = new FetchServer(parts);
   }
 
   tick(): void {
-    if (this.repair.isRereadDue) void this.reread();
+    if (this.repair.isRereadDue && this.parts.now() >= this.restsUntil) void this.reread();
     if (this.working > 0) return;
     for (const effect of this.repair.tick(this.parts.now(), this.facts)) this.perform(effect);
   }
 
   /** Fills the holes whose read error has passed. Concurrent calls share one read. Never rejects. */
   async reread(): Promise<void> {
-    const { store } = this.parts;
+    const { store, now } = this.parts;
     this.repair.isRereadDue = false;
     if (store.damage.holes.length === 0) return;
-    this.rereading ??= this.work(() => store.reread().finally(() => (this.rereading = null)));
+    const beganAt = now();
+    const ended = (): void => {
+      this.rereading = null;
+      this.restsUntil = store.damage.holes.length === 0 ? 0 : now() + REST_FACTOR * (now() - beganAt);
+    };
+    this.rereading ??= this.work(() => store.reread().finally(ended));
     await this.rereading;
   }
 
@@ -69,6 +78,8 @@ export class Repairer {
   receive(message: WireMessage, replyTo: string | null): boolean {
     if (!REPAIR_MESSAGES.has(message.type)) return false;
     if (message.type === 'fetch') this.recordSought(message);
+    // A force gives up no record that the disk can read again.
+    if (message.type === 'abandon') this.restsUntil = 0;
     const effects = this.repair.receive(this.parts.now(), message, replyTo, this.facts);
     for (const effect of effects ?? []) this.perform(effect);
     return effects !== null;

@@ -15,6 +15,7 @@ import { toleratingBadSectors } from './io/bad-sectors';
 import { type DiskOptions, type OpenedDiskStore, openDiskLogStore, TornUnit } from './open';
 import { finishAdoption } from './repair/adopt-indexes';
 import { carryOut } from './repair/carry-out';
+import { refuseFailingDisk } from './repair/failing-disk';
 import { endRepair, type Finding, planRepair, type RepairPlan, readRepair } from './repair/plan';
 import { endSalvage, install, readSalvage, type Salvage, type SalvageReason, undo } from './repair/salvage';
 import { findPrefix } from './repair/survey';
@@ -60,6 +61,7 @@ export interface BelongingOptions extends DiskOptions {
  * `ForeignStoreError` when the folder holds another log; nothing has been changed then.
  */
 export async function openOrSalvage(given: BelongingOptions): Promise<OpenedOrSalvaged> {
+  await refuseFailingDisk(given);
   const options = { ...given, fileSystem: toleratingBadSectors(given.fileSystem) };
   const known = (await readSalvage(options))?.kept ?? (await readRepair(options))?.manifest;
   await checkBelongs(options, known ?? (await unlessDamaged(readManifest(options))));

@@ -6,6 +6,7 @@
  * judges).
  */
 import { StorageError } from '#storage/log-store';
+import { endsInFiller, hasFiller } from '../io/bad-sectors';
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
 
@@ -50,8 +51,13 @@ export function scanHeaders(buffer: Buffer, from: ScanPlace, visit: FrameVisitor
   return scanFrames(buffer, from, visit, false);
 }
 
-/** The fault of a frame whose record's bytes are damaged, for `ScanEnd.fault`. */
-export const BYTES_FAULT = 'its bytes do not match their checksum';
+/** The fault of a frame whose record has these damaged bytes, for `ScanEnd.fault`. */
+export function bytesFault(bytes: Buffer): string {
+  return hasFiller(bytes) || endsInFiller(bytes)
+    ? 'its bytes give a read error'
+    : 'its bytes do not match their checksum';
+}
+
 const HEADER_FAULT = 'its header is damaged';
 
 function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifiesBytes: boolean): ScanEnd {
@@ -69,7 +75,7 @@ function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifi
     if (buffer.length - at < frame.size) return ended('short', '', frame.size);
     frame.offset = from.offset + at;
     frame.runningBefore = running;
-    if (verifiesBytes && !frame.isIntact) return ended('bad', BYTES_FAULT);
+    if (verifiesBytes && !frame.isIntact) return ended('bad', bytesFault(buffer.subarray(at, at + frame.size)));
     const more = visit(frame);
     at += frame.size;
     index = frame.index;

@@ -6,7 +6,7 @@
  */
 import { crcOf } from './crc';
 import { FRAME_HEADER_BYTES, type Frame } from './frame';
-import { BYTES_FAULT, type FrameVisitor, type ScanEnd, type ScanPlace, scanHeaders } from './frame-scan';
+import { bytesFault, type FrameVisitor, type ScanEnd, type ScanPlace, scanHeaders } from './frame-scan';
 
 /** Consecutive records, one directly after the other. */
 export interface PackedRecords {
@@ -46,7 +46,14 @@ function firstDamaged(buffer: Buffer, from: ScanPlace, ends: readonly number[], 
     [at, start, running] = [at + 1, end, found];
   }
   const offset = from.offset + start + at * FRAME_HEADER_BYTES;
-  return { offset, index: from.index + at, running, stop: 'bad', fault: BYTES_FAULT, frameSize: 0 };
+  return {
+    offset,
+    index: from.index + at,
+    running,
+    stop: 'bad',
+    fault: bytesFault(buffer.subarray(start, ends[at])),
+    frameSize: 0,
+  };
 }
 
 /**

@@ -112,7 +112,7 @@ export class StoreIndexes implements StreamLookups {
     return ([IDS, STREAMS] as const).flatMap((name) =>
       this[name].lossyRuns.map(({ name: file, from, visibleTo }) => {
         const entries = `entries ${this.outline.seqAt(from - 1) + 1} to ${this.outline.seqAt(visibleTo)}`;
-        return `this node lost ${KEYS[name]} of the trimmed ${entries} (${join(this.directory, name, file)} is damaged). Requests that depend on them are refused, as are full backups and snapshots. Another node's index replaces it, if one is intact. Otherwise restore a backup with its increments, or import an export into a new log`;
+        return `this node lost ${KEYS[name]} of the trimmed ${entries} (${join(this.directory, name, file)} is damaged). Requests that depend on them are refused, as are full backups and snapshots. Another node's index replaces it, if one is intact. If the cause was a read error that has passed, restart this node; if that folder has a file *.unreadable, first stop the node and rename the file back. Otherwise restore a backup with its increments, or import an export into a new log`;
       }),
     );
   }

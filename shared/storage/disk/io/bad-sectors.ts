@@ -43,6 +43,11 @@ export function hasFiller(bytes: Buffer): boolean {
   return bytes.includes(Buffer.alloc(3, FILLER));
 }
 
+/** For bytes that may reach only just into an unreadable sector. UTF-8 never ends like this. */
+export function endsInFiller(bytes: Buffer): boolean {
+  return bytes.at(-1) === FILLER;
+}
+
 export function toleratingBadSectors(fileSystem: FileSystem): FileSystem {
   const open: FileSystem['open'] = (path, mode) =>
     fileSystem.open(path, mode).then((file) => tolerant(file, basename(path), () => fileSystem.open(path, 'direct')));
@@ -106,7 +111,7 @@ function tolerant(file: OpenFile, name: string, openDirect: () => Promise<OpenFi
   };
 }
 
-function ifUnreadable<T>(error: unknown, instead: () => T): T {
+export function ifUnreadable<T>(error: unknown, instead: () => T): T {
   if (!UNREADABLE.has(errorCode(error))) throw error;
   return instead();
 }

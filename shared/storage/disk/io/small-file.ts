@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { damagedFault, fatalFault, fullFault, isOutOfRoom, storageFault } from '#storage/storage-fault';
+import { hasFiller } from './bad-sectors';
 import { checkedLine, parseCheckedLine } from './checked-line';
 import { type FileSystem, type OpenDirectory, type OpenFile, withFile } from './file-system';
 
@@ -69,7 +70,7 @@ export async function openDirectory(fileSystem: FileSystem, path: string, what: 
 
 /**
  * The value in `name`; null when there is no such file. Rejects with a `StorageError` `damaged`
- * when the content does not match its checksum.
+ * when it cannot be read, or does not match its checksum.
  */
 export async function readSmallFile(
   fileSystem: FileSystem,
@@ -78,8 +79,10 @@ export async function readSmallFile(
   const bytes = await fileSystem.readAll(join(directory, name));
   if (bytes === null) return null;
   const read = parseCheckedLine(bytes);
-  if (read === null) throw damagedFault(`${join(directory, name)} does not match its checksum`);
-  return read.value;
+  if (read !== null) return read.value;
+  throw damagedFault(
+    `${join(directory, name)} ${hasFiller(bytes) ? 'gives a read error' : 'does not match its checksum'}`,
+  );
 }
 
 /** The old file is unchanged. */

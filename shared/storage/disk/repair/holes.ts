@@ -9,7 +9,7 @@ import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
-import { BYTES_FAULT, DamagedFrame, type ScanPlace } from '../format/frame-scan';
+import { bytesFault, DamagedFrame, type ScanPlace } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
@@ -262,7 +262,8 @@ export class Holes {
     this.add(holes);
     if (other === undefined) return;
     const hasHeader = other.header?.index === other.before.index + 1;
-    throw new DamagedFrame(openSegments.pathOf(segment), { ...other.before, ...(hasHeader && { fault: BYTES_FAULT }) });
+    const fault = hasHeader && { fault: bytesFault(await this.bytesOf({ ...other, segment })) };
+    throw new DamagedFrame(openSegments.pathOf(segment), { ...other.before, ...fault });
   }
 
   /** The synced frames from `start` on that are in no hole. */

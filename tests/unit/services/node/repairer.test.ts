@@ -7,7 +7,7 @@ import { RecordSource } from '#tests/contract/log-records';
 
 const TICK_MS = 100;
 
-function soleNode() {
+function soleNode(rereadMs = 0) {
   const [source, outline] = [new RecordSource(), new LogOutline()];
   for (const record of [source.epochRecord(), ...source.entries(20)]) outline.append(record);
   const sender = { epoch: 1, reign: source.reign, log: outline.identity };
@@ -19,6 +19,7 @@ function soleNode() {
     renew: jest.fn(),
     reread: jest.fn(async () => {
       await nextTurn();
+      now += rereadMs;
       if (store.isReadable) store.damage = NO_DAMAGE;
     }),
   };
@@ -56,4 +57,16 @@ test.each([
   abandon();
   await pass(1_000);
   expect(store.renew).toHaveBeenCalledTimes(setAsides);
+});
+
+test('a slow reread that fails is followed by ten times its duration of rest, except for a force', async () => {
+  const { store, pass, abandon } = soleNode(3_000);
+  await pass(32_000);
+  expect(store.reread).toHaveBeenCalledTimes(1);
+  await pass(5_000);
+  expect(store.reread).toHaveBeenCalledTimes(2);
+  store.isReadable = true;
+  abandon();
+  await pass(4_000);
+  expect([store.damage, store.renew.mock.calls]).toEqual([NO_DAMAGE, []]);
 });

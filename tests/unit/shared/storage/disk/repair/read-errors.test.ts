@@ -3,9 +3,11 @@
 import { basename } from 'node:path';
 import { UNLIMITED } from '#storage/disk/io/room';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
+import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { inspectStore } from '#storage/inspect';
 import { plain, readAll } from '#tests/contract/log-store';
 import type { CrashingFileSystem } from '../crashing-file-system';
+import { belongingOptions } from '../disk-harness';
 import {
   CONTROLS,
   crashesOf,
@@ -49,6 +51,26 @@ test.each([
   await store.reread();
   expect([store.storeId, store.losses, foldersOf(fileSystem)]).toEqual([storeId, [], []]);
   expect(plain(await readAll(store))).toEqual(plain(records));
+});
+
+test.each(['store.json', 'promise.json', '0000000000000001.log'])(
+  'a read error in %s alone is repaired, and not reported as a wrong checksum',
+  async (name) => {
+    const { fileSystem } = await committedTo(5);
+    const start = name.endsWith('.log') ? 4_096 : 0;
+    fileSystem.failReads(`/log/${name}`, { start, end: start + 4_096 });
+    const { replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), runIds: 1_000 });
+    expect(replaced.why).toBe('damaged');
+    expect(replaced.what).not.toContain('checksum');
+  },
+);
+
+test('read errors in store.json and deep in a segment refuse the open', async () => {
+  const { fileSystem } = await written(SHAPE);
+  fileSystem.failReads('/log/store.json', { start: 0, end: 4_096 });
+  failSectors(fileSystem, 3, 3);
+  await expect(repaired(fileSystem)).rejects.toMatchObject({ code: 'failed' });
+  expect(foldersOf(fileSystem)).toEqual([]);
 });
 
 test('a reread narrows a hole to the entry that is damaged for good', async () => {

@@ -1,0 +1,68 @@
+/**
+ * Refuses to open a store whose disk fails as a whole. Without store.json a repair sets aside everything that it
+ * cannot read, and the log would be empty although the error passes. One unreadable file is a bad sector, and
+ * is repaired as usual.
+ */
+import { join } from 'node:path';
+import { nullIfMissing } from '#process/system-error';
+import { StorageError } from '#storage/log-store';
+import { IDS, MANIFEST, MARKER, STREAMS, type StorePlace } from '../format/files';
+import { ifUnreadable } from '../io/bad-sectors';
+import { type OpenFile, withFile } from '../io/file-system';
+import type { ScanProgress } from '../segments/log-scan';
+
+const CHUNK_BYTES = 4 * 1024 * 1024;
+/** Reports of progress are this far apart. */
+const PROGRESS_BYTES = 16 * CHUNK_BYTES;
+
+interface Reading extends StorePlace {
+  readonly onProgress: (progress: ScanProgress) => void;
+}
+
+/**
+ * Changes nothing. Rejects with a `StorageError` `failed` if store.json and another file give read errors.
+ * @param reading with a file system that does not tolerate bad sectors
+ */
+export async function refuseFailingDisk(reading: Reading): Promise<void> {
+  const { directory } = reading;
+  if (await isReadable(reading, MANIFEST)) return;
+  for (const name of await otherFiles(reading)) {
+    if (await isReadable(reading, name)) continue;
+    const manifest = join(directory, MANIFEST);
+    throw new StorageError(
+      `${manifest} and ${join(directory, name)} both give read errors, so the disk may be failing. Nothing was changed. Check the disk, and start again once it can be read. If the errors last and other nodes hold the log, start this node with an empty folder. Otherwise rename ${manifest} to ${MANIFEST}.unreadable and start again: the node then keeps what it can read, sets the rest aside, and needs rlog force (docs/operations/recovery.md)`,
+      { code: 'failed', fatal: true },
+    );
+  }
+}
+
+/** The small files first, because a failing disk shows in them at once. */
+async function otherFiles({ fileSystem, directory }: StorePlace): Promise<string[]> {
+  const names = await fileSystem.list(directory);
+  const runsIn = async (folder: string): Promise<string[]> =>
+    names.includes(folder) ? (await fileSystem.list(join(directory, folder))).map((name) => join(folder, name)) : [];
+  return [
+    ...names.filter((name) => name === MARKER || (name.endsWith('.json') && name !== MANIFEST)),
+    ...names.filter((name) => name.endsWith('.log')),
+    ...(await runsIn(IDS)),
+    ...(await runsIn(STREAMS)),
+  ];
+}
+
+async function isReadable({ fileSystem, directory, onProgress }: Reading, name: string): Promise<boolean> {
+  const readWhole = async (file: OpenFile): Promise<void> => {
+    const bytesTotal = await file.size();
+    const chunk = Buffer.allocUnsafe(Math.min(bytesTotal, CHUNK_BYTES));
+    for (let bytes = 0; bytes < bytesTotal; bytes += chunk.length) {
+      await file.read(chunk, bytes);
+      if ((bytes + chunk.length) % PROGRESS_BYTES === 0)
+        onProgress({ records: 0, bytes: bytes + chunk.length, bytesTotal });
+    }
+  };
+  try {
+    await withFile(fileSystem.open(join(directory, name), 'read'), readWhole).catch(nullIfMissing);
+    return true;
+  } catch (error) {
+    return ifUnreadable(error, () => false);
+  }
+}
