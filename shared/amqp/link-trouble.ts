@@ -24,8 +24,11 @@ export class LinkTrouble {
   }
 
   /** A request of the set-up waits. */
-  recordSlow(url: string, what: string): void {
-    const text = `${describeUrl(url)} does not answer (${what}): its cluster may have lost a broker, or the majority of them`;
+  recordSlow(url: string, what: string, isBlocked = false): void {
+    const cause = isBlocked
+      ? 'its memory or disk alarm blocks this connection'
+      : 'its cluster may have lost a broker, or the majority of them';
+    const text = `${describeUrl(url)} does not answer (${what}): ${cause}`;
     this.recordFailure(url, { text, wasConnected: true });
   }
 

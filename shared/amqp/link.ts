@@ -397,7 +397,7 @@ export class AmqpLink<Ready> implements Anchor {
   private reportSlow(url: string, what: string | null): void {
     if (this.isUp) return;
     if (what === null) this.reasons.clear();
-    else this.reasons.recordSlow(url, what);
+    else this.reasons.recordSlow(url, what, this.status().blocked);
     this.tellTrouble(this.reasons.text);
   }
 

@@ -34,6 +34,8 @@ const BLANK = { message: '', headers: undefined };
 export class Erasure {
   /** The seqs that only their stream has selected. */
   private readonly unlisted: number[] = [];
+  /** The versions of those streams that precede the backup's first entry. */
+  private dropped = 0;
   private readonly sameMessage: number[] = [];
   private readonly unblanked: number[] = [];
   private readonly unmatched: Set<string>;
@@ -63,7 +65,7 @@ export class Erasure {
     if (isBookkeeping(entry))
       throw new RestoreRefused(`${source} has entry ${seq}, a consumer's position or fence, which cannot be erased`);
     if (given === undefined) this.unlisted.push(seq);
-    if (isOfStream) this.unmatched.delete(stream);
+    if (isOfStream && this.unmatched.delete(stream)) this.dropped += (entry.version ?? 1) - 1;
     const { message, headers } = isOfStream || given === undefined ? BLANK : given;
     if (message !== '' && message === entry.message && !isErased(entry)) this.sameMessage.push(seq);
     if (message !== '' && entry.message === '' && isErased(entry)) this.unblanked.push(seq);
@@ -84,7 +86,7 @@ export class Erasure {
       replaced: 0,
       sameMessage: kept(this.sameMessage),
       unblanked: kept(this.unblanked),
-      trimmed: 0,
+      trimmed: this.dropped,
       beyond: 0,
     };
     for (const seqs of [this.listed.keys(), this.unlisted])

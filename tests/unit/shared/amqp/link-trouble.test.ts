@@ -19,3 +19,9 @@ test('dead brokers are forgotten once another one accepts the connection', () =>
   trouble.recordConnected(TWO);
   expect(trouble.text).toBeNull();
 });
+
+test('a broker that has reported its alarm is not suspected of a lost majority', () => {
+  const trouble = new LinkTrouble();
+  trouble.recordSlow(ONE, 'declare queue q', true);
+  expect(trouble.text).toMatch(/alarm blocks this connection$/);
+});

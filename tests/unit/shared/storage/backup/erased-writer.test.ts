@@ -1,4 +1,4 @@
-import { entryOf } from '#protocol/record';
+import { entryOf, entryRecord } from '#protocol/record';
 import { Erasure } from '#storage/backup/erasure';
 import { RecordSource } from '#tests/contract/log-records';
 
@@ -21,4 +21,13 @@ test('an erasure removes an rlog-writer that no grant can have set', () => {
 test('a mask that leaves no room for the writer is refused', () => {
   const mask = Object.fromEntries(Array.from({ length: 31 }, (_, at) => [`h${at}`, '']));
   expect(() => erasedHeaders('orders', mask)).toThrow('line 1 of the list has headers that leave no room');
+});
+
+test('the versions of an erased stream that precede the backup count as trimmed', () => {
+  const erasure = new Erasure(new Map(), new Set(['user']));
+  for (const version of [3, 4])
+    erasure.apply(
+      entryRecord(9, { seq: version + 5, epoch: 1, id: 'a', ts: '', stream: 'user', version, message: '' }),
+    );
+  expect(erasure.summary(8, 9)).toMatchObject({ replaced: 2, trimmed: 2 });
 });
