@@ -152,5 +152,7 @@ export interface Health {
   readonly scrubbedAt?: string;
   /** `page-cache`: that scrub could not read past it. */
   readonly scrubSource?: 'disk' | 'page-cache';
+  /** Fingerprint of the grants that the node enforces; null: it has none. Releases up to 0.7.0 omit it. */
+  readonly grants?: string | null;
   readonly [more: string]: unknown;
 }

@@ -3,6 +3,7 @@
  * file of its own, beside main.ts, so that tests put together what the process does.
  */
 
+import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts, scrubOf } from '#node/state/node-facts';
 import { StorageError } from '#storage/log-store';
@@ -101,7 +102,9 @@ function statusOf(
   const status: Status = {
     members,
     health: () => {
-      const { shortage, losses } = store;
+      const { shortage, losses: own } = store;
+      // Retention notices a repair only at its next look.
+      const losses = own.length === 0 ? own : [...own, ...(retention?.losses ?? [])];
       const ofRetention = retention === null ? [] : [...retention.warnings, ...retention.obstacles];
       const ofGrants = settings.http.grants?.warnings ?? [];
       const hindrances = [...broker.warnings, ...(queues?.warnings ?? []), ...ofRetention, ...ofGrants];
@@ -109,7 +112,8 @@ function statusOf(
       const { dropped, malformed } = broker.status();
       const counted = { fetches: driver.fetchesSent, dropped, malformed };
       const said = { outdated: outdated.names, shortage, losses, hindrances, policiesUnknown, counted };
-      return { ...masterHealth({ view, settings, members: members(), ...said }, performance.now()), ...scrubOf(store) };
+      const body = masterHealth({ view, settings, members: members(), ...said }, performance.now());
+      return { ...body, ...scrubOf(store), grants: grantsFingerprint(settings.http) };
     },
     report: () => ({
       ...reporter.read(),

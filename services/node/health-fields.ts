@@ -33,3 +33,13 @@ export const STORE_HEALTH = {
     .exactOptional()
     .describe('`page-cache`: that scrub could not read past the page cache.'),
 };
+
+export const GRANTS_HEALTH = {
+  grants: z
+    .string()
+    .nullable()
+    .exactOptional()
+    .describe(
+      'Fingerprint of the grants that this node enforces, and of API_TOKEN; null: it has no GRANTS_FILE. It must be equal on all nodes.',
+    ),
+};

@@ -3,6 +3,7 @@
  * its own, beside main.ts, so that tests put together what the process does.
  */
 
+import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
@@ -99,7 +100,8 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     const warnings = [...broker.warnings, ...(settings.http.grants?.warnings ?? [])];
     const edge = { broker: broker.status(), warnings, now: performance.now() };
     const body = secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
-    return { ...body, ...scrubOf(context.store), ...(isUnfit() && { lagging: true as const }) };
+    const grants = grantsFingerprint(settings.http);
+    return { ...body, ...scrubOf(context.store), grants, ...(isUnfit() && { lagging: true as const }) };
   };
   const faults = () => (settings.faultInjection ? injector.settings : null);
   const facts = new NodeFacts(settings, context.store);

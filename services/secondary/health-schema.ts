@@ -1,7 +1,7 @@
 /** Defines the body of `GET /health` at a secondary. Positions are seqs; 0 is "nothing yet". */
 import { z } from 'zod';
 import { type Described, LOG_FORMAT, SHORTAGE, WHOLE } from '#http/openapi/schemas';
-import { SECONDARY_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
+import { GRANTS_HEALTH, SECONDARY_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
 import type { CatchUp } from './catch-up-meter';
 import type { Counters } from './core/counters';
 
@@ -66,6 +66,7 @@ export const SECONDARY_HEALTH = z
       .exactOptional()
       .describe('Progress while it catches up, in entries; null: the pace is not known yet.'),
     ...STORE_HEALTH,
+    ...GRANTS_HEALTH,
     warning: z.string().exactOptional().describe('What a setting keeps from working, and the remedy.'),
   })
   .meta({ id: 'Health' });

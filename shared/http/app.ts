@@ -23,8 +23,11 @@ import { AnswerHeaders } from './answer-headers';
 import { basePathIn, enterBasePath, prefixLinkHeaders } from './base-path';
 import { tokenGuard } from './bearer-token';
 import { restOfBody } from './body/rest';
+import { GrantGuard } from './grants/guard';
+import { grantOf } from './grants/permit';
+import { RefusalLog } from './grants/refusal-log';
 import { type Address, hostGuard, isLoopback } from './known-host';
-import { PROBLEM_KINDS, type Problem, problemOf, sendProblem } from './problem';
+import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } from './problem';
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
 import { textAnswerOf, writeText } from './text-answer';
@@ -80,6 +83,8 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   const { logger, router, http } = options;
   app.on('error', (error: unknown, ctx?: Context) => logStreamError(logger, error, ctx));
   app.on(READER_STALLED, (ctx: Context) => logStalledReader(logger, ctx));
+  const refusals = http?.grants && new RefusalLog(logger, GrantGuard.of(http.grants));
+  if (refusals) app.on(PROBLEM_EVENT, (ctx: Context, problem: Problem) => refusals.record(ctx, problem));
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
   const headers = new AnswerHeaders(http?.corsOrigins ?? []);
   const basePath = basePathIn(http?.publicUrl ?? null);
@@ -218,7 +223,12 @@ export function reportStalledReader(ctx: Context): void {
 
 function logStalledReader(logger: Logger, ctx: Context): void {
   const { remoteAddress: address, remotePort: port } = ctx.req.socket;
-  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, path: ctx.path, requestId: requestIdOf(ctx) });
+  logEvent(logger, 'warn', 'http.reader-cut-off', { address, port, ...factsOf(ctx) });
+}
+
+/** What every line about a request has. */
+function factsOf(ctx: Context): object {
+  return { method: ctx.method, path: ctx.path, requestId: requestIdOf(ctx), grant: grantOf(ctx)?.name ?? undefined };
 }
 
 function requestIdFor(ctx: Context): string {
@@ -262,12 +272,7 @@ function methodsAt(ctx: Context): readonly string[] {
 function answerError(logger: Logger, ctx: Context, error: unknown): void {
   const problem = problemOf(error);
   if (problem === null || problem.kind === PROBLEM_KINDS.internal) {
-    logEvent(logger, 'error', 'http.request-failed', {
-      err: error,
-      method: ctx.method,
-      path: ctx.path,
-      requestId: requestIdOf(ctx),
-    });
+    logEvent(logger, 'error', 'http.request-failed', { err: error, ...factsOf(ctx) });
   }
   sendProblem(ctx, problem ?? INTERNAL);
 }
@@ -286,7 +291,7 @@ function logStreamError(logger: Logger, error: unknown, ctx?: Context): void {
     if (ctx.state.loggedError === error) return;
     ctx.state.loggedError = error;
   }
-  const facts = ctx === undefined ? {} : { method: ctx.method, path: ctx.path, requestId: requestIdOf(ctx) };
+  const facts = ctx === undefined ? {} : factsOf(ctx);
   const code = systemErrorCode(error);
   if (code !== undefined && CLIENT_LEFT.has(code)) logEvent(logger, 'debug', 'http.client-left', { ...facts, code });
   else logEvent(logger, 'error', 'http.answer-cut', { ...facts, err: error });
@@ -296,16 +301,14 @@ const CLIENT_LEFT = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED', 'ERR_STREAM_
 
 function logWhenDone(logger: Logger, ctx: Context): void {
   const startedAt = performance.now();
-  const { method, path, res } = ctx;
-  const requestId = requestIdOf(ctx);
+  const { path, res } = ctx;
   res.once('close', () => {
     const elapsedMs = Math.round((performance.now() - startedAt) * 10) / 10;
     logEvent(logger, 'debug', 'http.request-done', {
-      method,
+      ...factsOf(ctx),
       path,
       status: res.statusCode,
       elapsedMs,
-      requestId,
       complete: res.writableFinished,
     });
   });

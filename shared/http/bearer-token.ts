@@ -15,6 +15,7 @@ import { type AccessToken, RIGHTS, type Right, readTokenFile, TOKEN_VARIABLES } 
 import { readOnChange } from '#process/file-watch';
 import type { GrantsFile } from '#process/grants/file';
 import { UNNAMED } from '#process/grants/grant';
+import { logEvent } from '#process/logger';
 import { ActiveToken, digestOf } from './active-token';
 import { GrantGuard, needsOperator, routeRefusal } from './grants/guard';
 import { INSUFFICIENT_SCOPE } from './grants/permit';
@@ -52,11 +53,12 @@ export function tokenGuard(
   const named = grants && GrantGuard.of(grants);
   // A change of a token file can cause or end a clash with a grant's token.
   const files = tokens.flatMap(({ file }) => file ?? []);
-  if (grants)
-    readOnChange([grants.file, ...files], () => named?.reload(new Map(tokens.map(variableOf))), {
-      logger,
-      until: stopping,
-    });
+  const reload = (): void => {
+    named?.reload(new Map(tokens.map(variableOf)));
+    for (const message of grants?.suspicions ?? [])
+      logEvent(logger, 'warn', 'settings.suspicious', { variable: 'GRANTS_FILE', message });
+  };
+  if (grants) readOnChange([grants.file, ...files], reload, { logger, until: stopping });
   return (ctx) => {
     const given = /^bearer +(.*)$/i.exec(ctx.req.headers.authorization ?? '')?.[1];
     const grant = given === undefined ? undefined : named?.admit(ctx, given);

@@ -22,6 +22,13 @@ export class OpenRequests<Credential> {
     admitted.push({ response, credential });
   }
 
+  /** One for each unfinished request. */
+  get credentials(): readonly Credential[] {
+    return [...this.bySocket.values()]
+      .flat()
+      .flatMap(({ response, credential }) => (isOpen(response) ? [credential] : []));
+  }
+
   /** Idle connections stay open, as do those that a proxy has reused for another token. */
   disconnect(isRevoked: (credential: Credential) => boolean): void {
     for (const [socket, admitted] of this.bySocket)

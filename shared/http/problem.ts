@@ -45,6 +45,14 @@ export function problemBody({ kind, detail, members }: Problem): string {
 export function sendProblem(ctx: Context, problem: Problem): void {
   const headers = [...Object.entries(problem.headers ?? {}).flat(), 'Content-Type', PROBLEM_MEDIA_TYPE];
   answerText(ctx, { status: problem.kind.status, headers, text: problemBody(problem) });
+  reportProblem(ctx, problem);
+}
+
+/** The event by which the app learns that a request, or a part of it, gets a problem. */
+export const PROBLEM_EVENT = 'problem';
+
+export function reportProblem(ctx: Context, problem: Problem): void {
+  ctx.app.emit(PROBLEM_EVENT, ctx, problem);
 }
 
 /** Is the request an append, here or at another node, as the router sees it? */

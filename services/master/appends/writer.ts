@@ -22,6 +22,8 @@ export class Writer {
   constructor(
     readonly grant: Grant,
     private readonly reader: Pick<LogReader, 'outline'>,
+    /** Called for each missing right, since the refusal of one line is not that of its request. */
+    private readonly onDenied: (problem: Problem) => void = () => undefined,
   ) {
     this.mark = grant.name === null ? undefined : { [WRITER_HEADER]: grant.name };
   }
@@ -32,7 +34,7 @@ export class Writer {
     const { stream, id } = entry;
     if (!covers(grant.append, stream)) {
       const target = stream === undefined ? 'without a stream' : `to the stream "${stream}"`;
-      return refusalOf(notGranted(grant, `append ${target}`), entry);
+      return refusalOf(this.denied(`append ${target}`), entry);
     }
     if (isPlainContent(entry) && this.reader.outline.format === 2) return entry;
     const headers = this.marked(entry.headers);
@@ -50,7 +52,7 @@ export class Writer {
         problem,
         entries.find(({ id }) => id !== null),
       );
-    if (denied !== undefined) return refuse(notGranted(this.grant, `read the stream "${denied.stream}"`));
+    if (denied !== undefined) return refuse(this.denied(`read the stream "${denied.stream}"`));
     const admitted: NewEntry[] = [];
     for (const given of entries) {
       const entry = this.admit(given);
@@ -58,6 +60,12 @@ export class Writer {
       if (admitted.push(entry) % SLICE_ENTRIES_MAX === 0) yield;
     }
     return admitted;
+  }
+
+  private denied(action: string): Problem {
+    const problem = notGranted(this.grant, action);
+    this.onDenied(problem);
+    return problem;
   }
 
   private marked(headers: Headers): Headers {

@@ -9,6 +9,7 @@ import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
 import type { Trim } from '../core/events';
 import type { MasterPort } from '../ports';
+import { unableMembers } from './unable-members';
 
 /** The body of `POST /log/trim`. */
 export const TRIM = z.strictObject(
@@ -39,12 +40,12 @@ export function addTrimRoute(
     const { before, purge = false } = request.data;
     const trim = await waits.within(() => master.trim(before, { purge }));
     if (trim.outcome === 'done') ctx.body = { first: trim.first, ...(purge && { purged: true }) };
-    else sendProblem(ctx, problemOf(trim, before));
+    else sendProblem(ctx, problemOf(trim, before, master));
     return undefined;
   });
 }
 
-function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: number): Problem {
+function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: number, master: MasterPort): Problem {
   if (trim.outcome === 'refused') return refusedProblem(trim);
   if (trim.outcome === 'not-purged') {
     const { first, nodes } = trim;
@@ -65,6 +66,9 @@ function problemOf(trim: Exclude<Trim, { readonly outcome: 'done' }>, before: nu
     return { kind: PROBLEM_KINDS.notTrimmable, detail };
   }
   const { nodes } = trim;
-  const detail = `${nodes.join(', ')}: not known to support trimming. Each node must run this release with a disk store, and must have connected once`;
+  const detail = unableMembers(nodes, master, {
+    feature: 'trimming',
+    requirement: 'Each node must run this release with a disk store',
+  });
   return { kind: PROBLEM_KINDS.notTrimmable, detail, members: { nodes } };
 }

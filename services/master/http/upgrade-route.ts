@@ -9,6 +9,7 @@ import { parseBody, requestFaults } from '#http/request-faults';
 import { refusedProblem } from '../appends/answer';
 import type { Upgrade } from '../core/events';
 import type { MasterPort } from '../ports';
+import { unableMembers } from './unable-members';
 
 /** The body of `POST /log/upgrade`, and of its answer. */
 export const UPGRADE = z.strictObject(
@@ -29,14 +30,15 @@ export function addUpgradeRoute(
     if (!request.success) return sendProblem(ctx, invalidRequest(requestFaults(request.error, UPGRADE)));
     const upgrade = await waits.within(() => master.upgrade());
     if (upgrade.outcome === 'done') ctx.body = request.data;
-    else sendProblem(ctx, problemOf(upgrade));
+    else sendProblem(ctx, problemOf(upgrade, master));
     return undefined;
   });
 }
 
-function problemOf(upgrade: Exclude<Upgrade, { readonly outcome: 'done' }>): Problem {
+function problemOf(upgrade: Exclude<Upgrade, { readonly outcome: 'done' }>, master: MasterPort): Problem {
   if (upgrade.outcome === 'refused') return refusedProblem(upgrade);
   const { nodes } = upgrade;
-  const detail = `${nodes.join(', ')}: not known to support format 3. Every member must run this release and must have connected to this master. The log is unchanged`;
+  const terms = { feature: 'format 3', requirement: 'Every member must run this release' };
+  const detail = `${unableMembers(nodes, master, terms)}. The log is unchanged`;
   return { kind: PROBLEM_KINDS.notUpgradable, detail, members: { nodes } };
 }

@@ -28,6 +28,8 @@ interface Verdict {
   /** Seq of the first entry to keep. */
   readonly young: number;
   readonly warnings: readonly string[];
+  /** That entry is kept only because it is damaged, and so has no known age. */
+  readonly isDamaged?: boolean;
 }
 
 export class Expiry {
@@ -62,8 +64,8 @@ export class Expiry {
     const skewed = clocks
       .skewed(voters, node)
       .map(({ peer, aheadMs }) => `${skewOf(peer, aheadMs)} that of ${node}, which can delay RETENTION_AGE`);
-    const { young, warnings } = await this.search(ends, time);
-    return { young, warnings: [...skewed, ...warnings] };
+    const verdict = await this.search(ends, time);
+    return { ...verdict, warnings: [...skewed, ...verdict.warnings] };
   }
 
   private async search(ends: readonly number[], time: number): Promise<Verdict> {
@@ -80,6 +82,11 @@ export class Expiry {
     const isOld = (entry: Entry) => entry.epoch < epoch.epoch && Date.parse(entry.ts) < oldBefore;
     const young = await this.aged.endOf({ from, to }, isOld);
     const kept = young > to ? null : await this.entryAt(young);
+    if (kept === null && young <= to && young >= this.parts.view.first) {
+      // An entry of this epoch ages without its timestamp.
+      const isDamaged = outline.epochAt(outline.indexOf(young) ?? outline.lastIndex) !== epoch.epoch;
+      return { young, warnings: [], isDamaged };
+    }
     if (kept === null || kept.epoch === epoch.epoch || isOld(kept)) return { young, warnings: [] };
     const dated = `entry ${young} is dated ${kept.ts}`;
     if (isFuture(kept.ts)) return { young, warnings: [delayedBy(`${dated}, in the future`)] };

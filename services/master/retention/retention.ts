@@ -53,6 +53,8 @@ export class Retention {
   private readonly expiry: Expiry | null;
   /** Why the core has refused the last trim; null: it has not. */
   private refusal: string | null = null;
+  /** Seq of the damaged entry at which RETENTION_AGE has stopped; null: there is none. */
+  private damaged: number | null = null;
   private hasFreedFile = false;
   private recordedAt = Number.NEGATIVE_INFINITY;
   private recordMs = RECORD_MS.first / 2;
@@ -83,6 +85,15 @@ export class Retention {
   /** What keeps retention from trimming, as sentences. */
   get obstacles(): readonly string[] {
     return this.parts.view.canTrim && this.refusal !== null ? [this.refusal] : [];
+  }
+
+  /** How corruption delays RETENTION_AGE, as sentences beside those of the store. */
+  get losses(): readonly string[] {
+    const { damaged } = this;
+    if (damaged === null || !this.parts.view.canTrim) return [];
+    return [
+      `damage blocks retention at entry ${damaged}, whose age is unknown. RETENTION_AGE passes it after a repair or a trim, or once this master has led for one retention period`,
+    ];
   }
 
   /** Trims what is due. A refused trim is tried again at the next look. */
@@ -161,13 +172,14 @@ export class Retention {
   private async firstYoung(): Promise<number> {
     const { view, trace } = this.parts;
     if (this.expiry === null) return view.first;
-    const { young, warnings } = await this.expiry.judge(this.candidates.map(({ next }) => next - 1));
+    const { young, warnings, isDamaged = false } = await this.expiry.judge(this.candidates.map(({ next }) => next - 1));
     const reason = warnings.join('; ');
     if (reason !== this.reported.join('; ')) {
       if (reason === '') trace('info', 'retention.clocks-ok', {});
       else trace('warn', 'retention.clock-fault', { reason });
     }
     this.reported = warnings;
+    this.damaged = isDamaged ? young : null;
     return young;
   }
 

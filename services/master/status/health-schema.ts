@@ -1,7 +1,7 @@
 /** Defines the bodies of `GET /health` and `GET /members` at a master. Positions are seqs; 0 is "nothing yet". */
 import { z } from 'zod';
 import { type Described, LOG_FORMAT, MISSING_NODE, SHORTAGE, WHOLE } from '#http/openapi/schemas';
-import { MASTER_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
+import { GRANTS_HEALTH, MASTER_STATUS, STORE_HEALTH, WIRE_COUNTERS } from '#node/health-fields';
 import type { Counters } from '../core/counters';
 import type { Exposure } from '../core/members/exposure';
 import type { RetentionBounds } from '../retention/retention';
@@ -124,6 +124,7 @@ export const MASTER_HEALTH = z
     holderUrl: z.string().nullable().exactOptional().describe('The address of `holder`.'),
     forcedEpoch: WHOLE.exactOptional().describe('The epoch in which an operator last forced the log.'),
     ...STORE_HEALTH,
+    ...GRANTS_HEALTH,
     warning: z.string().exactOptional().describe('Conditions that weaken the guarantees of the log.'),
   })
   .meta({ id: 'Health' });

@@ -113,6 +113,10 @@ export const METRICS = {
   },
   rlog_epoch: { type: 'gauge', help: 'Epoch that this node leads or follows.' },
   rlog_is_master: { type: 'gauge', help: '1 while this node is the elected master.' },
+  rlog_hears_master: {
+    type: 'gauge',
+    help: '1 while this node hears from a master. Exported by secondaries, so that a master which cannot be scraped is not taken for dead.',
+  },
   rlog_master_changes_total: {
     type: 'counter',
     help: 'Failovers, leadership transfers and restarts of the master since the log began. It is read from the log, so it survives role changes and restarts.',
@@ -146,6 +150,14 @@ export const METRICS = {
   rlog_store_free_min_bytes: {
     type: 'gauge',
     help: 'DISK_FREE_MIN: free bytes below which writes are refused.',
+  },
+  rlog_grants_fingerprint: {
+    type: 'gauge',
+    help: '`grants` of `/health` as a number; 0 without GRANTS_FILE. It must be equal on all nodes.',
+  },
+  rlog_grants_reload_failed: {
+    type: 'gauge',
+    help: '1 while GRANTS_FILE cannot be reloaded, so that the previous grants apply.',
   },
   rlog_http_requests_total: {
     type: 'counter',
@@ -184,6 +196,7 @@ export type Readings = { readonly [Name in MetricName]: Reading<Name> };
 type SharedMetric =
   | 'rlog_http_requests_total'
   | 'rlog_build_info'
+  | `rlog_grants_${'fingerprint' | 'reload_failed'}`
   | `rlog_consumer_lag_${'entries' | 'seconds'}`
   | `rlog_store_${'bytes' | 'full' | 'free_bytes' | 'free_min_bytes' | 'sync_duration_seconds'}`
   | `rlog_store_${'scrub_timestamp_seconds' | 'losses'}`;

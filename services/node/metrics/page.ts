@@ -5,6 +5,7 @@
  * starts sooner; what it counts of Node.js begins there.
  */
 import type { Metric, Registry } from 'prom-client';
+import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { LogReader } from '#http/reading/log-reader';
 import type { Distribution } from '#process/distribution';
 import type { NodeSettings } from '#process/node-settings';
@@ -47,7 +48,7 @@ export class MetricsPage {
 
   constructor(
     private readonly settings: Pick<NodeSettings, 'logName' | 'nodeId'> &
-      Partial<Pick<NodeSettings, 'watchedConsumers'>>,
+      Partial<Pick<NodeSettings, 'watchedConsumers' | 'http'>>,
   ) {
     this.consumers = new ConsumerLag(settings.watchedConsumers ?? []);
   }
@@ -86,6 +87,7 @@ export class MetricsPage {
 
   private async sharedReadings({ settings, store, node }: Source): Promise<SharedReadings> {
     const isOnDisk = store.kind === 'disk';
+    const { http } = this.settings;
     return {
       ...(await this.consumers.readings(node.reader, Date.now())),
       rlog_store_bytes: store.bytes,
@@ -95,6 +97,8 @@ export class MetricsPage {
       rlog_store_scrub_timestamp_seconds: isOnDisk ? (store.scrubbedAt ?? 0) / 1000 : null,
       rlog_store_losses: isOnDisk ? store.losses.length : null,
       rlog_store_sync_duration_seconds: store.syncs,
+      rlog_grants_fingerprint: Number.parseInt((http && grantsFingerprint(http)) ?? '0', 16),
+      rlog_grants_reload_failed: Number(typeof http?.grants?.failure === 'string'),
       rlog_http_requests_total: this.requests.series,
       rlog_build_info: [{ labels: { version: VERSION }, value: 1 }],
     };

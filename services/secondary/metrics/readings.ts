@@ -50,6 +50,7 @@ export function secondaryReadings({ view, broker, batches }: SecondaryParts): Ro
     rlog_epoch: epoch,
     rlog_master_changes_total: view.masterChanges,
     rlog_is_master: 0,
+    rlog_hears_master: Number(view.leaderAt(performance.now()) !== null),
     // A promotable node goes on from here when it stands for election.
     rlog_elections_total: [
       { labels: { outcome: 'won' }, value: 0 },

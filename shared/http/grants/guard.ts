@@ -23,6 +23,13 @@ export class GrantGuard {
 
   private constructor(private readonly grants: GrantsFile) {}
 
+  /** The number of unfinished requests, by the name of their grant. */
+  get openRequests(): Readonly<Record<string, number>> {
+    const counts = new Map<string | null, number>();
+    for (const { grant } of this.requests.credentials) counts.set(grant.name, (counts.get(grant.name) ?? 0) + 1);
+    return Object.fromEntries(counts);
+  }
+
   /** Undefined: no grant has this token. */
   admit({ res }: Context, token: string): Grant | undefined {
     const digest = hash('sha256', token);

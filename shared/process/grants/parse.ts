@@ -5,6 +5,7 @@
 import { findNodeAtLocation, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 import { STREAM_NAME } from '#protocol/stream';
 import { isWriterName, WRITER_LENGTH_MAX } from '#protocol/writer';
+import { isPlaceholder } from '../placeholder';
 import { tokenIn } from '../setting-fields';
 import { type Grant, WHOLE_LOG } from './grant';
 
@@ -12,6 +13,8 @@ export interface Grants {
   readonly byToken: ReadonlyMap<string, Grant>;
   /** By the `user_id` of an AMQP message; at `undefined`, the grant for messages without one. */
   readonly byUser: ReadonlyMap<string | undefined, Grant>;
+  /** The lines of the tokens that look like a template's placeholder. */
+  readonly placeholders: readonly number[];
 }
 
 const MEMBERS = ['tokens', 'append', 'read', 'amqpDefault'];
@@ -24,9 +27,11 @@ type Refuse = (at: { readonly offset: number }, cause: string) => never;
 
 /** @throws Error with the line, the grant and the cause of the first fault */
 export function parseGrants(text: string): Grants {
+  const lineAt = (offset: number): number => text.slice(0, offset).split(/\r\n?|\n/).length;
   const refuse: Refuse = ({ offset }, cause) => {
-    throw new Error(`line ${text.slice(0, offset).split(/\r\n?|\n/).length}: ${cause}`);
+    throw new Error(`line ${lineAt(offset)}: ${cause}`);
   };
+  const placeholders = new Set<number>();
   const byToken = new Map<string, Grant>();
   const byUser = new Map<string | undefined, Grant>();
   for (const [name, node] of membersOf(treeOf(text, refuse), refuse)) {
@@ -39,12 +44,14 @@ export function parseGrants(text: string): Grants {
       if (owner !== grant) refuseGrant(node, `shares a token with grant "${owner.name}"`);
       byToken.set(token, grant);
     }
+    for (const { value, offset } of findNodeAtLocation(node, ['tokens'])?.children ?? [])
+      if (isPlaceholder(String(value).trim())) placeholders.add(lineAt(offset));
     byUser.set(name, grant);
     if (!isAmqpDefault) continue;
     if (byUser.has(undefined)) refuseGrant(node, `amqpDefault is already set for "${byUser.get(undefined)?.name}"`);
     byUser.set(undefined, grant);
   }
-  return { byToken, byUser };
+  return { byToken, byUser, placeholders: [...placeholders] };
 }
 
 function treeOf(text: string, refuse: Refuse): Node {

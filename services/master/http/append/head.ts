@@ -2,7 +2,7 @@
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { grantOf } from '#http/grants/permit';
-import type { RequestFault } from '#http/problem';
+import { type RequestFault, reportProblem } from '#http/problem';
 import { parseQuery } from '#http/query';
 import { ID_HEADER, type Outside, readIdHeader } from '#master/appends/request';
 import { Writer } from '#master/appends/writer';
@@ -50,10 +50,11 @@ export function readHead(ctx: Context, { defaultWriteConcern, master }: AppendOp
     headerFaults: [...misplaced, ...orderFaults, ...holdsFaults],
     defaultWriteConcern,
     requestId: requestIdOf(ctx),
-    order,
+    // Teams choose the names of their producers independently.
+    order: order && grant?.name ? { ...order, producer: `${grant.name}/${order.producer}` } : order,
     holds,
     isImport: /^true$/i.test(String(req.headers['rlog-import'])),
-    writer: grant && new Writer(grant, master.reader),
+    writer: grant && new Writer(grant, master.reader, (problem) => reportProblem(ctx, problem)),
   };
 }
 

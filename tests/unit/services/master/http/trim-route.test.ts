@@ -47,6 +47,14 @@ test('what cannot be trimmed is 409, and says why', async () => {
   expect(unknown.json()).toMatchObject({ type: '/problems/not-trimmable', nodes: ['secondary-1'] });
 });
 
+test('a member that blocks the first trim because it is down is named as down', async () => {
+  master.memberList = [{ id: 'former', status: 'Unhealthy' }];
+  master.onTrim = async () => ({ outcome: 'not-known', nodes: ['former'] });
+  const { detail } = (await trim('{"before":7}')).json();
+  expect(detail).toMatch(/^former is down.*start it, or remove it/);
+  expect(detail).not.toContain('release');
+});
+
 test('a purge succeeds only when every node has confirmed it, and otherwise names the others', async () => {
   master.onTrim = jest.fn(async () => ({ outcome: 'done', first: 7 }) as const);
   expect((await trim('{"before":7,"purge":true}')).json()).toEqual({ first: 7, purged: true });

@@ -265,3 +265,13 @@ test('a damaged entry counts as young, and holds up neither the entries before i
   expect(await trimmed({ ageMs: 50.5 * HOUR }, { damaged: 10 })).toBe(10);
   expect(await trimmed({ ageMs: 50.5 * HOUR, entries: 50 }, { damaged: 10 })).toBe(40);
 });
+
+test.each([
+  [{ damaged: 10 }, [expect.stringContaining('blocks retention at entry 10')]],
+  [{ damaged: 90 }, []],
+  [{ damaged: 1, epoch: 1 }, []],
+])('with %j, the losses of retention are %j', async (change, losses) => {
+  const { retention } = retentionOf({ ageMs: 50.5 * HOUR }, change);
+  await retention.look();
+  expect(retention.losses).toEqual(losses);
+});
