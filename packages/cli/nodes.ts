@@ -4,12 +4,12 @@
  */
 
 import type { Health } from '#client/answers';
-import { RlogError } from '#client/errors';
+import { type RefusedError, RlogError } from '#client/errors';
 import { urlOf, withoutCredentials } from '#client/transport/address';
 import { nodeUrlsField } from '#process/setting-fields';
 import type { Context } from './command';
-import { messageOf } from './outcome';
-import { reportOf } from './report';
+import { EXIT, isDenial, messageOf } from './outcome';
+import { masterNamedBy } from './report';
 
 const ANSWER_MS_MAX = 3_000;
 const NO_URL = '-';
@@ -33,6 +33,8 @@ export interface SeenNode {
   readonly health: Health | null;
   /** Why it does not; '' when it does. */
   readonly trouble: string;
+  /** It runs, but has refused the token. */
+  readonly denial?: RefusedError;
   /** The URL is a load balancer's, so the next request may reach another node. */
   readonly isBalanced?: boolean;
 }
@@ -83,6 +85,18 @@ function portOf(url: string): string | null {
   return URL.canParse(url) ? new URL(url).port : null;
 }
 
+/** The exit code if no node has said how it is; null: one has. */
+export function exitCodeWithout(nodes: readonly SeenNode[]): number | null {
+  if (nodes.some(({ health }) => health !== null)) return null;
+  return nodes.some(({ denial }) => denial !== undefined) ? EXIT.refused : EXIT.unreachable;
+}
+
+/** For a decision that needs every running node. @throws RefusedError if one has refused the token */
+export function requireAccess(nodes: readonly SeenNode[]): readonly SeenNode[] {
+  for (const { denial } of nodes) if (denial !== undefined) throw denial;
+  return nodes;
+}
+
 /** The first that leads the log, or is about to; null: there is none among them. */
 export function masterOf(nodes: readonly SeenNode[]): SeenNode | null {
   return nodes.find(({ health }) => health?.role === 'master' && health.status !== 'standby') ?? null;
@@ -115,8 +129,9 @@ async function nodesBehind(url: string, context: Context): Promise<readonly Seen
 /** Replaces the balancer's URL for each node that advertises a reachable address of its own. */
 async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: Context): Promise<readonly SeenNode[]> {
   const advertised = new Map(secondariesOf(nodes).map(({ id, httpUrl }) => [id, httpUrl]));
-  const leader = (await reportOf(context.connect([url], 0)))?.leader;
-  if (leader) advertised.set(leader.node, leader.httpUrl);
+  const leader = await masterNamedBy(url, context);
+  const name = leader?.node ?? masterOf(nodes)?.name;
+  if (leader && name !== undefined) advertised.set(name, leader.httpUrl);
   return Promise.all(
     nodes.map(async (node) => {
       const own = advertised.get(node.name) ?? url;
@@ -130,11 +145,12 @@ async function bypassBalancer(url: string, nodes: readonly SeenNode[], context: 
 /** Looks at the masters that are named by these nodes and are not among them. */
 async function mastersNamedBy(nodes: readonly SeenNode[], context: Context): Promise<readonly SeenNode[]> {
   const answering = nodes.filter(({ health }) => health !== null);
-  const reports = await Promise.all(answering.map(({ url }) => reportOf(context.connect([url], 0))));
-  const masters = reports.flatMap((report) => report?.leader ?? []);
+  const masters = (await Promise.all(answering.map(({ url }) => masterNamedBy(url, context)))).flatMap(
+    (each) => each ?? [],
+  );
   const names = new Map(masters.map(({ node, httpUrl }) => [httpUrl, node]));
-  const others = [...names].filter(([url, name]) => !nodes.some((node) => isAt(node, name, url)));
-  return Promise.all(others.map(([url, name]) => lookFor(name, url, context)));
+  const others = [...names].filter(([url, name]) => !nodes.some((node) => isAt(node, name ?? url, url)));
+  return Promise.all(others.map(([url, name]) => (name === null ? lookAt(url, context) : lookFor(name, url, context))));
 }
 
 /** Whether this is the node of that name, or may be, since nothing answers at its address. */
@@ -179,6 +195,6 @@ async function lookAt(url: string, { connect }: Context, name = url): Promise<Se
     return { name: health.node, url, health, trouble: '' };
   } catch (error) {
     if (!(error instanceof RlogError)) throw error;
-    return { name, url, health: null, trouble: messageOf(error) };
+    return { name, url, health: null, trouble: messageOf(error), ...(isDenial(error) && { denial: error }) };
   }
 }

@@ -16,6 +16,11 @@ export const EXIT = {
 /** Arguments that are wrong together. */
 export class WrongUse extends Error {}
 
+/** Whether a node has refused the token, or what it was to do. That says nothing about the log. */
+export function isDenial(error: unknown): error is RefusedError {
+  return error instanceof RefusedError && (error.status === 401 || error.status === 403);
+}
+
 /** The exit code for an error of the client. */
 export function exitCodeOf(error: RlogError): number {
   if (error.stored !== false) return EXIT.unknown;

@@ -22,6 +22,7 @@ interface Wanted {
 type ReasonOf = (master: MasterReport | null) => string | null;
 
 const NO_MASTER = 'no master answers';
+const DENIED = 'this token may not read the reason in /state; rlog status shows how the nodes are';
 const AT_MAJORITY = 'the change commits once a majority of the nodes holds it, even if you interrupt this command';
 
 export class Waits {
@@ -64,7 +65,8 @@ export class Waits {
   private async explain(reasonOf: ReasonOf, over: AbortSignal): Promise<void> {
     if (this.isTold) return;
     this.isTold = true;
-    const reason = reasonOf(await masterReport(this.context));
+    const master = await masterReport(this.context);
+    const reason = master === 'denied' ? DENIED : reasonOf(master);
     if (reason === null || over.aborted) this.isTold = false;
     else this.tell(reason);
   }
@@ -87,11 +89,12 @@ function reasonIn(master: MasterReport | null, { seq, id }: Wanted): string | nu
 }
 
 /** Null: none answers. */
-async function masterReport({ urls, connect }: Context): Promise<MasterReport | null> {
+async function masterReport({ urls, connect }: Context): Promise<MasterReport | 'denied' | null> {
   const report = await reportOf(connect(urls, 0));
+  if (report === 'denied') return report;
   if (report?.role === 'master' && report.status !== 'standby') return report;
   const leader = report?.leader ?? null;
   const master =
     leader === null || urlOf(leader.httpUrl) === null ? null : await reportOf(connect([leader.httpUrl], 0));
-  return master?.role === 'master' ? master : null;
+  return master === 'denied' || master?.role === 'master' ? master : null;
 }

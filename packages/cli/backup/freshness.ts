@@ -6,8 +6,8 @@ import { RefusedError, RlogError, TimeoutError, UnreachableError } from '#client
 import { isPassing } from '#client/transport/retries';
 import { flag } from '#process/cli/program';
 import type { Context } from '../command';
-import { findNodes, type SeenNode } from '../nodes';
-import { EXIT, exitCodeOf } from '../outcome';
+import { findNodes, requireAccess, type SeenNode } from '../nodes';
+import { EXIT, exitCodeOf, isDenial } from '../outcome';
 import { commitAt } from './remote';
 
 export const ALLOW_STALE = flag('without a quorum, copy from a surviving node; committed entries may be missing');
@@ -28,7 +28,7 @@ export async function confirmed<Result>(
     return await (allowStale ? confirm(context.retryMs) : acrossFailover(confirm, context));
   } catch (cause) {
     if (!(cause instanceof RlogError)) throw cause;
-    if (cause instanceof RefusedError && [401, 403].includes(cause.status)) throw cause;
+    if (isDenial(cause)) throw cause;
     // A proxy's page or redirect says nothing about the quorum.
     if (cause instanceof RefusedError && cause.kind === '' && !isPassing(cause)) throw cause;
     if (cause instanceof RefusedError && cause.kind === 'lost')
@@ -72,9 +72,14 @@ interface Holder extends SeenNode {
   readonly commit: number;
 }
 
-/** The reachable nodes that hold the log, highest commit first. @throws RlogError if there is none */
-export async function holdersOfLog(context: Context): Promise<readonly [Holder, ...Holder[]]> {
-  const nodes = (await findNodes(context)).filter(
+/**
+ * The reachable nodes that hold the log, highest commit first.
+ * @param isStale no master has confirmed the commit, so a node that refuses the token may be the best one
+ * @throws RlogError if there is none
+ */
+export async function holdersOfLog(context: Context, isStale: boolean): Promise<readonly [Holder, ...Holder[]]> {
+  const seen = await findNodes(context);
+  const nodes = (isStale ? requireAccess(seen) : seen).filter(
     ({ health }) => health !== null && health.log !== null && !['foreign', 'differs'].includes(health.status),
   );
   const holders = await Promise.all(

@@ -8,11 +8,15 @@ import { Nodes } from '#client/transport/nodes';
 import type { Reply } from '#client/transport/reply';
 import { type BackupHeader, decodeHeader, LINE_BYTES_MAX, SIZE_HEADER } from '#storage/backup/format';
 import type { Context } from '../command';
+import { isDenial } from '../outcome';
 
 /** Time for a master to confirm its quorum, which it stops trying after UNHEALTHY_AFTER_MS. */
 export const CONFIRM_MS = 15_000;
 /** Waits for that confirmation. It reads no entry, so every grant permits it. */
 export const CONFIRMING_READ = `/messages?linearizable=true&from=${Number.MAX_SAFE_INTEGER}`;
+
+/** For its headers. Every grant permits it too. */
+const EMPTY_READ = { path: '/messages', query: { from: Number.MAX_SAFE_INTEGER } };
 
 /** A backup whose header has arrived. */
 export interface Download {
@@ -56,14 +60,14 @@ export async function committedHeader(context: Context, retryMs: number, since?:
     .catch(orElse('lost', { linearizable: true, since }));
 }
 
-/** The last seq that a node knows to be committed; 0 if it does not answer. */
+/** The last seq that a node knows to be committed; 0 if it does not answer. @throws RefusedError for the token */
 export async function commitAt(url: string, context: Context): Promise<number> {
   try {
-    const reply = await nodesAt([url], context).exchange({ path: '/messages', query: { limit: 1 } }, new Attempt());
+    const reply = await nodesAt([url], context).exchange(EMPTY_READ, new Attempt());
     await reply.discard();
     return Number(reply.headers.get('Rlog-Commit'));
   } catch (error) {
-    if (error instanceof RlogError) return 0;
+    if (error instanceof RlogError && !isDenial(error)) return 0;
     throw error;
   }
 }

@@ -89,7 +89,7 @@ async function takeAcrossFailovers(unfinished: Unfinished, task: Task, left = FA
 
 async function takeFromAny(unfinished: Unfinished, task: Task): Promise<BackupFile> {
   const { required, context } = task;
-  const holders = await holdersOfLog(context);
+  const holders = await holdersOfLog(context, required === null);
   let failure = new RlogError('no node sent a backup', false);
   for (const node of required === null ? holders : [...holders].sort((a, b) => rankOf(a) - rankOf(b))) {
     try {

@@ -7,13 +7,14 @@ import { defineCommand } from '../command';
 import { examineCertificates } from '../doctor/certificates';
 import { type Examined, examineNodes } from '../doctor/examine';
 import type { Finding } from '../doctor/finding';
+import { examineGrants } from '../doctor/grants';
 import { judge } from '../doctor/judge';
-import { secondariesOf } from '../nodes';
+import { exitCodeWithout, secondariesOf } from '../nodes';
 import { EXIT, WrongUse } from '../outcome';
 
 export const DOCTOR = defineCommand(
   defineProgram({
-    does: 'Diagnoses nodes, broker, clocks, versions and disks.',
+    does: 'Diagnoses nodes, broker, clocks, versions, disks and grants.',
     synopsis: ['rlog doctor [options]'],
     options: {
       '--amqp': option('URL', 'also check this broker: login, permissions, queues', textField(null), {
@@ -30,15 +31,15 @@ Examples:
   }),
   async ({ values: { '--amqp': amqp, '--amqp-ca': ca } }, context) => {
     const nodes = await examineNodes(context);
-    const findings = [...judge(nodes), ...(amqp === null ? [] : await askBroker(amqp, ca, nodes))];
+    const findings = [...judge(nodes), ...(await examineGrants(nodes, context))];
+    if (amqp !== null) findings.push(...(await askBroker(amqp, ca, nodes)));
     findings.push(...(await examineCertificates([...nodes.map(({ url }) => url), ...(amqp?.split(',') ?? [])])));
     await context.output.table(
       findings,
       ['check', 'result', ''],
       findings.map(({ check, result, says }) => [check, result, says]),
     );
-    if (nodes.every(({ health }) => health === null)) return EXIT.unreachable;
-    return findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done;
+    return exitCodeWithout(nodes) ?? (findings.some(({ result }) => result === 'fault') ? EXIT.refused : EXIT.done);
   },
 );
 
@@ -48,7 +49,8 @@ async function askBroker(amqp: string, ca: string | null, nodes: readonly Examin
     throw new WrongUse('--amqp must be amqp:// or amqps:// URLs, comma-separated');
   const authorities = ca === null ? null : await readFile(ca).catch(() => null);
   if (ca !== null && authorities === null) throw new WrongUse(`--amqp-ca ${ca} cannot be read`);
-  const logName = nodes.find((node) => node.logName !== null)?.logName ?? 'rlog';
+  const isDenied = nodes.some((node) => node.isDenied || node.denial !== undefined);
+  const logName = nodes.find((node) => node.logName !== null)?.logName ?? (isDenied ? null : 'rlog');
   // Most commands have no use for AMQP, and it takes time to load.
   const { examineBrokers } = await import('#cli/doctor/broker');
   return examineBrokers({ urls, ca: authorities, logName, members: secondariesOf(nodes).map(({ id }) => id) });

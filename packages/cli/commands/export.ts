@@ -63,7 +63,7 @@ async function entriesFrom(
     });
   if ((await confirmed(probe, allowStale, context)) !== null)
     return connect(urls, bulkRetryMs).read({ ...selection, linearizable: true });
-  const [survivor] = await holdersOfLog(context);
+  const [survivor] = await holdersOfLog(context, true);
   warnOfUncommitted(survivor, survivor.commit, context);
   return connect([survivor.url], bulkRetryMs).read({ ...selection, committed: true });
 }

@@ -62,6 +62,7 @@ async function clientsOf(names: readonly string[], context: Context): Promise<Rl
       const known = nodes.map((each) => each.name).join(', ');
       throw new WrongUse(`"${name}" is not a fault setting (NAME=VALUE) or a node; the nodes are ${known}`);
     }
+    if (node.denial !== undefined) throw node.denial;
     if (node.health === null) throw new UnreachableError(`${name} cannot be reached: ${node.trouble}`, false);
     if (node.isBalanced) throw new RlogError(`${node.url} is a load balancer: give the URL of ${name} in --url`, false);
     return context.connect([node.url], context.retryMs);

@@ -20,7 +20,7 @@ import { InputError } from '../input/lines';
 import { type Mapping, RawEvents } from '../input/raw-event';
 import { importedStream, SKIPPED, type StreamOf } from '../input/stream-names';
 import { unitsIn, without } from '../input/units';
-import { findNodes } from '../nodes';
+import { findNodes, requireAccess } from '../nodes';
 import { EXIT } from '../outcome';
 import { entryCount, inOneLine } from '../output';
 import { type InputUnit, type Produced, produce } from '../produce';
@@ -159,5 +159,8 @@ async function hasFormat3(context: Context): Promise<boolean> {
   // That node may lag, or the log may be bootstrapping. A linearizable read waits for a master.
   const timeoutMs = bulkRetryMs + CONFIRM_MS;
   await connect(urls, bulkRetryMs).call('GET', CONFIRMING_READ, undefined, { timeoutMs });
-  return (await findNodes(context)).some(({ health }) => health?.format === 3);
+  const nodes = await findNodes(context);
+  if (nodes.some(({ health }) => health?.format === 3)) return true;
+  requireAccess(nodes);
+  return false;
 }

@@ -4,7 +4,7 @@ import { pause } from '#client/transport/retries';
 import { defineProgram, flag } from '#process/cli/program';
 import { type Context, defineCommand } from '../command';
 import { outdatedWarnings, upgradeHint } from '../log-format';
-import { findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
+import { exitCodeWithout, findNodes, type KnownSecondary, type SeenNode, secondariesOf } from '../nodes';
 import { EXIT } from '../outcome';
 
 const WATCH_MS = 1_000;
@@ -19,7 +19,7 @@ export const STATUS = defineCommand(
     notes: `Asks the given nodes, the master and all members. "exposed" counts entries that are not on a
 majority yet, and "lag" the entries that a node is missing. "queue" counts the batches, of one or more
 entries each, that recently waited at the broker (needs MANAGEMENT_URL). "?" is unknown.
-Exit code 4: no node answers.
+Exit codes: 1 the nodes refuse the token; 4 no node answers.
 
 Example:
   rlog status --watch --url http://127.0.0.1:8000,http://127.0.0.1:8001`,
@@ -30,7 +30,7 @@ Example:
       const nodes = await findNodes(context);
       if (values['--watch'] && host.isTerminal && !output.isJson) await host.write(CLEAR);
       await show(nodes, context);
-      if (!values['--watch']) return nodes.some(({ health }) => health !== null) ? EXIT.done : EXIT.unreachable;
+      if (!values['--watch']) return exitCodeWithout(nodes) ?? EXIT.done;
       await pause(WATCH_MS, host.signal);
       if (host.signal.aborted) return EXIT.done;
     }
@@ -45,10 +45,10 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
       known.find(({ id }) => id === node.name),
     ),
   );
-  const value = nodes.map(({ name, url, health, trouble }) => ({
+  const value = nodes.map(({ name, url, health, trouble, denial }) => ({
     node: name,
     url,
-    ...(health === null ? { status: 'unreachable', error: trouble } : health),
+    ...(health === null ? { status: absenceOf(denial), error: trouble } : health),
   }));
   await output.table(value, TITLES, rows);
   if (output.isJson) return;
@@ -56,11 +56,16 @@ async function show(nodes: readonly SeenNode[], { host, output }: Context): Prom
     if (note !== null) host.complain(`rlog: ${note}`);
 }
 
-function rowOf({ name, url, health, trouble }: SeenNode, known: KnownSecondary | undefined): (string | number)[] {
+function absenceOf(denial: SeenNode['denial']): string {
+  return denial === undefined ? 'unreachable' : 'refused';
+}
+
+function rowOf(node: SeenNode, known: KnownSecondary | undefined): (string | number)[] {
+  const { name, url, health, trouble, denial } = node;
   const queue = known?.queue?.messages ?? '-';
   // A node that is stopped or disconnected cannot know its own lag.
   const knownLag = known?.status === 'Unknown' ? undefined : known?.lag;
-  if (health === null) return [name, '-', 'unreachable', '-', '-', knownLag ?? '?', '-', queue, trouble];
+  if (health === null) return [name, '-', absenceOf(denial), '-', '-', knownLag ?? '?', '-', queue, trouble];
   const { role, status, head, applied, commit, lag, exposure } = health;
   const exposed = (exposure as { readonly belowMajority?: number } | undefined)?.belowMajority;
   const lags = known?.status === 'Healthy' ? [lag, knownLag] : [knownLag, lag];

@@ -20,8 +20,8 @@ export interface BrokerQuestion {
   readonly urls: readonly string[];
   /** Authorities of their certificates; null: those that Node knows. */
   readonly ca: Buffer | null;
-  /** LOG_NAME. */
-  readonly logName: string;
+  /** LOG_NAME; null: the token may not read it. */
+  readonly logName: string | null;
   readonly members: readonly string[];
 }
 
@@ -55,6 +55,8 @@ async function examineBroker(url: string, question: BrokerQuestion): Promise<rea
 }
 
 async function examineObjects(session: AmqpSession, { logName, members }: BrokerQuestion): Promise<readonly Finding[]> {
+  if (logName === null)
+    return [finding('warning', 'Queues and permissions are not checked: this token may not read the name of the log.')];
   const names = topologyOf(logName);
   const own = `${logName}.doctor.${randomUUID()}`;
   const steps: readonly (readonly [string, (channel: AmqpChannel) => Promise<unknown>])[] = [

@@ -1,6 +1,7 @@
 /** Asks each node for what `rlog doctor` judges: its health, its metrics, its clock. */
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
+import { authorizationOf } from '../report';
 
 const ANSWER_MS_MAX = 3_000;
 
@@ -19,17 +20,16 @@ export async function examineNodes(context: Context): Promise<readonly Examined[
   return Promise.all((await findNodes(context)).map((node) => examine(node, context)));
 }
 
-async function examine(node: SeenNode, { token }: Context): Promise<Examined> {
+async function examine(node: SeenNode, context: Context): Promise<Examined> {
   const unknown = { ...node, logName: null, disk: null, aheadMs: null };
   if (node.health === null || node.isBalanced) return unknown;
-  const headers: Record<string, string> =
-    token === null ? {} : { Authorization: `Bearer ${typeof token === 'string' ? token : token()}` };
+  const headers = authorizationOf(context);
   const askedAt = Date.now();
   try {
     const response = await fetch(`${node.url}/metrics`, { headers, signal: AbortSignal.timeout(ANSWER_MS_MAX) });
     const aheadMs = aheadOf(response.headers.get('Date'), { askedAt, answeredAt: Date.now() });
     const text = await response.text();
-    if (response.status === 403) return { ...unknown, aheadMs, isDenied: true };
+    if (response.status === 401 || response.status === 403) return { ...unknown, aheadMs, isDenied: true };
     const freeBytes = metricIn(text, 'rlog_store_free_bytes');
     const freeBytesMin = metricIn(text, 'rlog_store_free_min_bytes') ?? 0;
     const logName = /^rlog_build_info\{.*\blog="([\w-]+)"/m.exec(text)?.[1] ?? null;

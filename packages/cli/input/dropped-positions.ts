@@ -6,6 +6,7 @@
 import type { RlogClient } from '#client/client';
 import { RefusedError } from '#client/errors';
 import { isBookkeeping } from '#protocol/bookkeeping';
+import { isDenial } from '../outcome';
 import type { InputEntry, InputUnit } from '../produce';
 import type { Batches } from './batches';
 
@@ -66,7 +67,7 @@ async function plainVersions(stream: string, target: RlogClient, signal: AbortSi
     }
   } catch (error) {
     // The stream is trimmed, or the log has no streams. The append reports what matters of that.
-    if (!(error instanceof RefusedError) || error.status >= 500) throw error;
+    if (!(error instanceof RefusedError) || error.status >= 500 || isDenial(error)) throw error;
   }
   return last;
 }
