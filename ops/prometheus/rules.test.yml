@@ -394,3 +394,60 @@ tests:
             exp_annotations:
               summary: The consumer billing of the log orders is over five minutes behind.
               runbook: docs/operations/monitoring.md#a-consumer-lags
+
+  - name: the secondaries hear no master, so its silence is not taken for a failed scrape
+    interval: 15s
+    input_series:
+      - { series: 'rlog_is_master{log="orders", node="master"}', values: 1x4 stale }
+      - { series: 'rlog_is_master{log="orders", node="secondary-1"}', values: 0x24 }
+      - { series: 'rlog_hears_master{log="orders", node="secondary-1"}', values: 1x4 0x20 }
+    alert_rule_test:
+      - eval_time: 1m45s
+        alertname: RlogNoMaster
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders }
+            exp_annotations:
+              summary: No master is elected for the log orders, so appends are refused.
+              runbook: docs/operations/monitoring.md#no-master
+
+  - name: one log's new grants are rolled out, and another has a node without any, and one that cannot reload
+    interval: 1m
+    input_series:
+      - { series: 'rlog_grants_fingerprint{log="rolled", node="a"}', values: 7 281474976710655x9 }
+      - { series: 'rlog_grants_fingerprint{log="rolled", node="b"}', values: 7x3 281474976710655x6 }
+      - { series: 'rlog_grants_fingerprint{log="orders", node="a"}', values: 7x10 }
+      - { series: 'rlog_grants_fingerprint{log="orders", node="b"}', values: 0x10 }
+      - { series: 'rlog_grants_reload_failed{log="orders", node="a"}', values: 0x4 1x6 }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RlogGrantsDiffer, exp_alerts: [] }
+      - { eval_time: 5m, alertname: RlogGrantsReloadFailed, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RlogGrantsDiffer
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders }
+            exp_annotations:
+              summary: The nodes of the log orders enforce different grants.
+              runbook: docs/operations/monitoring.md#the-grants-differ
+      - eval_time: 7m
+        alertname: RlogGrantsReloadFailed
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders, node: a }
+            exp_annotations:
+              summary: a of the log orders cannot reload GRANTS_FILE, so a revocation may not apply.
+              runbook: docs/operations/monitoring.md#the-grants-differ
+
+  - name: acknowledgements stop while clients keep retrying
+    interval: 15s
+    input_series:
+      - { series: 'rlog_waiting_clients{log="orders"}', values: 1x30 }
+      - { series: 'rlog_appends_total{log="orders", outcome="acknowledged"}', values: 0+100x8 800x22 }
+      - { series: 'rlog_appends_total{log="orders", outcome="timeout"}', values: 0+1x30 }
+    alert_rule_test:
+      - { eval_time: 3m, alertname: RlogAppendsWaiting, exp_alerts: [] }
+      - eval_time: 4m
+        alertname: RlogAppendsWaiting
+        exp_alerts:
+          - exp_labels: { severity: page, log: orders }
+            exp_annotations:
+              summary: Appends to the log orders wait for their write concern.
+              runbook: docs/operations/monitoring.md#appends-wait

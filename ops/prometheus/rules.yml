@@ -5,9 +5,13 @@ groups:
   - name: replicated-log
     rules:
       # A dead log exports nothing, and `absent` is silent beside a live one. So logs are remembered for
-      # a week.
+      # a week. A master that cannot be scraped lives as long as a secondary hears it. If no secondary says either
+      # way, it is given 80 s.
       - alert: RlogNoMaster
-        expr: (group by (log) (last_over_time(rlog_is_master[7d])) unless on (log) rlog_is_master == 1) or absent(rlog_is_master)
+        expr: (group by (log) (last_over_time(rlog_is_master[7d]))
+          unless on (log) (rlog_is_master == 1 or rlog_hears_master == 1)
+          unless on (log) (last_over_time(rlog_is_master[80s]) == 1 unless on (log) rlog_hears_master))
+          or absent_over_time(rlog_is_master[80s])
         for: 30s
         labels: { severity: page }
         annotations:
@@ -16,7 +20,7 @@ groups:
 
       # The maximum of all nodes, because one that catches up counts the log's whole history.
       - alert: RlogMasterFlapping
-        expr: max by (log) (rlog_master_changes_total) - max by (log) (rlog_master_changes_total offset 15m) > 5
+        expr: max by (log) (rlog_master_changes_total) - max by (log) (max_over_time(rlog_master_changes_total[1h] offset 15m)) > 5
         labels: { severity: ticket }
         annotations:
           summary: The master of the log {{ $labels.log }} has changed {{ $value }} times in 15 minutes.
@@ -56,9 +60,12 @@ groups:
             {{ $value | humanizeDuration }}. A disk failure could lose it.
           runbook: docs/operations/monitoring.md#exposed-entries
 
-      # The second part covers clients that time out and try again, and masters of 0.5.0.
+      # The second part covers clients that time out and try again, and masters of 0.5.0. It compares with
+      # the last earlier sample, because increase() is empty after a failed scrape.
       - alert: RlogAppendsWaiting
-        expr: max by (log) (rlog_waiting_seconds) > 30 or (max by (log) (rlog_waiting_clients) > 0 unless sum by (log) (increase(rlog_appends_total{outcome="acknowledged"}[1m])) > 0)
+        expr: max by (log) (rlog_waiting_seconds) > 30 or (max by (log) (rlog_waiting_clients) > 0
+          unless count by (log) (rlog_appends_total{outcome="acknowledged"} > 0
+          unless rlog_appends_total == last_over_time(rlog_appends_total[1h] offset 1m)))
         for: 1m
         labels: { severity: page }
         annotations:
@@ -156,11 +163,29 @@ groups:
       # A new master can reject a backlog before its first scrape, which increase() would not see.
       - alert: RlogAppendsRejected
         expr: count by (log) (increase(rlog_amqp_appends_rejected_total[15m]) > 0
-          or (rlog_amqp_appends_rejected_total > 0 unless rlog_amqp_appends_rejected_total offset 15m))
+          or (rlog_amqp_appends_rejected_total > 0
+          unless rlog_amqp_appends_rejected_total == last_over_time(rlog_amqp_appends_rejected_total[1d] offset 15m)))
         labels: { severity: page }
         annotations:
           summary: The log {{ $labels.log }} has rejected appends that RabbitMQ had confirmed.
           runbook: docs/operations/monitoring.md#amqp-appends-are-rejected
+
+      # Nodes differ for a moment after each change, and for minutes while it is rolled out.
+      - alert: RlogGrantsDiffer
+        expr: max by (log) (rlog_grants_fingerprint) != min by (log) (rlog_grants_fingerprint)
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: The nodes of the log {{ $labels.log }} enforce different grants.
+          runbook: docs/operations/monitoring.md#the-grants-differ
+
+      - alert: RlogGrantsReloadFailed
+        expr: rlog_grants_reload_failed == 1
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.node }} of the log {{ $labels.log }} cannot reload GRANTS_FILE, so a revocation may not apply.'
+          runbook: docs/operations/monitoring.md#the-grants-differ
 
       # By age, because a busy consumer is always some entries behind.
       - alert: RlogConsumerLagging

@@ -20,7 +20,7 @@ const ALERTS: readonly Alert[] = read('ops/prometheus/rules.yml')
   .slice(1)
   .map((text) => ({
     name: text.split('\n')[0] ?? '',
-    query: /expr: (.+)/.exec(text)?.[1] ?? '',
+    query: /expr: (.+(?:\n {10}.+)*)/.exec(text)?.[1] ?? '',
     runbook: /runbook: (.+)/.exec(text)?.[1] ?? '',
   }));
 
@@ -58,6 +58,18 @@ const isRequired = process.env.REQUIRE_PROMTOOL === '1';
 if (!isInstalled) process.stderr.write('the alerts are not run: there is no promtool (Debian: prometheus)\n');
 const withPromtool = isInstalled || isRequired ? test : test.skip;
 
+const PASSED = { status: 0, said: '' };
+
+/** Runs this content of a test file. */
+function tested(content) {
+  const folder = mkdtempSync(join(tmpdir(), 'rlog-promtool-'));
+  const file = join(folder, 'test.json');
+  writeFileSync(file, JSON.stringify(content));
+  const { status, stdout, stderr } = promtool('test', 'rules', file);
+  rmSync(folder, { recursive: true });
+  return { status, said: status === 0 ? '' : stdout + stderr };
+}
+
 withPromtool.each([
   [['check', 'config', '--syntax-only', 'prometheus.yml']],
   [['check', 'rules', 'rules.yml']],
@@ -65,6 +77,83 @@ withPromtool.each([
 ])('promtool %j', (given) => {
   const { status, stdout, stderr } = promtool(...given);
   expect({ status, said: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, said: '' });
+});
+
+/** A busy, healthy log with an eventful past. `at` counts the scrapes since the node's start. */
+const HEALTHY = {
+  master: {
+    rlog_is_master: 1,
+    rlog_master_changes_total: 20,
+    rlog_retention_clock_faults: 0,
+    rlog_quorum_ok: (at) => Number(at > 0),
+    rlog_exposed_seconds: 0.01,
+    rlog_waiting_seconds: 0.01,
+    rlog_waiting_clients: 9,
+    'rlog_appends_total outcome="acknowledged"': (at) => 100 * (at + 1),
+    'rlog_member_status member="b",status="Healthy"': (at) => Number(at > 0),
+    'rlog_member_status member="b",status="Unknown"': (at) => Number(at === 0),
+    'rlog_member_lag_entries member="b"': 3,
+    'rlog_member_queue_overflowed member="b"': 0,
+    rlog_amqp_appends_rejected_total: (_, hasRestarted) => (hasRestarted ? 0 : 1),
+  },
+  b: { rlog_is_master: 0, rlog_hears_master: (at) => Number(at > 0), rlog_master_changes_total: 20 },
+  // It catches up from an empty folder.
+  c: { rlog_is_master: 0, rlog_master_changes_total: (at) => Math.min(20, Math.floor(at / 16)) },
+};
+const ON_EVERY_NODE = {
+  rlog_store_free_bytes: 2 ** 40,
+  rlog_store_free_min_bytes: 2 ** 28,
+  rlog_store_full: 0,
+  rlog_store_losses: 0,
+  rlog_broker_blocked: 0,
+  rlog_broker_connected: (at) => Number(at > 0),
+  rlog_grants_fingerprint: 7,
+  rlog_grants_reload_failed: 0,
+  'rlog_consumer_lag_seconds consumer="mailer"': 1,
+};
+/** Of 15 s each. The gap begins after 30 minutes, when the rejection at the start no longer counts. */
+const SCRAPES = { beforeGap: 120, all: 240 };
+
+function seriesWithGap(silent, length, isRestart, nodes = Object.keys(HEALTHY)) {
+  const { beforeGap, all } = SCRAPES;
+  const samples = (node, sample) =>
+    Array.from({ length: all }, (_, at) => {
+      const inGap = silent.includes(node) ? at - beforeGap : -1;
+      if (inGap >= 0 && inGap < length) return sample(null, inGap === 0);
+      return isRestart && inGap >= length ? sample(inGap - length, true) : sample(at, false);
+    }).join(' ');
+  return nodes.flatMap((node) => [
+    { series: `up{job="replicated-log",instance="${node}"}`, values: samples(node, (at) => Number(at !== null)) },
+    ...Object.entries({ ...HEALTHY[node], ...ON_EVERY_NODE }).map(([key, value]) => {
+      const [name, labels = ''] = key.split(' ');
+      const sample = (at, is) =>
+        at === null ? (is ? 'stale' : '_') : typeof value === 'number' ? value : value(at, is);
+      return { series: `${name}{log="orders",node="${node}",${labels}}`, values: samples(node, sample) };
+    }),
+  ]);
+}
+
+test('the healthy log has every metric that an alert uses', () => {
+  const names = [...Object.values(HEALTHY), ON_EVERY_NODE].flatMap(Object.keys).map((key) => key.split(' ')[0]);
+  expect(names).toEqual(expect.arrayContaining(ALERTS.flatMap(({ query }) => metricsIn(query))));
+});
+
+withPromtool.each([
+  ['one failed scrape of the master', seriesWithGap(['master'], 1, false)],
+  ['four minutes without a scrape of the master', seriesWithGap(['master'], 16, false)],
+  ['four minutes without a scrape of a secondary', seriesWithGap(['b'], 16, false)],
+  ['90 s in which only a new node is scraped', seriesWithGap(['master', 'b'], 6, false)],
+  ['90 s without any scrape', seriesWithGap(['master', 'b', 'c'], 6, false)],
+  ['90 s without a scrape of a sole node', seriesWithGap(['master'], 6, false, ['master'])],
+  ['a restart of the master', seriesWithGap(['master'], 1, true)],
+  ['a restart of a secondary', seriesWithGap(['b'], 2, true)],
+  ['a restart of all nodes', seriesWithGap(['master', 'b', 'c'], 1, true)],
+])('no alert fires during or after %s', (_, series) => {
+  const firing = { expr: 'max_over_time(ALERTS{alertstate="firing"}[35m])', eval_time: '59m', exp_samples: [] };
+  const tests = [{ interval: '15s', input_series: series, promql_expr_test: [firing] }];
+  expect(tested({ rule_files: [join(ROOT, 'ops/prometheus/rules.yml')], evaluation_interval: '15s', tests })).toEqual(
+    PASSED,
+  );
 });
 
 const COLOURS = {
@@ -103,11 +192,6 @@ withPromtool.each(['stat', 'state-timeline'])(
       .map(([value, { text }]) => ({ labels: `{member="${text}"}`, value: Number(value) }));
     // A master without members is no fault, so its tile must not say "no data".
     const alone = type === 'stat' ? [{ labels: '{}', value: 0 }] : [];
-    const folder = mkdtempSync(join(tmpdir(), 'rlog-dashboard-'));
-    const file = join(folder, 'test.json');
-    writeFileSync(file, JSON.stringify({ tests: [gives([master, ...members], samples), gives([master], alone)] }));
-    const { status, stdout, stderr } = promtool('test', 'rules', file);
-    rmSync(folder, { recursive: true });
-    expect({ status, said: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, said: '' });
+    expect(tested({ tests: [gives([master, ...members], samples), gives([master], alone)] })).toEqual(PASSED);
   },
 );
