@@ -23,6 +23,8 @@ configMapGenerator:
       - QUEUE_TYPE=quorum
       # The broker frees the lock of a hung master after two missed heartbeats.
       - AMQP_HEARTBEAT_S=2
+      # If the Secret has the key grants.json (docs/sharing.md):
+      # - GRANTS_FILE=/etc/replicated-log/grants.json
       # After the first start: the id that /health shows as `log`.
       - LOG_ID=auto
 

@@ -56,8 +56,7 @@ spec:
               value: "amqp://$(BROKER_USER):$(BROKER_PASSWORD)@rabbitmq-local:5672,\
                 amqp://$(BROKER_USER):$(BROKER_PASSWORD)@rabbitmq:5672"
             - { name: MANAGEMENT_URL, value: 'http://rabbitmq:15672' }
-            - name: API_TOKEN
-              valueFrom: { secretKeyRef: { name: replicated-log, key: api-token } }
+            - { name: API_TOKEN_FILE, value: /etc/replicated-log/api-token }
           ports:
             - { name: http, containerPort: 8000 }
           # It listens once it has checked its log, which takes minutes for many gigabytes.
@@ -79,8 +78,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
+            # The whole folder: a variable, or a file mounted with subPath, would keep a revoked token.
+            - { name: secrets, mountPath: /etc/replicated-log, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
+        - { name: secrets, secret: { secretName: replicated-log } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

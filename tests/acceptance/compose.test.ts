@@ -1,10 +1,10 @@
 /**
  * What a person who grades this would do with `docker compose` and a terminal: bring the cluster
  * up, post and read, stop and start containers, and look at the queues. One cluster for the whole
- * file; every test leaves it whole, and the log only grows.
+ * file; every test leaves it whole, and the log only grows. The last one adds tokens.
  */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PrefixWatch } from '../support/checks/prefix-watch';
@@ -440,6 +440,40 @@ describe('docker compose down and up', () => {
       expect(await project.agreed(...NODES)).toEqual(before);
       const look = async () => expect(await master.health<Health>()).toMatchObject({ log, status: 'ok' });
       await eventually('all have a vote again', look);
+    }),
+  );
+});
+
+describe("grants in the manual's override file", () => {
+  it(
+    'are revoked on every node when an editor replaces the file',
+    onCluster(async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'rlog-secrets-'));
+      chmodSync(folder, 0o755);
+      const grant = (token) => {
+        writeFileSync(join(folder, 'new'), JSON.stringify({ audit: { tokens: [token] } }), { mode: 0o644 });
+        renameSync(join(folder, 'new'), join(folder, 'grants.json'));
+      };
+      const statusesOf = (token) => {
+        const asked = { path: '/health', headers: { Authorization: `Bearer ${token}` } };
+        return Promise.all([master, first, second].map(async (node) => (await node.ask(asked)).status));
+      };
+      const manual = readFileSync(join(__dirname, '../../docs/operations/containers.md'), 'utf8');
+      const [override] = manual.split(/```(?:yaml)?\n/).filter((block) => /^services:.*GRANTS_FILE/s.test(block));
+      const file = join(folder, 'override.yaml');
+      writeFileSync(file, override.replace('./secrets', folder));
+      try {
+        grant('old');
+        const up = ['up', '--detach', '--wait', '--wait-timeout', '180'];
+        await project.compose(['--file', 'compose.yaml', '--file', file, ...up], { API_TOKEN: 'api' });
+        expect(await statusesOf('old')).toEqual([200, 200, 200]);
+        grant('new');
+        await eventually('it is revoked', async () => expect(await statusesOf('old')).toEqual([401, 401, 401]));
+        expect(await statusesOf('new')).toEqual([200, 200, 200]);
+        expect(await project.run('master', 'rlog', 'doctor')).toContain('All nodes enforce the grants');
+      } finally {
+        rmSync(folder, { recursive: true });
+      }
     }),
   );
 });
