@@ -55,6 +55,7 @@ export class Repairer {
   }
 
   tick(): void {
+    if (this.parts.store.damage.holes.length === 0) this.restsUntil = 0;
     if (this.repair.isRereadDue && this.parts.now() >= this.restsUntil) void this.reread();
     if (this.working > 0) return;
     for (const effect of this.repair.tick(this.parts.now(), this.facts)) this.perform(effect);
@@ -68,7 +69,7 @@ export class Repairer {
     const beganAt = now();
     const ended = (): void => {
       this.rereading = null;
-      this.restsUntil = store.damage.holes.length === 0 ? 0 : now() + REST_FACTOR * (now() - beganAt);
+      this.restsUntil = now() + REST_FACTOR * (now() - beganAt);
     };
     this.rereading ??= this.work(() => store.reread().finally(ended));
     await this.rereading;

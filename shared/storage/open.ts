@@ -14,6 +14,7 @@ import type { KeptLock } from './disk/io/lock/kept-lock';
 import { type LockOptions, takeStoreLock } from './disk/io/lock/lock';
 import { makeRoomToOpen, UNLIMITED, watchRoom } from './disk/io/room';
 import { openOrSalvage, type Replaced } from './disk/open-or-salvage';
+import { explainUnreadableLock } from './disk/repair/failing-disk';
 import type { SalvageReason } from './disk/repair/salvage';
 import type { ScanProgress } from './disk/segments/log-scan';
 import type { RepairReport } from './disk/segments/patch';
@@ -190,7 +191,8 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   await nodeFileSystem.makeDirectory(directory);
   const ballast = ballastIn(directory);
   await makeRoomToOpen(directory, ballast);
-  const lock = await (keptLock?.lend(directory, options.lock) ?? takeStoreLock(directory, options.lock));
+  const locking = keptLock?.lend(directory, options.lock) ?? takeStoreLock(directory, options.lock);
+  const lock = await locking.catch((error: unknown) => explainUnreadableLock(directory, error));
   const room = freeBytesMin === undefined ? UNLIMITED : await watchRoom({ directory, freeBytesMin, ballast, onChange });
   try {
     if (options.isRestore !== true) await checkRestored({ fileSystem: nodeFileSystem, directory });
@@ -220,7 +222,8 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
   } catch (error) {
     await room.close();
-    await lock.release();
+    // On a failing disk the release fails too, and would hide the cause.
+    await lock.release().catch(() => undefined);
     throw error;
   }
 }

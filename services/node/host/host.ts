@@ -90,7 +90,7 @@ export class NodeHost<T extends Tenure> {
   async start(plan: TenurePlan<T>): Promise<void> {
     const { settings, logger } = this;
     const { node } = await this.open(plan).catch(async (error: unknown) => {
-      await this.stores.lock.release();
+      await this.stores.lock.release().catch(() => undefined);
       throw error;
     });
     const { url } = await this.server.listen(this.edge, settings.http);

@@ -1,5 +1,5 @@
 /** A sole, trimmed node that starts while its disk gives read errors, and the steps that its messages advise. */
-import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { linkSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
 import { all, messagesOf } from '#tests/support/client/target';
@@ -18,11 +18,11 @@ const clientOf = ({ url }) => new RlogClient({ urls: [url] });
 const messagesAt = async (node) => messagesOf(await all(clientOf(node).read({ linearizable: true })));
 
 /** Resolves with the folder of the stopped node. */
-async function trimmedLog(cluster) {
+async function trimmedLog(cluster, end = 'stop') {
   const log = clientOf(await cluster.start());
   for (const message of '1234') await log.append(message, { id: `id-${message}`, stream: `s${message}`, w: 1 });
   await eventually('it is purged', () => log.call('POST', '/log/trim', { before: 3, purge: true }));
-  await cluster.master.stop();
+  await cluster.master[end]();
   return cluster.dataDirOf('master');
 }
 
@@ -67,6 +67,19 @@ test(
     const master = await cluster.startMaster(errors);
     expect(await runRlog(['force', cluster.log, '--yes', '--url', master.url], {})).toMatchObject({ code: 0 });
     expect(await messagesAt(master)).toEqual(KEPT);
+  }),
+);
+
+test(
+  'an unreadable lock is named after a crash, and does not hide the other read errors',
+  onCluster(SOLE, async (cluster) => {
+    const folder = await trimmedLog(cluster, 'kill');
+    const errors = failing(folder, /./);
+    const [, lock] = /(\/\S+) gives an I\/O error.*delete that file/.exec(await refusedStart(cluster, errors));
+    rmSync(lock);
+    const withNewLock = { ...errors, READ_ERRORS: `${errors.READ_ERRORS},lock` };
+    expect(await refusedStart(cluster, withNewLock)).toContain('both give read errors');
+    expect(await messagesAt(await cluster.start())).toEqual(KEPT);
   }),
 );
 

@@ -1,5 +1,9 @@
-/** Preloaded into a node, it fails the reads of the files whose inodes READ_ERRORS lists, as bad sectors do. */
+/**
+ * Preloaded into a node, it fails the reads of the files whose inodes READ_ERRORS lists, as bad sectors do. A name
+ * in that list stands for a small file that the node has yet to write.
+ */
 const fs = require('node:fs');
+const { basename } = require('node:path');
 
 const failing = new Set(process.env.READ_ERRORS.split(','));
 const fails = ({ ino }) => failing.has(String(ino));
@@ -15,6 +19,6 @@ fs.readSync = (descriptor, ...args) => {
 };
 const { readFile } = fs.promises;
 fs.promises.readFile = async (path, ...args) => {
-  if (fails(await fs.promises.stat(path, { bigint: true }))) throw readError();
+  if (failing.has(basename(String(path))) || fails(await fs.promises.stat(path, { bigint: true }))) throw readError();
   return readFile(path, ...args);
 };

@@ -36,6 +36,16 @@ export async function refuseFailingDisk(reading: Reading): Promise<void> {
   }
 }
 
+/** Throws the error with which the store's lock could not be taken, with advice if the disk caused it. */
+export function explainUnreadableLock(directory: string, cause: unknown): never {
+  return ifUnreadable(cause, () => {
+    throw new StorageError(
+      `${join(directory, 'lock')} gives an I/O error, so the disk may be failing. Nothing was changed. Check the disk, and start again once it can be read. If the error lasts, make sure that no process uses the folder, delete that file and start again (docs/operations/recovery.md)`,
+      { cause, code: 'failed', fatal: true },
+    );
+  });
+}
+
 /** The small files first, because a failing disk shows in them at once. */
 async function otherFiles({ fileSystem, directory }: StorePlace): Promise<string[]> {
   const names = await fileSystem.list(directory);
