@@ -38,6 +38,14 @@ tests:
               summary: The master of the log orders has changed 6 times in 15 minutes.
               runbook: docs/operations/monitoring.md#the-master-keeps-changing
 
+  - name: the master changes six times during 50 minutes without a scrape
+    interval: 1m
+    input_series:
+      - series: rlog_master_changes_total{log="orders", node="a"}
+        values: 20x10 stale _x49 26x20
+    alert_rule_test:
+      - { eval_time: 65m, alertname: RlogMasterFlapping, exp_alerts: [] }
+
   - name: no node answers at all
     interval: 15s
     alert_rule_test:

@@ -18,9 +18,11 @@ groups:
           summary: No master is elected for the log {{ $labels.log }}, so appends are refused.
           runbook: docs/operations/monitoring.md#no-master
 
-      # The maximum of all nodes, because one that catches up counts the log's whole history.
+      # The maximum of all nodes, because one that catches up counts the log's whole history. It needs a
+      # scrape from 15 minutes ago, or it would count the changes of a longer gap.
       - alert: RlogMasterFlapping
         expr: max by (log) (rlog_master_changes_total) - max by (log) (max_over_time(rlog_master_changes_total[1h] offset 15m)) > 5
+          and on (log) last_over_time(rlog_master_changes_total[2m] offset 15m)
         labels: { severity: ticket }
         annotations:
           summary: The master of the log {{ $labels.log }} has changed {{ $value }} times in 15 minutes.
