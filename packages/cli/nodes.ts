@@ -77,7 +77,8 @@ function withoutAliases(nodes: readonly SeenNode[], given: readonly SeenNode[]):
     .map((node) => {
       const aliases = dead.filter((alias) => memberOf.get(alias) === node);
       const trouble = [node.trouble.replace(/\.$/, ''), ...aliases.map((alias) => alias.trouble)].join('; ');
-      return aliases.length === 0 ? node : { ...node, trouble };
+      const denial = [node, ...aliases].find((each) => each.denial !== undefined)?.denial;
+      return aliases.length === 0 ? node : { ...node, trouble, ...(denial && { denial }) };
     });
 }
 
@@ -115,7 +116,7 @@ async function nodesBehind(url: string, context: Context): Promise<readonly Seen
   const nodes = new Map([[first.name, first]]);
   for (let count = 1; count < (nodes.size === 1 ? SAMPLES.detect : SAMPLES.enumerate); count += 1) {
     const node = await lookAt(url, context);
-    if (node.health === null) break;
+    if (node.health === null && node.denial === undefined) break;
     nodes.set(node.name, node);
   }
   if (nodes.size === 1) return [first];

@@ -40,6 +40,6 @@ export const GRANTS_HEALTH = {
     .nullable()
     .exactOptional()
     .describe(
-      'Fingerprint of the grants that this node enforces, and of API_TOKEN; null: it has no GRANTS_FILE. It must be equal on all nodes.',
+      'Fingerprint of the grants that this node enforces, and of its other tokens; null: it has no GRANTS_FILE. It must be equal on all nodes.',
     ),
 };

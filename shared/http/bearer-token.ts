@@ -16,6 +16,7 @@ import { readOnChange } from '#process/file-watch';
 import type { GrantsFile } from '#process/grants/file';
 import { UNNAMED } from '#process/grants/grant';
 import { logEvent } from '#process/logger';
+import { isPlaceholder, PLACEHOLDER_FAULT } from '#process/placeholder';
 import { ActiveToken, digestOf } from './active-token';
 import { GrantGuard, needsOperator, routeRefusal } from './grants/guard';
 import { INSUFFICIENT_SCOPE } from './grants/permit';
@@ -47,7 +48,15 @@ export function tokenGuard(
   const known = tokens.map((setting) => {
     const { file } = setting;
     const token = ActiveToken.of(setting);
-    if (file !== null) readOnChange([file], () => token.replace(readTokenFile(file)), { logger, until: stopping });
+    if (file === null) return token;
+    const reread = (): void => {
+      const text = readTokenFile(file);
+      token.replace(text);
+      const variable = `${TOKEN_VARIABLES[setting.right]}_FILE`;
+      if (isPlaceholder(text))
+        logEvent(logger, 'warn', 'settings.suspicious', { variable, message: PLACEHOLDER_FAULT });
+    };
+    readOnChange([file], reread, { logger, until: stopping });
     return token;
   });
   const named = grants && GrantGuard.of(grants);

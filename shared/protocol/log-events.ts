@@ -59,7 +59,7 @@ export const LOG_EVENTS = {
   'http.reader-cut-off': 'slow reader cut off: its connection took nothing for STALLED_AFTER_MS',
   'http.request-done': 'request done',
   'http.request-failed': 'request failed',
-  'http.request-refused': 'refused a request for its grant or for overload',
+  'http.request-refused': 'refused a request that its grant forbids, or because of overload',
   'leader.deposed': 'stepped down: saw a higher epoch',
   'leader.disk-slower': "the master's disk is much slower than this node's",
   'leader.elected': 'elected master',

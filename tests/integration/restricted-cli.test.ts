@@ -1,5 +1,7 @@
 /** What `rlog` says with a restricted token is true, or names the refusal. It is given only a secondary's URL. */
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer, get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
@@ -120,4 +122,26 @@ test('a wait does not blame the master, and a stale export takes the best node o
   await cluster.node('secondary-1').stop();
   await cluster.startSecondary('secondary-1', { GRANTS_FILE: '' });
   expect(await rlog(command, { nodes })).toEqual({ code: 1, said: expect.stringContaining('token was refused') });
+});
+
+test('a node that refuses the token is noticed behind a load balancer', async () => {
+  let turn = 0;
+  const balancer = createServer((request, response) => {
+    const { url } = cluster.node(request.url === '/health' && turn++ > 0 ? 'secondary-1' : 'secondary-2');
+    get(`${url}${request.url}`, { headers: request.headers }, (answer) =>
+      answer.pipe(response.writeHead(answer.statusCode, answer.headers)),
+    );
+  });
+  await once(balancer.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${balancer.address().port}`;
+  try {
+    const exported = await rlog(`export --stream shipping.1 --allow-stale --url ${url}`);
+    expect(exported).toEqual({ code: 1, said: expect.stringContaining('token was refused') });
+    turn = 0;
+    const said = expect.stringContaining(`This token is refused by ${url}, but accepted by other nodes`);
+    expect(await rlog(`doctor --url ${url}`)).toEqual({ code: 1, said });
+  } finally {
+    balancer.close();
+    balancer.closeAllConnections();
+  }
 });

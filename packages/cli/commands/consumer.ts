@@ -190,7 +190,12 @@ async function rewindTo(asked: Target | Date, name: string, isSure: boolean, con
     const effect = `This rewinds ${name} from position ${position} to ${to}: its output and effects happen again.`;
     await confirmChange(effect, name, context);
   }
-  const { position: to, previous } = await new Waits(context).explained(rewind(log, name, target));
+  const { position: to, previous, isInputKnown } = await new Waits(context).explained(rewind(log, name, target));
+  if (!isInputKnown)
+    notify(
+      context,
+      `the input of ${name} was trimmed with its last entry, and the master lacks it or this token may not read it: until ${name} commits again, its input and lag are shown for the whole log`,
+    );
   const sentence = `${name} was rewound from position ${previous}, and continues with entry ${to + 1}.`;
   await output.row({ consumer: name, position: to, previous }, [name, to], sentence);
 }

@@ -19,7 +19,7 @@ export const STATUS = defineCommand(
     notes: `Asks the given nodes, the master and all members. "exposed" counts entries that are not on a
 majority yet, and "lag" the entries that a node is missing. "queue" counts the batches, of one or more
 entries each, that recently waited at the broker (needs MANAGEMENT_URL). "?" is unknown.
-Exit codes: 1 the nodes refuse the token; 4 no node answers.
+Exit codes: 1 every running node refuses the token; 4 no node answers.
 
 Example:
   rlog status --watch --url http://127.0.0.1:8000,http://127.0.0.1:8001`,

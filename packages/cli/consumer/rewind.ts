@@ -47,17 +47,19 @@ export async function rewindable(
   log: RlogClient,
   name: string,
   to: Target,
-): Promise<StoredConsumer & { readonly message: string; readonly to: number }> {
+): Promise<StoredConsumer & { readonly message: string; readonly to: number; readonly isInputKnown: boolean }> {
   const { position, version, message } = await storedConsumer(log, name);
-  const input = message === null ? ((await keptInput(log, name)) ?? {}) : inputOfMessage(message);
+  const known = message === null ? await keptInput(log, name) : inputOfMessage(message);
+  const input = known ?? {};
+  const stored = { position, version, isInputKnown: known !== null };
   if (to === 'oldest')
-    return { position, version, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
+    return { ...stored, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
   const refusal = (cause: string) => notRewound(name, cause);
   if (to > position) throw refusal(`${to} is ahead of its position ${position}; to skip entries, start it with "from"`);
   if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const { from, isLost } = await inputStart(log, input, to);
   if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${TO_OLDEST}`);
-  return { position, version, message: hasOldestStart(message) ? inputJson(input) : message, to };
+  return { ...stored, message: hasOldestStart(message) ? inputJson(input) : message, to };
 }
 
 /** @returns the new position, and the one that it replaces @throws RlogError */
@@ -65,13 +67,13 @@ export async function rewind(
   log: RlogClient,
   name: string,
   target: Target,
-): Promise<{ readonly position: number; readonly previous: number }> {
+): Promise<{ readonly position: number; readonly previous: number; readonly isInputKnown: boolean }> {
   const options = { stream: name, w: 'majority' } as const;
   for (let attempt = 1; ; attempt += 1) {
-    const { position: previous, version, message, to } = await rewindable(log, name, target);
+    const { position: previous, version, message, to, isInputKnown } = await rewindable(log, name, target);
     try {
       await log.append(message, { ...options, expectedVersion: version, position: to });
-      return { position: to, previous };
+      return { position: to, previous, isInputKnown };
     } catch (error) {
       if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw error;
     }

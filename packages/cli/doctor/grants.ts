@@ -1,11 +1,13 @@
 /** Judges whether all nodes enforce the same grants. After a failover, those of the new master count. */
 import { pause } from '#client/transport/retries';
+import { RELOAD_FAILED } from '#process/grants/grant';
 import type { Context } from '../command';
 import { findNodes, type SeenNode } from '../nodes';
 import type { Finding } from './finding';
 
 /** Nodes look at their file once a second, so they differ for a moment after each change. */
 const RELOAD_MS = 2_000;
+const REMEDY = 'Give every node the same GRANTS_FILE and tokens.';
 
 /** Asks the nodes again if they differ. There is no finding if none has grants. */
 export async function examineGrants(nodes: readonly SeenNode[], context: Context): Promise<readonly Finding[]> {
@@ -14,9 +16,11 @@ export async function examineGrants(nodes: readonly SeenNode[], context: Context
   await pause(RELOAD_MS);
   const again = await findNodes(context);
   // A node that has fallen silent has not caught up.
-  return judgeGrants(
-    nodes.map((node) => again.find(({ name, health }) => name === node.name && health !== null) ?? node),
-  );
+  const answers = again.filter(({ health, denial }) => health !== null || denial !== undefined);
+  // A node that refuses the token does not say its name.
+  const isSame = (a: SeenNode, b: SeenNode): boolean =>
+    a.name === b.name || (a.url === b.url && !a.isBalanced && (a.denial ?? b.denial) !== undefined);
+  return judgeGrants(nodes.map((node) => answers.find((answer) => isSame(node, answer)) ?? node));
 }
 
 export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
@@ -28,11 +32,14 @@ export function judgeGrants(nodes: readonly SeenNode[]): readonly Finding[] {
   const add = (result: Finding['result'], says: string): number => findings.push({ check: 'grants', result, says });
   if (fingerprints.size > 1) {
     const each = telling.map(({ name, grants }) => `${name} ${grants ?? 'has none'}`);
-    add(
-      'fault',
-      `The nodes enforce different grants: ${each.join(', ')}. Give all the same GRANTS_FILE and API_TOKEN.`,
-    );
+    add('fault', `The nodes enforce different grants: ${each.join(', ')}. ${REMEDY}`);
   }
+  const refusing = nodes.filter(({ denial }) => denial?.status === 401).map(({ name }) => name);
+  if (refusing.length > 0 && answering.length > 0)
+    add('fault', `This token is refused by ${refusing.join(', ')}, but accepted by other nodes. ${REMEDY}`);
+  for (const { name, health } of nodes)
+    if (`${health?.warning}`.includes(RELOAD_FAILED))
+      add('fault', `${name} cannot reload GRANTS_FILE, so a revocation may not apply. Correct the file.`);
   if (outdated.length > 0)
     add('warning', `The grants of ${outdated.join(', ')} are not checked: releases up to 0.7.0 do not report them.`);
   const [fingerprint] = fingerprints;

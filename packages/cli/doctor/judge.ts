@@ -45,10 +45,10 @@ interface Patient extends Examined {
 }
 
 type Check = Finding['check'];
-/** Says nothing where all is well. `silent`: the number of nodes that do not answer. */
+/** Says nothing where all is well. `silent`: the nodes that do not say how they are. */
 type Symptoms = (
   nodes: readonly Patient[],
-  silent: number,
+  silent: readonly Examined[],
 ) => Iterable<readonly [Exclude<Finding['result'], 'ok'>, string]>;
 
 /** Whom a good finding is about: nobody knows how a silent node is. */
@@ -59,7 +59,7 @@ const ANSWERING: Subject = { all: 'All nodes that answer', every: 'Every node th
 const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], subject: Subject) => string])[] = [
   ['log', logSymptoms, logOf],
   ['state', stateSymptoms, () => 'A master leads, and every member is healthy.'],
-  ['broker', brokerSymptoms, (_, { every }) => `${every} is connected; no queue overflows, and no policy limits one.`],
+  ['broker', brokerSymptoms, brokerOf],
   ['clock', clockSymptoms, () => 'The clocks agree with that of this machine.'],
   ['version', versionSymptoms, ([node], { all }) => `${all} run version ${node?.health.version}.`],
   ['disk', diskSymptoms, leastFree],
@@ -69,19 +69,25 @@ const CHECKS: readonly (readonly [Check, Symptoms, (nodes: readonly Patient[], s
 export function judge(nodes: readonly Examined[]): readonly Finding[] {
   const silent = nodes.filter(({ health }) => health === null);
   const patients = nodes.filter((node): node is Patient => node.health !== null);
-  const reached: Finding[] = silent.map(({ name, url, trouble }) => {
-    return { check: 'nodes', result: 'fault', says: name === url ? `${trouble}.` : `${name}: ${trouble}.` };
+  const reached: Finding[] = silent.map(({ name, url, trouble, denial }) => {
+    const isNamed = name === url && denial === undefined;
+    return { check: 'nodes', result: 'fault', says: isNamed ? `${trouble}.` : `${name}: ${trouble}.` };
   });
   if (silent.length === 0) reached.push({ check: 'nodes', result: 'ok', says: `${nodes.length} answer.` });
   if (patients.length === 0) return reached;
   const subject = silent.length === 0 ? ALL : ANSWERING;
   const found = CHECKS.flatMap(([check, symptoms, well]): Finding[] => {
-    const bad = [...symptoms(patients, silent.length)].map(([result, says]) => ({ check, result, says }));
+    const bad = [...symptoms(patients, silent)].map(([result, says]) => ({ check, result, says }));
     return bad.length > 0 ? bad : [{ check, result: 'ok', says: well(patients, subject) }];
   });
   const hint = upgradeHint(nodes);
   if (hint !== null) found.push({ check: 'version', result: 'ok', says: hint });
   return [...reached, ...found];
+}
+
+/** Only a master knows the queues. */
+function brokerOf(nodes: readonly Patient[], { every }: Subject): string {
+  return `${every} is connected${masterOf(nodes) === null ? '' : '; no queue overflows, and no policy limits one'}.`;
 }
 
 function logOf(nodes: readonly Patient[], { all }: Subject): string {
@@ -101,11 +107,16 @@ function* logSymptoms(nodes: readonly Patient[]): ReturnType<Symptoms> {
   }
 }
 
-function* stateSymptoms(nodes: readonly Patient[], silent: number): ReturnType<Symptoms> {
+function absentMaster(silent: readonly Examined[]): string {
+  if (silent.length === 0) return 'No node is the master: nothing can be appended.';
+  return silent.some(({ denial }) => denial !== undefined)
+    ? 'The master is not among the nodes that accept this token.'
+    : 'No reachable node is the master; an unreachable one may be.';
+}
+
+function* stateSymptoms(nodes: readonly Patient[], silent: readonly Examined[]): ReturnType<Symptoms> {
   const masters = nodes.filter(({ health }) => health.role === 'master');
-  if (masterOf(nodes) === null && silent === 0) yield ['fault', 'No node is the master: nothing can be appended.'];
-  if (masterOf(nodes) === null && silent > 0)
-    yield ['fault', 'No reachable node is the master; an unreachable one may be.'];
+  if (masterOf(nodes) === null) yield ['fault', absentMaster(silent)];
   for (const { name, health } of nodes)
     if (health.lagging) yield ['warning', `${name} is lagging: it lacks committed entries, so readers leave it.`];
   for (const { name, health } of nodes) yield* nodeWarnings(name, health, 'state');

@@ -8,6 +8,8 @@ import { grantOf } from './permit';
 
 /** For each grant and problem, since a client may repeat its request without a pause. */
 const INTERVAL_MS = 10_000;
+/** The CLI and the console try these with any token. Their refusals would hide those that matter. */
+const OPTIONAL_PATHS: ReadonlySet<string> = new Set(['/metrics', '/state']);
 
 export class RefusalLog {
   /** It is bounded by the names that GRANTS_FILE has had since this app was built. */
@@ -21,6 +23,7 @@ export class RefusalLog {
   record(ctx: Context, { kind }: Problem): void {
     const isOverload = kind === PROBLEM_KINDS.overloaded;
     if ((kind !== PROBLEM_KINDS.notPermitted && !isOverload) || ctx.state.isRefusalCounted === true) return;
+    if (!isOverload && OPTIONAL_PATHS.has(ctx.path)) return;
     ctx.state.isRefusalCounted = true;
     const grant = grantOf(ctx)?.name ?? undefined;
     const key = `${kind.name} ${grant ?? ''}`;

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { decodeText } from '../credential-file';
 import { readNamedFile } from '../file-error';
 import { PLACEHOLDER_FAULT } from '../placeholder';
-import { covers, type Grant } from './grant';
+import { covers, type Grant, RELOAD_FAILED } from './grant';
 import { type Grants, parseGrants } from './parse';
 
 export class GrantsFile {
@@ -24,7 +24,7 @@ export class GrantsFile {
   /** For `/health`, which every grant can read. */
   get warnings(): readonly string[] {
     const { failure } = this;
-    const failed = failure === null ? [] : [`GRANTS_FILE cannot be reloaded, so the previous grants apply: ${failure}`];
+    const failed = failure === null ? [] : [`${RELOAD_FAILED}, so the previous grants apply: ${failure}`];
     return [...failed, ...this.suspicions.map((suspicion) => `GRANTS_FILE ${suspicion}`)];
   }
 

@@ -27,3 +27,6 @@ export function includes(grant: Grant, former: Grant): boolean {
     former.read.every((prefix) => covers(grant.read, prefix))
   );
 }
+
+/** How `/health` warns of a failed reload; `rlog doctor` looks for it. */
+export const RELOAD_FAILED = 'GRANTS_FILE cannot be reloaded';

@@ -22,7 +22,8 @@ async function started(...given) {
   return log;
 }
 
-const settingsOf = (content, API_TOKEN = 'api') => readMasterSettings({ GRANTS_FILE: writeGrants(content), API_TOKEN });
+const settingsOf = (content, API_TOKEN = 'api', more = {}) =>
+  readMasterSettings({ GRANTS_FILE: writeGrants(content), API_TOKEN, ...more });
 const fingerprintOf = (...given) => grantsFingerprint(settingsOf(...given).http);
 const BASE = { a: { tokens: ['1', '2'], append: ['x', 'y'], read: [] }, b: { tokens: ['3'] } };
 
@@ -34,11 +35,14 @@ test('the fingerprint ignores order, spacing, comments and covered prefixes', ()
   expect(grantsFingerprint(readMasterSettings({ API_TOKEN: 'api' }).http)).toBeNull();
 });
 
-test('the fingerprint changes with a token, its owner, a right, a name and API_TOKEN', () => {
+test('the fingerprint changes with a token, its owner, a right, a name and each token setting', () => {
   const changed = (a, b = BASE.b) => fingerprintOf({ a: { ...BASE.a, ...a }, b });
   const all = [
     fingerprintOf(BASE),
     fingerprintOf(BASE, 'another'),
+    fingerprintOf(BASE, 'api', { APPEND_TOKEN: 'old' }),
+    fingerprintOf(BASE, 'api', { APPEND_TOKEN: 'new' }),
+    fingerprintOf(BASE, 'api', { READ_TOKEN: 'old' }),
     fingerprintOf({ c: BASE.a, b: BASE.b }),
     changed({ tokens: ['1'] }),
     changed({ tokens: ['1', '3'] }, { tokens: ['2'] }),
@@ -51,7 +55,7 @@ test('the fingerprint changes with a token, its owner, a right, a name and API_T
 
 test('/health follows reloads of the grants and of API_TOKEN, and keeps the fingerprint after a failed one', async () => {
   const API_TOKEN_FILE = writeGrants('api-token');
-  const log = await started(TEAMS, { API_TOKEN: '', API_TOKEN_FILE });
+  const log = await started(TEAMS, { API_TOKEN: '', APPEND_TOKEN: '', API_TOKEN_FILE });
   const shown = async () => (await log.ask('audit', 'GET /health')).json().grants;
   expect(await shown()).toBe(fingerprintOf(TEAMS, 'api-token'));
   const revoked = { audit: TEAMS.audit };
@@ -79,6 +83,14 @@ test.each([
   expect(judgeGrants(nodes).map(({ result }) => result)).toEqual(results);
 });
 
+test('the doctor fails while equal grants are outdated by a failed reload', async () => {
+  const log = await started();
+  log.regrant('{');
+  const health = (await log.ask('audit', 'GET /health')).json();
+  const says = expect.stringContaining('a cannot reload GRANTS_FILE');
+  expect(judgeGrants([{ name: 'a', health }])).toEqual([{ check: 'grants', result: 'fault', says }]);
+});
+
 test.each([`$\{AUDIT_TOKEN}`, '{{ .Values.token }}', '$TOKEN', '<token>'])('the token %s causes a warning', (token) => {
   const { http, warnings } = settingsOf(
     JSON.stringify({ audit: { tokens: [token] } }, null, 1),
@@ -87,6 +99,15 @@ test.each([`$\{AUDIT_TOKEN}`, '{{ .Values.token }}', '$TOKEN', '<token>'])('the 
   expect(http.grants.warnings).toEqual([expect.stringMatching(/^GRANTS_FILE has a token in line 4 .*placeholder/)]);
   expect(warnings).toEqual([{ variable: 'API_TOKEN', message: expect.stringContaining('placeholder') }]);
   expect(settingsOf(TEAMS).http.grants.warnings).toEqual([]);
+});
+
+test('a placeholder in a token file causes a warning', async () => {
+  const { node, settings } = await started(TEAMS, { API_TOKEN: '', API_TOKEN_FILE: writeGrants('<token>') });
+  const { logger, lines } = new LogLines();
+  const limits = { defaultWriteConcern: 1, messageBytesMax: 100, bodyBytesMax: 1_000 };
+  const service = await serveMaster(node, { ...limits, tokens: settings.http.tokens }, logger);
+  ends.push(() => service.stop());
+  expect(lines).toContainEqual(expect.objectContaining({ event: 'settings.suspicious', variable: 'API_TOKEN_FILE' }));
 });
 
 test('two teams can use one producer name', async () => {
@@ -108,7 +129,7 @@ test("log lines name a request's grant, a refused team, and one that holds the t
   const as = (team) => ({ Authorization: `Bearer ${team}-token` });
   const line = { method: 'POST', path: '/messages?atomic=false', body: '{"message":""}' };
   await ask(service.url, { ...line, headers: { ...as('shipping'), 'Content-Type': 'application/x-ndjson' } });
-  for (const _ of [1, 2, 3]) await ask(service.url, { path: '/messages', headers: as('orders') });
+  for (const path of ['/state', '/messages', '/messages']) await ask(service.url, { path, headers: as('orders') });
   const tail = (team) =>
     fetch(`${service.url}/messages?prefix=${team}.`, { headers: { ...as(team), Accept: 'text/event-stream' } });
   for (const team of ['orders', 'orders', 'shipping']) {
@@ -117,7 +138,7 @@ test("log lines name a request's grant, a refused team, and one that holds the t
   }
   expect(lines.filter(({ event }) => event === 'http.request-refused')).toMatchObject([
     { grant: 'shipping', problem: 'not-permitted' },
-    { grant: 'orders', problem: 'not-permitted' },
+    { grant: 'orders', problem: 'not-permitted', path: '/messages' },
     { grant: 'shipping', problem: 'overloaded', openRequests: { orders: 2 } },
   ]);
   expect(lines).toContainEqual(expect.objectContaining({ event: 'http.request-done', grant: 'orders', status: 403 }));
