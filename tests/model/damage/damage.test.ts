@@ -34,13 +34,14 @@ test.each([
   ['a misplaced sector begins the segment after a hole', [51, 196]],
   ['a misplaced frame reaches past the end of the file', [11, 49]],
   ['misplaced frames end exactly with the file', [258, 101_178]],
-  ['misplaced frames follow a trimmed hole', [198, 257, 323, 473]],
+  ['misplaced frames follow a trimmed hole', [198, 257, 323, 920_019]],
   ["a trimmed hole lies behind the other nodes' base", [29, 100_003]],
   ['a crash interrupts the rewriting of an unreadable header', [307, 421]],
   ['a crash interrupts a set-aside', [23]],
   ['a crash follows the renaming of an unreadable segment', [493, 104_448]],
   ['a damaged store is opened on a full disk', [5]],
   ['a store is opened while reads fail', [2]],
+  ['an open refuses a failing disk', [27]],
 ])('a store keeps its records and heals when %s', async (situation, seeds) => {
   for (const seed of seeds) expect([`seed ${seed}`, ...(await runHistory(seed))]).toContain(situation);
 });

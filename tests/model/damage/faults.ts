@@ -1,4 +1,5 @@
 /** Damages a node's disk, and notes what that excuses. */
+import assert from 'node:assert/strict';
 import type { Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { firstIndexOf, segmentsOf } from './oracle';
 import type { StoreNode } from './store-node';
@@ -65,6 +66,20 @@ export async function loseFile(node: StoreNode, path: string): Promise<void> {
   excuseFile(node, path);
   disk.crashAt = 0;
   await disk.remove(path);
+}
+
+/** The two files that an open has blamed when it refused a failing disk; null for any other error. */
+export function blamedFiles(error: unknown): readonly string[] | null {
+  return /(\/log\/store\.json) and (\S+) both give read errors/.exec(String(error))?.slice(1) ?? null;
+}
+
+/** Checks that the refusal was justified, and follows its advice for lasting errors. */
+export async function renameManifest({ disk }: StoreNode, blamed: readonly string[]): Promise<void> {
+  for (const path of blamed)
+    if (disk.readErrorsOf(path).length === 0) await assert.rejects(disk.readAll(path), { code: 'EIO' });
+  disk.crashAt = 0;
+  await disk.rename('/log/store.json', '/log/store.json.unreadable');
+  await disk.syncDirectory('/log');
 }
 
 function excuseFile({ excuses }: StoreNode, path: string): void {

@@ -12,7 +12,7 @@ import { isDamage, isOutOfRoom, isPassing } from '#storage/storage-fault';
 import { CrashingFileSystem, type CrashKind, type Random } from '#tests/unit/shared/storage/disk/crashing-file-system';
 import { belongingOptions, type SmallSizes } from '#tests/unit/shared/storage/disk/disk-harness';
 import { LOG, readableSeqs } from '#tests/unit/shared/storage/disk/repair/damaged-store';
-import { excuseReadErrors } from './faults';
+import { blamedFiles, excuseReadErrors, renameManifest } from './faults';
 import {
   type Copy,
   copiesOn,
@@ -90,7 +90,7 @@ export class StoreNode {
     assert.ok(seqs.length === 0, `destroyed: ${this.name} has no bytes of the entries ${seqs.join()}`);
   }
 
-  /** Repeats an open that has crashed, that has found no room, or whose reads have kept disagreeing. */
+  /** Repeats an open that has crashed, that has found no room or a failing disk, or whose reads have kept disagreeing. */
   private async open(copies: readonly Copy[]) {
     const { world, name: nodeId, excuses } = this;
     excuseReadErrors(this);
@@ -109,7 +109,11 @@ export class StoreNode {
         if (!disk.isCrashed) return { ...found, excused, faults };
       } catch (error) {
         const isErratic = segmentsOf(disk).some((path) => disk.readErrorsOf(path).some(({ fails }) => fails));
-        if (disk.room < Infinity && (isPassing(error) || isOutOfRoom(error))) disk.room = Infinity;
+        const blamed = disk.isCrashed ? null : blamedFiles(error);
+        if (blamed !== null) {
+          world.met.add('an open refuses a failing disk');
+          await renameManifest(this, blamed);
+        } else if (disk.room < Infinity && (isPassing(error) || isOutOfRoom(error))) disk.room = Infinity;
         else if (isErratic && isDamage(error)) disk.endReadErrors();
         else if (!disk.isCrashed) throw error;
       }
