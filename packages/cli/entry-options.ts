@@ -1,4 +1,5 @@
 /** Defines the options that select entries or set an entry's fields, validated by the master's rules. */
+import { VALUES_MAX } from '#client/read/filter';
 import { option, selector } from '#process/cli/program';
 import { type textField, wrong } from '#process/setting-fields';
 import { settingField } from '#process/settings';
@@ -10,9 +11,6 @@ import { inOneLine } from './output';
 
 /** No command-line argument can contain it. */
 export const SEPARATOR = '\0';
-
-/** The nodes' limit for a filter. */
-const VALUES_MAX = 32;
 
 export type EntryFields = Pick<NewEntry, 'stream' | 'type' | 'headers' | 'expectedVersion'>;
 

@@ -37,7 +37,8 @@ const FILTER_NAMES = Object.keys(FILTERS) as readonly (keyof Filter)[];
 
 export const FILTER = Object.fromEntries(FILTER_NAMES.map((name) => [name, true])) as Names<Filter>;
 
-const VALUES_MAX = 32;
+/** The nodes' limit for a filter. */
+export const VALUES_MAX = 32;
 const NEW_PARAMETERS = [
   ...Object.values(FILTERS).map(({ parameter }) => parameter),
   'fromVersion',
