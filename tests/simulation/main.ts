@@ -1,6 +1,6 @@
 /**
- * `npm run sim`: runs seeds one after another. Every failure is printed with its profile, its last
- * steps, and the line that replays it.
+ * `npm run sim`: runs seeds one after another. Every failure is printed with the line that replays it.
+ * Only a replay, which is a single run, prints the profile and the last steps too.
  */
 import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program';
 import { runProgram } from '#process/cli/run-program';
@@ -82,8 +82,10 @@ function main(values: Values): number {
     tally.add(result);
     if (tally.runs % RUNS_A_WORD === 0) say(`${tally.runs} runs, ${tally.failures.length} failed`);
     if (runs === 1) say(`seed ${result.seed}: ${describeProfile(result.profile)}`);
-    if (result.failure !== null) say(`\n${result.failure.trace}\n${result.failure.what}\n${howToSee(options)}`);
-    else if (twice) tally.compare(result, simulate({ ...options, isTraced: false }));
+    if (result.failure !== null) {
+      if (runs === 1 || isTraced) say(`\n${result.failure.trace}`);
+      say(`\nseed ${result.seed} violates ${result.failure.what}\n${howToSee(options)}\n`);
+    } else if (twice) tally.compare(result, simulate({ ...options, isTraced: false }));
     if (runs === 1) say(`hash ${result.hash}, ${JSON.stringify(result.acts)}`);
   }
   say(tally.toString());

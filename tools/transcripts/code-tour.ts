@@ -7,7 +7,7 @@ import { typedLines } from './replay';
 import { run } from './terminal';
 
 /** The verdict of the demo without the nodes' log lines, or the first violation that the simulation finds. */
-const FAILURE = /✗ failed: .*(?:\n {2}[^|\n]+$)*|\bS\d: .*/m;
+const FAILURE = /✗ failed: .*(?:\n {2}[^|\n]+$)*|^seed \d+ violates .*\nreplay: .*\nwatch: .*/m;
 
 /** @param home an empty folder. @throws Error when a command passes with its break */
 export async function codeTour(home: string): Promise<Record<string, string>> {

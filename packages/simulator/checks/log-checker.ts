@@ -206,11 +206,11 @@ export class LogChecker implements Watcher {
     }
     if (!this.ledger.remembers) return;
     if (record.index <= savedCommit)
-      throw new Violation('S6', `${disk.node} cuts ${placeOf(record)}, and had saved that it is committed`);
+      throw new Violation('S6', `${disk.node} truncates ${placeOf(record)}, and had saved that it is committed`);
     const identity = this.processes.get(disk)?.shown.identity ?? null;
     const committed = this.committed.at(identity, record.index);
     if (committed !== null && isSame(committed, record))
-      throw new Violation('S6', `${disk.node} cuts ${placeOf(record)}, which is committed`);
+      throw new Violation('S6', `${disk.node} truncates ${placeOf(record)}, which is committed`);
   }
 
   stepped(process: SimProcess, event: { type: string }, effects: readonly { do: string }[]): void {

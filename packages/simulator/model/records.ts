@@ -14,7 +14,7 @@ export function isInsideUnit(record: LogRecord | undefined): boolean {
 }
 
 export function placeOf({ index, epoch }: LogRecord): string {
-  return `${index}@${epoch}`;
+  return `record ${index} of epoch ${epoch}`;
 }
 
 export function lineOf({ bytes }: LogRecord): string {

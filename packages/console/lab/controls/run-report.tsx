@@ -5,10 +5,15 @@ export function RunReport({ status }: { readonly status: LabStatus }) {
   const { run, hash, failure, isOver, recent } = status;
   return (
     <>
-      {run !== null && <pre class="lab-run scrolls">{[run, ...recent].join('\n')}</pre>}
       {failure !== null && <p class="lab-problem">{failure}</p>}
       {run !== null && isOver && failure === null && (
         <p>The run has ended with the hash {hash}, and no invariant was violated.</p>
+      )}
+      {run !== null && (
+        <details>
+          <summary>The run’s profile and raw trace</summary>
+          <pre class="lab-run scrolls">{[run, ...recent].join('\n')}</pre>
+        </details>
       )}
     </>
   );
