@@ -13,7 +13,7 @@ import type { ActOf } from './cluster/acts';
 import { DELAY_MS } from './cluster/sizes';
 import { useAct } from './controls/use-act';
 import type { LabSource } from './lab-source';
-import type { LabStatus, NodeStatus } from './play/calls';
+import type { LabStatus } from './play/calls';
 import type { MessageInFlight } from './traffic/traffic';
 
 type Tampering = ActOf<'tamper'>['how'];
@@ -59,7 +59,6 @@ export function TrafficView({ lab, status, view, children }: TrafficViewProps) {
     <>
       <FlowDiagram
         view={view}
-        faults={new Map(nodes.flatMap(faultOf))}
         disconnected={nodes.filter(({ isCut }) => isCut || !broker.isUp).map(({ id }) => id)}
         brokerLabel={`RabbitMQ${broker.isUp ? '' : ' is down'}${broker.isBlocked ? ' is blocked' : ''}`}
       >
@@ -130,14 +129,6 @@ function Opened({ message }: { readonly message: MessageInFlight }) {
 
 function directionOf({ isToBroker, node }: MessageInFlight): string {
   return `${isToBroker ? 'from' : 'to'} ${nodeLabel(node)}`;
-}
-
-function faultOf({ id, isUp, isCut, isFrozen, isDiskFull, diskDelayMs }: NodeStatus): [string, string][] {
-  if (!isUp) return [];
-  if (isFrozen) return [[id, 'Frozen']];
-  if (isCut) return [[id, 'Cut off']];
-  if (isDiskFull) return [[id, 'Disk full']];
-  return diskDelayMs > 0 ? [[id, 'Slow disk']] : [];
 }
 
 /** Stays clear of both ends of the route, where a message would cover the name of a box. */

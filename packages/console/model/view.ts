@@ -49,6 +49,10 @@ export interface NodeView {
   readonly id: string;
   readonly role: 'master' | 'secondary';
   readonly state: NodeState;
+  /** A master that has won its election; false: a candidate. Left out: only `state` tells. */
+  readonly isElected?: boolean;
+  /** What the lab has done to it, whether or not any node has noticed. Left out or null: nothing. */
+  readonly injected?: { readonly word: string; readonly isOutage: boolean } | null;
   /** It has the lock of the log at the broker; of several masters one has it. */
   readonly holdsLock: boolean;
   readonly isVoter: boolean;

@@ -41,7 +41,7 @@ export class Appends {
   /** Rises with each change of the load: the former one ends. */
   private loads = 0;
   private texts = 0;
-  private readonly acknowledged: Append[] = [];
+  private readonly acknowledged: { readonly id: string; readonly client: ClientStatus }[] = [];
   private lastEnded: ClientStatus | null = null;
 
   constructor(
@@ -60,20 +60,22 @@ export class Appends {
   /** The client that has waited longest, and one whose entry is lost or else the last one answered. */
   get clients(): readonly ClientStatus[] {
     const [open] = this.open;
-    const waiting = open === undefined ? null : { ...clientOf(open.append, 'waits'), node: open.process.node };
+    const waiting = open === undefined ? null : clientOf(open.append, 'waits', open.process.node);
     const disks = [...this.world.disks.values()];
     const lost = this.acknowledged.findLast(({ id }) => disks.every((disk) => disk.seqOfId(id) === null));
-    return [waiting, lost === undefined ? this.lastEnded : clientOf(lost, 'lost')].filter((client) => client !== null);
+    const answered: ClientStatus | null = lost === undefined ? this.lastEnded : { ...lost.client, state: 'lost' };
+    return [waiting, answered].filter((client) => client !== null);
   }
 
   append(append: Append): void {
     // A retry supersedes the former answer.
     if (this.outcomes.delete(append.id)) this.lastEnded = null;
+    const process = this.masterFor(append.to);
+    const node = process?.node ?? append.to ?? null;
     const refuse = (detail: string) =>
-      this.end(append, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
+      this.end(append, node, { status: 'refused', seq: null, detail, stored: false, elapsedMs: 0 });
     const [fault] = fieldFaults(append);
     if (fault !== undefined) return refuse(`${fault.path} ${fault.message}`);
-    const process = this.masterFor(append.to);
     const beganAt = this.world.now;
     if (process === null)
       return refuse(append.to === undefined ? 'No master is up.' : `${capitalLabel(append.to)} is not the master.`);
@@ -101,16 +103,16 @@ export class Appends {
       const { append, process, beganAt } = open;
       if (process.isAlive) continue;
       this.open.delete(open);
-      this.end(append, lostConnection(process.node, this.world.now - beganAt));
+      this.end(append, process.node, lostConnection(process.node, this.world.now - beganAt));
     }
   }
 
   private ask(open: Open): void {
-    const { append, process, beganAt } = open;
+    const { append, process } = open;
     const { id, message, w, expectedSeq, stream, type, expectedVersion } = append;
     const entries = [{ message, id, stream, type, expectedVersion }];
     open.request = process.append({ entries, writeConcern: w, expectedSeq }, (answer) => {
-      if (this.open.delete(open)) this.answer(append, answer, beganAt);
+      if (this.open.delete(open)) this.answer(open, answer);
     });
   }
 
@@ -123,15 +125,15 @@ export class Appends {
     });
   }
 
-  private answer(append: Append, answer: Answer, beganAt: number): void {
+  private answer({ append, process, beganAt }: Open, answer: Answer): void {
     const elapsedMs = this.world.now - beganAt;
     if (answer.outcome === 'acknowledged') this.counts.add(append.w, elapsedMs);
-    this.end(append, endingOf(append, answer, elapsedMs));
+    this.end(append, process.node, endingOf(append, answer, elapsedMs));
   }
 
-  private end(append: Append, outcome: AppendOutcome): void {
-    this.lastEnded = clientOf(append, outcome.status);
-    if (outcome.status === 'acknowledged') this.acknowledged.push(append);
+  private end(append: Append, node: string | null, outcome: AppendOutcome): void {
+    this.lastEnded = clientOf(append, outcome.status, node);
+    if (outcome.status === 'acknowledged') this.acknowledged.push({ id: append.id, client: this.lastEnded });
     this.outcomes.set(append.id, outcome);
     this.told(append.id, outcome);
   }
@@ -163,6 +165,6 @@ export class Appends {
   }
 }
 
-function clientOf({ message, w }: Append, state: ClientStatus['state']): ClientStatus {
-  return { message, w, state };
+function clientOf({ message, w }: Append, state: ClientStatus['state'], node: string | null): ClientStatus {
+  return { message, w, state, node };
 }

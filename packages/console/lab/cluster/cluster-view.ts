@@ -12,7 +12,7 @@ import { foremostMaster } from './leader';
 import { type NodeContext, nodeView } from './node-view';
 
 /** A world with what is known about it beside its processes and disks. */
-export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct'> {
+export interface Shown extends Pick<NodeContext, 'faultsOf' | 'canAct' | 'isUnguarded'> {
   readonly world: World;
   readonly nodes: readonly string[];
   readonly answered: readonly AnsweredAppends[];
@@ -29,6 +29,7 @@ export function clusterView(shown: Shown): ClusterView {
     master,
     voters,
     canAct: shown.canAct,
+    isUnguarded: shown.isUnguarded,
     faultsOf: (node) => shown.faultsOf(node),
   };
   const nodes = shown.nodes.map((id) => nodeView(id, context));

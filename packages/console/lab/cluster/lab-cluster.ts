@@ -83,6 +83,10 @@ export class LabCluster implements Stage {
     return [...new Set([...masters, ...secondaries])];
   }
 
+  get isUnguarded(): boolean {
+    return this.setup.without !== undefined;
+  }
+
   get isOver(): boolean {
     return this.failure !== null;
   }

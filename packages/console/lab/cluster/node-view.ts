@@ -3,12 +3,14 @@
 import type { Faults, NodeState, NodeView } from '#console/model/view';
 import { logIdOf } from '#protocol/identity';
 import { NO_PROMISE } from '#protocol/promised';
-import type { Voter } from '#protocol/record';
+import type { LogRecord, Voter } from '#protocol/record';
 import type { DiskModel } from '#simulator/model/disk';
 import { MasterProcess } from '#simulator/model/master-process';
+import { isSame } from '#simulator/model/records';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { SimProcess } from '#simulator/model/sim-process';
 import type { World } from '#simulator/model/world';
+import { injectedFault } from './injected-fault';
 
 /** What is known about the cluster as a whole. */
 export interface NodeContext {
@@ -20,12 +22,15 @@ export interface NodeContext {
   faultsOf(node: string): Faults | null;
   /** Whether the user may act on the nodes. */
   readonly canAct: boolean;
+  /** A rule is removed, so the nodes may not notice that their logs differ. */
+  readonly isUnguarded: boolean;
 }
 
 type Own = Pick<
   NodeView,
   | 'role'
   | 'state'
+  | 'isElected'
   | 'epoch'
   | 'first'
   | 'applied'
@@ -41,20 +46,33 @@ export function nodeView(id: string, context: NodeContext): NodeView {
   const { world, master, voters } = context;
   const { store, platter } = diskAt(id, world);
   const isMember = master !== null && master.node !== id && master.machine.view.members.includes(id);
+  const own = ownView(id, context);
+  const faults = context.faultsOf(id);
   return {
     id,
-    ...ownView(id, context),
+    ...own,
+    differsAt: context.isUnguarded ? firstDifference(platter, master) : own.differsAt,
+    injected: injectedFault(id, world, faults),
     emptyEpoch: emptyEpochOf(platter),
     holdsLock: world.broker.holder === id,
     isVoter: voters.some((voter) => voter.node === id && voter.store === store),
     queue: queueOf(id, world),
     lastSeenMs: isMember ? master.machine.view.member(world.now, id).lastSeenMs : null,
     duplicates: world.secondaryOf(id)?.machine.duplicateEntries,
-    faults: context.faultsOf(id),
+    faults,
     canStop: context.canAct,
     isPaused: world.processes.get(id)?.isFrozen === true,
     trouble: troubleOf(id, world),
   };
+}
+
+/** Seq of the first entry on a disk that the master does not have in that place; null: none, or no node leads. */
+function firstDifference(platter: Disk['platter'], master: MasterProcess | null): number | null {
+  if (master?.machine.view.phaseName !== 'reigning') return null;
+  const theirs = master.disk.view;
+  const differs = (record: LogRecord, their: LogRecord | undefined): boolean =>
+    record.control === null && (their === undefined || !isSame(record, their));
+  return platter.find((record, at) => differs(record, theirs[at]))?.seq ?? null;
 }
 
 function emptyEpochOf(platter: Disk['platter']): number | null {
@@ -80,6 +98,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
     ...NOTHING,
     role: 'master',
     state: masterState(view, now),
+    isElected: view.reign !== null,
     epoch: epoch.epoch,
     first,
     applied: head,

@@ -12,6 +12,7 @@ import type { Stage } from './stage';
 
 export class SeedRun implements Stage {
   readonly canAct = false;
+  readonly isUnguarded = false;
   readonly answered: readonly AnsweredAppends[] = [];
   readonly journal: Journal;
   readonly traffic: Traffic;

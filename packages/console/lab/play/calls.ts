@@ -118,8 +118,8 @@ export interface RuleStatus {
 export interface ClientStatus extends Pick<ActOf<'append'>, 'message' | 'w'> {
   /** `lost`: it was acknowledged, and no disk has its entry now. */
   readonly state: 'waits' | 'lost' | AppendOutcome['status'];
-  /** The node at which it waits; left out: it does not wait. */
-  readonly node?: string;
+  /** The node that it asked; null: no master was up. */
+  readonly node: string | null;
 }
 
 /** What the lab can do to a node, and has done. */

@@ -1,5 +1,5 @@
 /** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
-import { append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
+import { append, beginning, isEqual, isWell, lose, queued, RECOVERY, shows } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -19,8 +19,14 @@ export const QUORUM: Scene = {
     },
     {
       acts: SECONDARIES.map((node) => ({ do: 'kill', node })),
-      caption: 'Both secondaries crash. After three seconds without heartbeats the master has no quorum.',
-      holds: ({ view }) => view.quorum?.alive === 1,
+      caption:
+        'Both secondaries crash. The master notices only after three seconds without heartbeats. Until then it would still acknowledge w=1, and could lose that entry: the rule only bounds this window.',
+      holds: ({ view }) => view.quorum?.alive === 1 && view.closed !== null,
+      without: {
+        caption:
+          'Both secondaries crash. After three seconds without heartbeats the master knows that it is alone, and keeps accepting appends.',
+        holds: ({ view }) => view.quorum?.alive === 1 && view.closed === null,
+      },
     },
     {
       acts: [append('Msg2', 1)],
@@ -32,19 +38,23 @@ export const QUORUM: Scene = {
         return isRefused && isEqual(seen.view.closed?.missing ?? null, SECONDARIES);
       },
       without: {
-        caption: 'Msg2 with w=1 is acknowledged. For as long as the outage lasts, no second node can store it.',
-        holds: (seen) => seen.isAcknowledged('Msg2') && shows(seen, ['Msg1'], ...SECONDARIES),
+        caption:
+          'Msg2 with w=1 is acknowledged, although only the master has stored it. Copies wait in both queues, but a queue is not a replica.',
+        holds: (seen) =>
+          seen.isAcknowledged('Msg2') &&
+          shows(seen, ['Msg1'], ...SECONDARIES) &&
+          SECONDARIES.every((node) => queued(seen, node) === 1),
       },
     },
     {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
       ...RECOVERY,
       caption:
-        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Nothing is lost: the client of Msg2 knows that it must retry.',
+        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Only w=majority would also protect the first three seconds.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
       without: {
         caption:
-          'The master loses its disk, and all nodes restart in a new epoch. An acknowledged entry is lost: Msg2 is in no log. The same would hit every append of the outage.',
+          'The master loses its disk, and all nodes restart in a new epoch. The queues deliver Msg2, but the secondaries discard it, because its epoch is over. An acknowledged entry is lost, as every append of the outage would be.',
         holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
       },
     },
@@ -66,7 +76,7 @@ export const TAKEOVER: Scene = {
     {
       acts: [{ do: 'kill', node: 'node-1' }],
       caption:
-        'The master crashes. node-2 finds the lock at the broker free, wins a pre-vote and asks for votes. With the vote of node-3 it has a majority, and starts epoch 2.',
+        'The master crashes, and falls silent. node-2 first asks whether it could win an election (a pre-vote), and then becomes a candidate. With the vote of node-3 it has a majority, and leads epoch 2.',
       pace: 0.5,
       holds: ({ view }) => view.master === 'node-2' && view.epoch === 2 && view.closed === null,
     },
@@ -90,7 +100,7 @@ export const SPLIT_BRAIN: Scene = {
   title: 'Split brain',
   setup: { seed: 5, nodes: 3, leaders: 'any' },
   steps: [
-    beginning('Three nodes, each of which may lead. The master holds the lock at the broker.'),
+    beginning('Three nodes, each of which may lead. Can two of them lead at once, and what happens to the log then?'),
     {
       acts: [append('Msg1', 'all')],
       caption: 'node-1 leads in epoch 1. Msg1 is on all nodes.',
@@ -105,8 +115,9 @@ export const SPLIT_BRAIN: Scene = {
     {
       acts: [{ do: 'freeze', node: 'node-1' }, ...lose(0, 'node-2', 'node-3')],
       caption:
-        'The master freezes, and keeps its lock. After a second of silence node-2 asks for pre-votes. A majority need not wait for the lock, so node-2 is elected in epoch 2. Now two nodes believe that they lead.',
-      holds: (seen) => seen.view.master === 'node-2' && seen.view.closed === null && seen.node('node-1').holdsLock,
+        'The master freezes. After a second of silence the others elect node-2 for epoch 2. node-1 knows nothing of this, so two nodes now believe that they lead.',
+      holds: (seen) =>
+        seen.view.master === 'node-2' && seen.view.closed === null && seen.node('node-1').isElected === true,
     },
     {
       acts: [append('Msg2', 'majority', { to: 'node-2' })],

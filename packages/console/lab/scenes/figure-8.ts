@@ -1,7 +1,7 @@
 /**
  * Figure 8 of the Raft paper (§5.4.2): an entry of a former epoch can be on a majority of the nodes and
- * still be replaced, so it does not count as committed. The letters are the figure's; node-1 and node-2
- * are the paper's S1 and S2, node-3 is its S5.
+ * still be replaced, so it does not count as committed. Steps 2, 3, 4 and 7 are the figure's (a) to (d);
+ * node-1 and node-2 are the paper's S1 and S2, node-3 is its S5. The captions do not need the paper.
  */
 import type { Act } from '../cluster/acts';
 import { acksOf, append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
@@ -10,6 +10,9 @@ import type { Scene, Seen } from './scene';
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
 /** Long enough to cut a node off before its write is done. */
 const SLOW_DISK_MS = 20_000;
+
+/** The votes among five nodes take 20 s in slow motion, and only their result matters here. */
+const ELECTION = { skipsSlowMotion: true } as const;
 
 const cut = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'cut', node }));
 const join = (...nodes: string[]): Act[] => nodes.map((node) => ({ do: 'join', node }));
@@ -33,17 +36,29 @@ function isOnMajority(seen: Seen): boolean {
   );
 }
 
+function isOldTruncated(seen: Seen): boolean {
+  return (
+    seen.view.master === 'node-3' &&
+    seen.node('node-3').emptyEpoch === 4 &&
+    seen.view.closed === null &&
+    isEqual(holdersOfOld(seen), ['node-1', 'node-2']) &&
+    seen.node('node-4').cut?.from === 1
+  );
+}
+
 export const FIGURE_8: Scene = {
   id: 'figure-8',
   title: 'Figure 8',
   setup: { seed: 11, nodes: 5, leaders: 'any' },
   rule: 'commit',
   steps: [
-    beginning('Five nodes, each of which may lead. node-1 leads in epoch 1.'),
+    beginning(
+      'Is an entry safe once a majority has it? Not always. Here are five nodes, each of which may lead. Every election starts a new epoch, and node-1 leads in epoch 1.',
+    ),
     {
       acts: [...cut('node-3', 'node-4', 'node-5'), append('Old', 'majority')],
       caption:
-        '(a) Three nodes are cut off. The entry Old reaches node-2 only: two nodes of five have it, and its client waits.',
+        'Three nodes are cut off. node-1 appends Old, which reaches only node-2. Two of five nodes are no majority, so the client waits.',
       forMs: 100,
       pace: 0.05,
       holds: (seen) => isEqual(holdersOfOld(seen), ['node-1', 'node-2']) && seen.outcomeOf('Old') === null,
@@ -56,7 +71,8 @@ export const FIGURE_8: Scene = {
         ...join('node-3', 'node-4', 'node-5'),
       ],
       caption:
-        '(b) Now the other two are cut off, and the broker loses the backlog for the three. node-3 is elected and writes the record that starts epoch 2 (“e2 starts” in its lane). That record is lost on its way to node-4 and node-5.',
+        'Now node-1 and node-2 are cut off instead, and the queued copies of Old are lost. The other three elect node-3. Like every new master, it first writes a record that starts its epoch (“e2 starts”). That record reaches no other node.',
+      ...ELECTION,
       holds: (seen) => {
         const { role, epoch } = seen.node('node-3');
         const isFirst = role === 'master' && epoch === 2 && seen.node('node-3').emptyEpoch === 2;
@@ -72,23 +88,28 @@ export const FIGURE_8: Scene = {
         ...join('node-1', 'node-2'),
       ],
       caption:
-        '(c) node-3 is cut off, and node-1 and node-2 are back. node-1 stands in epoch 3. Its disk is slow now, so it will be late to write the record that starts this epoch.',
-      holds: (seen) => seen.node('node-1').role === 'master' && seen.node('node-1').epoch === 3,
+        'node-3 is cut off, and node-1 and node-2 return. node-1 becomes a candidate for epoch 3. Its disk is slow now, so the record that starts this epoch will not be stored for a long time.',
+      ...ELECTION,
+      holds: (seen) => seen.node('node-1').isElected === false && seen.node('node-1').epoch === 3,
     },
     {
       acts: pause(false, 'node-2', 'node-4'),
       caption:
-        'node-1 is elected and copies Old to node-4: a majority has it. Old is still not committed, because it is of epoch 1 and no lane has a record of epoch 3.',
+        'node-1 is elected and copies Old to node-4, so three of five nodes have it. Yet node-1 does not commit Old, which is from epoch 1. It must first get a record of its own epoch 3 onto a majority.',
+      ...ELECTION,
       forMs: 1_000,
       holds: (seen) => isOnMajority(seen) && seen.view.commit === 0,
       without: {
-        caption: 'node-1 is elected and copies Old to node-4. It counts three copies of five, and commits Old.',
+        caption:
+          'node-1 is elected and copies Old to node-4. It counts three copies of five, and commits Old, although Old is from epoch 1.',
         holds: (seen) => isOnMajority(seen) && seen.view.commit === 1,
       },
     },
     {
       acts: [append('Old', 'majority', { to: 'node-1' })],
-      caption: 'The client retries Old with the same id. Three nodes have the entry, and the client still waits.',
+      caption:
+        'The client retries Old with the same id. A majority has the entry, and the client still waits. The next two steps show why.',
+      ...ELECTION,
       forMs: 100,
       holds: (seen) => acksOf(seen, 'Old')?.length === 3 && seen.outcomeOf('Old') === null,
       without: {
@@ -99,30 +120,33 @@ export const FIGURE_8: Scene = {
     {
       acts: [...cut('node-1', 'node-2'), ...pause(true, 'node-4'), ...join('node-3')],
       caption:
-        '(d) Both are cut off again, and node-3 is elected in epoch 4. It has no entry, but its record of epoch 2 outranks Old of epoch 1.',
+        'node-1 and node-2 are cut off again, and node-3 wins the election for epoch 4 without having Old. Voters compare the last record of each log, and the later epoch wins: node-3’s record of epoch 2 beats Old, from epoch 1.',
+      ...ELECTION,
       holds: (seen) => seen.lastEpochOf('node-3') === 4,
     },
     {
       acts: pause(false, 'node-4', 'node-5'),
-      caption: 'node-4 follows node-3 and truncates Old, although a majority had it. So a majority alone is not safe.',
-      holds: (seen) =>
-        seen.view.master === 'node-3' &&
-        seen.node('node-3').emptyEpoch === 4 &&
-        seen.view.closed === null &&
-        isEqual(holdersOfOld(seen), ['node-1', 'node-2']) &&
-        seen.node('node-4').cut?.from === 1,
+      caption:
+        'node-4 must match the log of its new master, so it truncates Old. A majority had this entry, and it is being erased all the same. That is why node-1 was not allowed to commit it.',
+      ...ELECTION,
+      holds: isOldTruncated,
+      without: {
+        caption:
+          'node-4 must match the log of its new master, so it truncates Old, which node-1 has committed and acknowledged.',
+        holds: (seen) => isOldTruncated(seen) && seen.isAcknowledged('Old'),
+      },
     },
     {
       acts: [append('New', 'majority')],
       caption:
-        'node-3 appends New at the seq that Old had. A majority has it, and it is of the current epoch: it is committed.',
+        'node-3 appends New at the seq that Old had. A majority has it, and it is from the master’s own epoch, so it is committed: no node without it can win an election.',
       holds: (seen) => seen.isAcknowledged('New'),
     },
     {
       acts: [slow(0, 'node-1'), ...join('node-1', 'node-2')],
       ...RECOVERY,
       caption:
-        'All nodes are back and have one log. Old is gone, and nothing was promised about it: its client was never told that it was safe.',
+        'All nodes are back and have one log. Old is gone, but its client was never told that it was safe. This story is figure 8 of the Raft paper.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['New']) && !seen.isAcknowledged('Old'),
       without: {
         caption:

@@ -68,8 +68,9 @@ export const GAP: Scene = {
         return applied === 2 && aside?.from === 4 && isEqual(seen.messagesOf('secondary-1'), FOUR.slice(0, 2));
       },
       without: {
-        caption: 'Msg4 arrives, and secondary-1 appends it at once. Its readers see a gap: Msg1, Msg2, Msg4.',
-        holds: (seen) => shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1'),
+        caption: 'Msg4 arrives, and secondary-1 appends it at once (purple). Its readers see a gap: Msg1, Msg2, Msg4.',
+        holds: (seen) =>
+          shows(seen, ['Msg1', 'Msg2', 'Msg4'], 'secondary-1') && seen.node('secondary-1').differsAt === 3,
       },
     },
     {

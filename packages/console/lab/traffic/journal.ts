@@ -49,8 +49,14 @@ export class Journal {
       clauses.add(clause);
       isNotable ||= 'message' in part ? !isRoutine(part.message.type) : !('promised' in part);
     }
+    if (this.isStale(node, event)) clauses.add('discards it, because its epoch is over');
     if (this.hasDiscarded(node)) clauses.add('discards the duplicate');
     this.note(`${capitalLabel(node)} ${list([...clauses]) || 'updates its state'}.`, !isNotable);
+  }
+
+  private isStale(node: string, event: Event): boolean {
+    if (event.type !== 'delivery' || event.message.type !== 'entries') return false;
+    return event.message.epoch < (this.world.secondaryOf(node)?.machine.epoch ?? 0);
   }
 
   private hasDiscarded(node: string): boolean {

@@ -4,7 +4,7 @@ import type { BrokerObject, ClusterView, NodeView } from '#console/model/view';
 import { count } from '../format';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
-import { positionsOf, STATES } from '../state/node-states';
+import { appearanceOf, leadershipOf, positionsOf } from '../state/node-states';
 import { FlowLayout, type Point } from './layout';
 import './flow.css';
 
@@ -24,8 +24,6 @@ export function Flow({ view }: { readonly view: ClusterView }) {
 
 interface DiagramProps {
   readonly view: ClusterView;
-  /** Replaces a node's state, by node id, until the master has detected the fault. */
-  readonly faults?: ReadonlyMap<string, string>;
   /** Nodes that are known to have no connection to the broker. */
   readonly disconnected?: readonly string[];
   readonly brokerLabel?: string;
@@ -33,13 +31,11 @@ interface DiagramProps {
   readonly children?: ComponentChildren;
 }
 
-export function FlowDiagram({ view, faults, disconnected = [], brokerLabel = 'RabbitMQ', children }: DiagramProps) {
+export function FlowDiagram({ view, disconnected = [], brokerLabel = 'RabbitMQ', children }: DiagramProps) {
   const layout = new FlowLayout(view);
   const { master, others } = layout;
   const { broker } = view;
-  const box = (node: NodeView) => (
-    <NodeBox key={node.id} node={node} at={layout.nodePoint(node.id)} fault={faults?.get(node.id)} />
-  );
+  const box = (node: NodeView) => <NodeBox key={node.id} node={node} at={layout.nodePoint(node.id)} />;
   return (
     <figure class="flow" aria-label="The path of an append" style={{ '--rows': `${layout.rows}` }}>
       <span class="flow-broker">
@@ -102,13 +98,12 @@ function Wires({ layout, disconnected }: { readonly layout: FlowLayout; readonly
 interface NodeBoxProps {
   readonly node: NodeView;
   readonly at: Point;
-  readonly fault: string | undefined;
 }
 
-function NodeBox({ node, at, fault }: NodeBoxProps) {
-  const { state, duplicates = 0 } = node;
-  const isDetected = state === 'Suspected' || state === 'Unhealthy';
-  const { word, tone } = fault === undefined || isDetected ? STATES[state] : { word: fault, tone: 'bad' as const };
+function NodeBox({ node, at }: NodeBoxProps) {
+  const { duplicates = 0 } = node;
+  const { word, tone } = appearanceOf(node);
+  const leadership = leadershipOf(node);
   return (
     <div class={`flow-box flow-node ${at[0] < 50 ? 'flow-master' : ''}`} style={placed(at)} title={node.id}>
       <span>
@@ -119,8 +114,8 @@ function NodeBox({ node, at, fault }: NodeBoxProps) {
         {!node.isVoter && (node.state === 'Healthy' || node.state === 'stopped') && ', no vote'}
         {duplicates > 0 && `, ${count(duplicates)} ${duplicates === 1 ? 'duplicate' : 'duplicates'}`}
         <span class="flow-wide">
-          {node.role === 'master' && node.id !== 'master' && ' · master'} · epoch {count(positionsOf(node).epoch)} · seq{' '}
-          {count(positionsOf(node).applied)}
+          {leadership !== null && leadership !== node.id && ` · ${leadership}`} · epoch {count(positionsOf(node).epoch)}{' '}
+          · seq {count(positionsOf(node).applied)}
         </span>
       </small>
     </div>

@@ -25,7 +25,7 @@ const WORDS: Readonly<Record<CellState, string>> = {
   fetching: 'does not hold it yet, and is catching up',
   missing: 'does not hold it',
   cut: 'held another entry here, which a new master truncated',
-  other: 'holds an entry here that is not in this log',
+  other: "holds an entry here that is not the master's",
 };
 
 const EMPTY = 'The log is empty. Entries are shown here as soon as one is appended.';

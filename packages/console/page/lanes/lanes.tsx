@@ -9,7 +9,7 @@ import { colours, theme } from '../parts/colours';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { inOrder, STATES } from '../state/node-states';
+import { appearanceOf, inOrder } from '../state/node-states';
 import { throughput } from '../state/samples';
 import { listen } from './input';
 import { Inspector } from './inspector';
@@ -42,7 +42,7 @@ export function Lanes({ view }: { readonly view: ClusterView }) {
         <ul class="lane-names" aria-hidden="true">
           {nodes.map((node) => (
             <li key={node.id} title={node.id}>
-              <StateMark tone={STATES[node.state].tone} />
+              <StateMark tone={appearanceOf(node).tone} />
               <bdi>{node.id}</bdi>
             </li>
           ))}

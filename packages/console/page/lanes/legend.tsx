@@ -11,7 +11,7 @@ const WORDS: Readonly<Record<CellState, string>> = {
   fetching: 'Catching up',
   missing: 'Missing',
   cut: 'Truncated',
-  other: "Not this log's",
+  other: 'Differs from the master',
 };
 
 export function Legend() {

@@ -21,6 +21,8 @@ const TEXT_WIDTH_MIN = 34;
 const BOTH_WIDTH_MIN = 50;
 /** From this width on a cell shows its epoch. */
 const EPOCH_WIDTH_MIN = 22;
+/** The slash at the right end of a cell that differs from the master's. */
+const SLASH_WIDTH = 15;
 /** Between two labels of the axis, in pixels. */
 const TICK_GAP = 18;
 const FONT = '11px ui-monospace, "SF Mono", Menlo, Consolas, monospace';
@@ -108,10 +110,10 @@ function paintSegment(
   for (let seq = from; seq <= to; seq += 1) {
     const box = { x: xOf(window, seq), y, width: scale - gap };
     paintCell(brush, box, state, palette);
-    const entry = scale >= EPOCH_WIDTH_MIN && state !== 'other' ? entryOf(at, seq) : null;
+    const entry = scale >= EPOCH_WIDTH_MIN ? entryOf(at, seq) : null;
     if (entry === null) continue;
-    brush.fillStyle = state === 'committed' ? palette['on-cell'] : palette.ink;
-    paintEntry(brush, box, entry);
+    brush.fillStyle = state === 'committed' || state === 'other' ? palette['on-cell'] : palette.ink;
+    paintEntry(brush, state === 'other' ? { ...box, width: box.width - SLASH_WIDTH } : box, entry);
   }
 }
 
@@ -176,7 +178,8 @@ export function paintCell(brush: Brush, { x, y, width }: Box, state: CellState, 
     case 'other':
       fill(palette['odd-mark'], CELL_HEIGHT);
       brush.strokeStyle = palette['on-cell'];
-      return paintLine(brush, [x + 1, y + CELL_HEIGHT - 1, x + width - 1, y + 1]);
+      brush.lineWidth = 1.5;
+      return paintLine(brush, [x + Math.max(1, width - SLASH_WIDTH), y + CELL_HEIGHT - 1, x + width - 1, y + 1]);
     default:
       return state satisfies never;
   }

@@ -1,7 +1,7 @@
 /** What the lanes show, as a table: for screen readers, and for everybody who wants the numbers. */
 import type { NodeView } from '#console/model/view';
 import { count, range, ranges } from '../format';
-import { positionsOf, STATES } from '../state/node-states';
+import { appearanceOf, positionsOf } from '../state/node-states';
 import { missingOf } from './cells';
 
 interface PositionsTableProps {
@@ -33,7 +33,7 @@ export function PositionsTable({ nodes, head }: PositionsTableProps) {
                 <th scope="row">
                   <bdi>{node.id}</bdi>
                 </th>
-                <td>{STATES[node.state].word}</td>
+                <td>{appearanceOf(node).word}</td>
                 <td class="number-cell">{count(positionsOf(node).applied)}</td>
                 <td class="number-cell">{count(positionsOf(node).commit)}</td>
                 <td>{ranges(missingOf(node, head))}</td>

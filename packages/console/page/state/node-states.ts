@@ -21,6 +21,19 @@ export const STATES: Readonly<Record<NodeState, { readonly word: string; readonl
   stopped: { word: 'Stopped', tone: 'idle' },
 };
 
+/** The word and tone of a node in every panel. An injected fault is shown until the master has detected it. */
+export function appearanceOf({ state, injected = null }: NodeView): (typeof STATES)[NodeState] {
+  if (injected === null || state === 'Suspected' || state === 'Unhealthy') return STATES[state];
+  return { word: injected.word, tone: injected.isOutage ? 'bad' : 'warning' };
+}
+
+/** Null: it is a secondary or a standby, or it is not known whether it has won its election. */
+export function leadershipOf({ role, state, isElected }: NodeView): 'master' | 'candidate' | null {
+  if (role !== 'master' || state === 'standby') return null;
+  if (isElected === undefined) return state === 'recovering' ? null : 'master';
+  return isElected ? 'master' : 'candidate';
+}
+
 /** Whether the node's positions are its own word, and not the last that others heard. */
 export function isHeard({ state, lastSeenMs }: Pick<NodeView, 'state' | 'lastSeenMs'>): boolean {
   if (state === 'Unhealthy') return lastSeenMs !== null;

@@ -4,7 +4,7 @@ import { count, dayAndTime, duration, rate } from '../format';
 import { NodeName } from '../parts/node-name';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
-import { inOrder, isHeard, lagOf, positionsOf, STATES } from '../state/node-states';
+import { appearanceOf, inOrder, isHeard, lagOf, positionsOf } from '../state/node-states';
 import { rateOf } from '../state/samples';
 
 export function Nodes({ view }: { readonly view: ClusterView }) {
@@ -23,7 +23,7 @@ export function Nodes({ view }: { readonly view: ClusterView }) {
 function NodeCard({ node, view }: { readonly node: NodeView; readonly view: ClusterView }) {
   const { samples, isOutdated } = useConsole();
   const perSecond = rateOf(samples.value, node.id);
-  const { word, tone } = STATES[node.state];
+  const { word, tone } = appearanceOf(node);
   const { applied, commit, epoch } = positionsOf(node);
   const figures: readonly (readonly [name: string, value: string])[] = [
     [node.role === 'master' ? 'Head' : 'Applied', count(applied)],
