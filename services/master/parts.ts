@@ -201,6 +201,7 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
     appendQueues: settings.appendQueue ? topology : null,
     queueBytesMax: settings.queueBytesMax,
     members: () => (view.phaseName === 'reigning' ? view.members : []),
+    isBehind: (node) => view.ackedBy(node) < view.head,
     logger,
     now: () => performance.now(),
   });

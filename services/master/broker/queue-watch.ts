@@ -5,7 +5,8 @@
  *
  *     unknown ──answered──▶ known ──no depth, or no answer for STALE_MS──▶ unknown (left out)
  *
- * Each change is logged once.
+ * Each change is logged once. Between two rounds over all queues, only those that can have a backlog are
+ * asked for, so that a filling queue is seen soon and an idle cluster makes no more requests.
  */
 
 import type { Logger } from 'pino';
@@ -35,12 +36,16 @@ interface QueueWatchOptions {
   readonly appendQueues: Pick<Topology, 'appendsQueue' | 'rejectedAppendsQueue'> | null;
   readonly queueBytesMax: number;
   readonly members: () => readonly string[];
+  /** Whether the member has not acknowledged the whole log. */
+  readonly isBehind: (node: string) => boolean;
   readonly logger: Logger;
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number;
 }
 
-const ASK_EVERY_MS = 2_000;
+/** With the broker's own second (rabbitmq/rabbitmq.conf), a backlog reaches the console within 3 s. */
+const POLL_MS = 500;
+const POLLS_PER_ROUND = 4;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
 const NOT_FOUND = '404 Not Found';
@@ -58,6 +63,7 @@ export class QueueWatch {
   /** Why the API does not answer; null: it does. */
   private failure: string | null = 'not asked yet';
   private timer: NodeJS.Timeout | null = null;
+  private polls = 0;
   private isReachable: boolean | null = null;
 
   constructor(private readonly options: QueueWatchOptions) {
@@ -76,10 +82,10 @@ export class QueueWatch {
 
   start(): void {
     this.timer = setTimeout(() => {
-      void this.askAll().finally(() => {
+      void this.poll().finally(() => {
         if (this.timer !== null) this.start();
       });
-    }, ASK_EVERY_MS);
+    }, POLL_MS);
   }
 
   stop(): void {
@@ -93,6 +99,17 @@ export class QueueWatch {
     if (seen === undefined || this.options.now() - seen.at > STALE_MS) return null;
     const { messages, bytes, overflowed } = seen;
     return { messages, bytes, overflowed };
+  }
+
+  /** Asks for all queues at every fourth call, and otherwise for the possible backlogs. Never rejects. */
+  async poll(): Promise<void> {
+    this.polls += 1;
+    if (this.polls % POLLS_PER_ROUND === 0) return this.askAll();
+    // The next round finds out whether the API is back.
+    if (this.isReachable === false) return;
+    const { members, isBehind, queueOf } = this.options;
+    const backlogs = members().filter((node) => isBehind(node) || (this.of(node)?.messages ?? 0) > 0);
+    await Promise.all(backlogs.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))));
   }
 
   /** Asks for every member's queue. Never rejects. */

@@ -32,6 +32,7 @@ function watch(
     readonly amqpUrl?: string;
     readonly otherQueues?: string[];
     readonly appendQueue?: true;
+    readonly isBehind?: () => boolean;
   } = {},
 ): QueueWatch {
   const { port } = server.address() as AddressInfo;
@@ -45,6 +46,7 @@ function watch(
       : null,
     queueBytesMax: 1_000,
     members: () => ['secondary-1'],
+    isBehind: more.isBehind ?? (() => false),
     logger: log.logger,
     now: () => now,
   });
@@ -204,4 +206,37 @@ test.each([
   await queues.askAll();
   const reported = queues.warnings.flatMap((warning) => /rlog\.appends \((.*)\): it can drop/.exec(warning)?.[1] ?? []);
   expect(reported).toEqual(named);
+});
+
+async function requestsPerPoll(queues: QueueWatch, polls: number): Promise<number[]> {
+  const counts: number[] = [];
+  for (let poll = 0; poll < polls; poll += 1) {
+    asked.length = 0;
+    await queues.poll();
+    counts.push(asked.length);
+  }
+  return counts;
+}
+
+test('an idle cluster is asked for at every fourth poll, and a backlog at each until it is gone', async () => {
+  let isBehind = false;
+  const queues = watch({ otherQueues: ['rlog.replies'], isBehind: () => isBehind });
+  answer.body = { messages: 0, message_bytes: 0 };
+  expect(await requestsPerPoll(queues, 4)).toEqual([0, 0, 0, 2]);
+
+  isBehind = true;
+  answer.body = { messages: 1, message_bytes: 100 };
+  expect(await requestsPerPoll(queues, 4)).toEqual([1, 1, 1, 2]);
+  expect(queues.of('secondary-1')).toMatchObject({ messages: 1 });
+
+  isBehind = false;
+  answer.body = { messages: 0, message_bytes: 0 };
+  expect(await requestsPerPoll(queues, 4)).toEqual([1, 0, 0, 2]);
+});
+
+test('an API that fails is asked at every fourth poll only, even for a backlog', async () => {
+  const queues = watch({ isBehind: () => true });
+  answer.status = 500;
+  await queues.askAll();
+  expect(await requestsPerPoll(queues, 4)).toEqual([0, 0, 0, 1]);
 });
