@@ -1,6 +1,6 @@
 /** What only the lab has: its clock, its scenes, and more ways to break things than live clusters offer. */
 
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { ClusterSource } from '../model/source';
 import { sentence } from '../page/format';
 import { Lanes } from '../page/lanes/lanes';
@@ -8,16 +8,19 @@ import { useConsole } from '../page/state/console-state';
 import type { Setup } from './cluster/setup';
 import { BrokerControls } from './controls/broker-controls';
 import { ClusterForm } from './controls/cluster-form';
+import { Invitation } from './controls/invitation';
 import { NetworkMap } from './controls/network-map';
 import { NodeControls } from './controls/node-controls';
 import { RunReport } from './controls/run-report';
 import { SceneBar } from './controls/scene-bar';
 import { TimeBar } from './controls/time-bar';
+import { useAct } from './controls/use-act';
 import { LabSource } from './lab-source';
 import { LastSteps } from './last-steps';
-import type { LabStatus } from './play/calls';
+import type { LabStatus, SceneTitle } from './play/calls';
 import { TrafficView } from './traffic-view';
 import './controls/controls.css';
+import './controls/scenes.css';
 
 /** `source` is what `createLabSource()` returned; with any other one nothing is shown. */
 export function LabControls({ source }: { readonly source: ClusterSource }) {
@@ -28,9 +31,16 @@ function Controls({ lab }: { readonly lab: LabSource }) {
   const [isBreaking, setBreaking] = useState(false);
   const [status, setStatus] = useState(lab.status);
   useEffect(() => lab.subscribe(() => setStatus(lab.status)), [lab]);
+  const [titles, setTitles] = useState<readonly SceneTitle[]>([]);
+  const act = useAct(lab);
+  useEffect(() => act(async () => setTitles(await lab.call('scenes'))), [lab]);
   const view = useConsole().view.value;
+  // The page's scale depends on it (controls/scenes.css).
+  const nodeCount = view?.nodes.length ?? 0;
+  useLayoutEffect(() => document.documentElement.style.setProperty('--lab-nodes', `${nodeCount}`), [nodeCount]);
   if (status === null || view === null) return null;
   const { setup } = status;
+  const [first] = titles;
   return (
     <>
       <section class="panel lab" aria-labelledby="lab-title">
@@ -42,8 +52,9 @@ function Controls({ lab }: { readonly lab: LabSource }) {
             {sentence(lab.problem)} A new cluster was started instead.
           </p>
         )}
+        {status.isUntouched && first !== undefined && <Invitation first={first} />}
         <TimeBar lab={lab} status={status} />
-        <SceneBar lab={lab} scene={status.scene} />
+        <SceneBar lab={lab} titles={titles} scene={status.scene} />
         {status.scene === null && setup?.without !== undefined && (
           <p class="lab-problem">This cluster still runs without the rule “{setup.without}”.</p>
         )}

@@ -1,4 +1,4 @@
-/** Starts the lab: its worker, and what the page's address says is to be shown in it. */
+/** Starts the lab in a worker, and shows what the page's address names. */
 import { LabSource } from './lab-source';
 
 /** Where the address of the page begins to be the lab's. */
@@ -14,6 +14,10 @@ export function createLabSource(): LabSource {
     if (location.hash.startsWith(LAB)) void source.open(location.hash.slice(LAB.length));
   };
   addEventListener('hashchange', open);
+  // Next and the user's acts do not change the address, so a link may name it already.
+  addEventListener('click', ({ target }) => {
+    if (target instanceof HTMLAnchorElement && target.getAttribute('href') === location.hash) open();
+  });
   open();
   restWhileHidden(source);
   return source;

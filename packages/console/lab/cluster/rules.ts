@@ -20,6 +20,8 @@ export type RuleId = (typeof RULE_IDS)[number];
 
 interface Rule {
   readonly name: string;
+  /** The rule itself, in one sentence. */
+  readonly statement: string;
   /** Tells the student what is removed, including any second guard. */
   readonly removal: string;
   /** Returns the factories that replace those of `real`. */
@@ -31,6 +33,7 @@ interface Rule {
 export const RULES: Readonly<Record<RuleId, Rule>> = {
   'write-concern': {
     name: 'write concern',
+    statement: 'The master answers a client only when w nodes have its entry on their disks.',
     removal: 'The master waits for no ack. A second guard is removed too: the wait for the commit.',
     plant: () => [
       replace(AckTracker.prototype, 'descendingIndexes', { value: () => Array(NODES_MAX).fill(Infinity) }),
@@ -39,6 +42,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   deduplication: {
     name: 'deduplication',
+    statement: 'A node stores an entry once, however often the broker or the client sends it.',
     removal: 'Known records and ids count as new. Two more guards are removed: log matching and the checksum.',
     cores: (real) => ({
       master: (settings, start) => real.master(settings, { ...start, seqOfId: () => null }),
@@ -48,6 +52,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   order: {
     name: 'total order',
+    statement: 'A secondary appends an entry only after all entries before it.',
     removal:
       'Early batches are not buffered, nor gaps repaired. Two more guards are removed: log matching and the checksum.',
     cores: () => ({ secondary: appendingAtEnd((batch, { lastIndex }) => batch.prevIndex > lastIndex) }),
@@ -55,12 +60,14 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   quorum: {
     name: 'quorum',
+    statement: 'The master refuses appends once it has lost contact with a majority of the nodes.',
     removal:
       'As with QUORUM_APPEND=false, no majority is needed. Two more guards go with it: the count of live voters, and voting.',
     cores: (real) => ({ master: (settings, start) => real.master({ ...settings, quorumAppend: false }, start) }),
   },
   commit: {
     name: 'commit rule',
+    statement: 'A master commits an older entry only when a majority also has a record of the master’s own epoch.',
     removal: 'A majority commits records of any epoch. A second guard is removed too: committed ones can be truncated.',
     plant: () => [replace(Reign.prototype, 'mayCount', { value: () => true }), withoutTruncationGuard()],
   },

@@ -9,23 +9,36 @@ interface RuleSwitchProps {
   readonly other: string;
 }
 
-export function RuleSwitch({ rule: { id, name, removal, isRemoved }, other }: RuleSwitchProps) {
+export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, other }: RuleSwitchProps) {
   // The switch moves at once, before the worker has replayed the scene.
   const [isOn, setOn] = useState(isRemoved);
   useEffect(() => setOn(isRemoved), [isRemoved]);
   const flip = (): void => {
     setOn(!isOn);
-    location.hash = other;
+    // After Next and Back, the address may name that step already.
+    if (location.hash === other) dispatchEvent(new HashChangeEvent('hashchange'));
+    else location.hash = other;
   };
   return (
     <p class="lab-rule">
+      <span id="lab-rule" class="lab-rule-statement">
+        Rule: {statement}
+      </span>
       <label>
-        <input type="checkbox" role="switch" checked={isOn} aria-checked={isOn} onChange={flip} /> Without this rule
+        <input
+          type="checkbox"
+          role="switch"
+          checked={isOn}
+          aria-checked={isOn}
+          aria-describedby="lab-rule"
+          onChange={flip}
+        />{' '}
+        Without this rule
       </label>
       <a href={`${codeTour}#${id}`} target="_blank" rel="noopener">
         Code tour: {name}
       </a>
-      {isRemoved && <span>{removal}</span>}
+      {isRemoved && <span class="lab-rule-removal">{removal}</span>}
     </p>
   );
 }

@@ -1,5 +1,5 @@
 /** Offers the scenes, and leads through the one that is played. */
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import type { LabSource } from '../lab-source';
 import type { SceneStatus, SceneTitle } from '../play/calls';
 import { RuleSwitch } from './rule-switch';
@@ -7,21 +7,23 @@ import { useAct } from './use-act';
 
 interface SceneBarProps {
   readonly lab: LabSource;
+  readonly titles: readonly SceneTitle[];
   /** Null: none is played. */
   readonly scene: SceneStatus | null;
 }
 
-export function SceneBar({ lab, scene }: SceneBarProps) {
-  const [titles, setTitles] = useState<readonly SceneTitle[]>([]);
-  const act = useAct(lab);
-  useEffect(() => act(async () => setTitles(await lab.call('scenes'))), [lab]);
-  // On a phone the titles scroll sideways.
+export function SceneBar({ lab, titles, scene }: SceneBarProps) {
+  const list = useRef<HTMLElement>(null);
+  // On a phone the titles scroll sideways. `scrollIntoView` would also scroll a page that embeds the lab.
   useEffect(() => {
-    document.querySelector('.lab-scenes [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' });
+    const current = list.current?.querySelector<HTMLElement>('[aria-current]');
+    if (list.current && current)
+      list.current.scrollLeft = current.offsetLeft - (list.current.clientWidth - current.offsetWidth) / 2;
   }, [scene?.id, titles]);
+  const following = titles[titles.findIndex(({ id }) => id === scene?.id) + 1];
   return (
     <>
-      <nav class="lab-scenes" aria-label="Scenes">
+      <nav class="lab-scenes" aria-label="Scenes" ref={list}>
         <span class="quiet">Scenes</span>
         {titles.map(({ id, title }) => (
           <a key={id} href={`#lab?scene=${id}`} aria-current={id === scene?.id ? 'true' : undefined}>
@@ -29,23 +31,25 @@ export function SceneBar({ lab, scene }: SceneBarProps) {
           </a>
         ))}
       </nav>
-      {scene !== null && <Scene lab={lab} scene={scene} />}
+      {scene !== null && <Scene lab={lab} scene={scene} following={following} />}
     </>
   );
 }
 
-function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneStatus }) {
+interface SceneProps {
+  readonly lab: LabSource;
+  readonly scene: SceneStatus;
+  /** Undefined: this is the last scene. */
+  readonly following: SceneTitle | undefined;
+}
+
+function Scene({ lab, scene, following }: SceneProps) {
   const act = useAct(lab);
   const { id, title, at, count, caption, isMet, isStuck, rule } = scene;
-  const isLast = at === count - 1;
+  const isOver = isStuck || (isMet && at === count - 1);
   const isRemoved = rule?.isRemoved === true;
   const linkTo = (step: number, isWithout: boolean): string =>
     `#lab?scene=${id}&step=${step}${isWithout ? `&without=${rule?.id}` : ''}`;
-  const back = linkTo(Math.max(at, 1), isRemoved);
-  // Next does not change the address, so the link may name it already.
-  const reopen = (): void => {
-    if (location.hash === back) dispatchEvent(new Event('hashchange'));
-  };
   return (
     <section class={`lab-scene${isRemoved ? ' lab-scene-without' : ''}`} aria-label={title}>
       <p class="lab-caption" aria-live="polite">
@@ -57,17 +61,21 @@ function Scene({ lab, scene }: { readonly lab: LabSource; readonly scene: SceneS
           {isMet ? '' : isStuck ? ': this state was not reached' : ' …'}
         </span>
         <span class="lab-line">
-          <a href={back} onClick={reopen}>
-            {at === 0 ? 'Again' : 'Back'}
-          </a>
+          <a href={linkTo(Math.max(at, 1), isRemoved)}>{at === 0 ? 'Again' : 'Back'}</a>
           <button
             type="button"
             class="button-strong"
-            disabled={!isMet || isLast}
-            onClick={() => act(() => lab.call('play'))}
+            title={isMet ? undefined : 'Finishes this step at once'}
+            disabled={isOver}
+            onClick={() => act(() => lab.call('next'))}
           >
             Next
           </button>
+          {isOver && following !== undefined && (
+            <a href={`#lab?scene=${following.id}`} title={following.title}>
+              Continue
+            </a>
+          )}
         </span>
       </div>
       {rule !== null && <RuleSwitch rule={rule} other={linkTo(at + 1, !isRemoved)} />}

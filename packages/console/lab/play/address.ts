@@ -80,11 +80,12 @@ export function writeAddress(address: Address): string {
 }
 
 /**
- * @param text what follows `#lab`; '' opens a new cluster
+ * @param text what follows `#lab`; '' gives `FIRST_ADDRESS` itself
  * Throws an `AddressError`.
  */
 export function readAddress(text: string): Address {
   const fields = Object.fromEntries(new URLSearchParams(text));
+  if (Object.keys(fields).length === 0) return FIRST_ADDRESS;
   if ('scene' in fields) {
     const { scene, step, ...rule } = check(sceneSchema, fields);
     return { what: 'scene', id: scene, step: step - 1, ...rule };

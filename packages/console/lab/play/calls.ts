@@ -17,6 +17,8 @@ export interface LabCalls {
   open(address: string): void;
   play(): void;
   pause(): void;
+  /** In a scene: finishes the present step at once, or begins the next one if it is finished. */
+  next(): void;
   /** Until the next event that does something. */
   step(): void;
   /** To before the last event that did something. */
@@ -81,6 +83,8 @@ export interface LabStatus {
   /** Every rule is checked; false: those that hold after any loss. */
   readonly isFullyChecked: boolean;
   readonly scene: SceneStatus | null;
+  /** No link has chosen what is shown, and the user has not acted. */
+  readonly isUntouched: boolean;
   readonly broker: { readonly isUp: boolean; readonly isBlocked: boolean };
   readonly nodes: readonly NodeStatus[];
   /** Appends a second. */
@@ -109,6 +113,8 @@ export interface SceneStatus extends SceneTitle {
 export interface RuleStatus {
   readonly id: RuleId;
   readonly name: string;
+  /** The rule in one sentence. */
+  readonly statement: string;
   /** Says what the switch removes. */
   readonly removal: string;
   readonly isRemoved: boolean;

@@ -70,6 +70,7 @@ export class LabHost {
     },
     play: () => this.session.play(),
     pause: () => this.session.pause(),
+    next: () => this.session.next(),
     step: () => this.session.step(),
     stepBack: () => this.session.stepBack(),
     seek: (atMs) => this.session.seek(atMs),

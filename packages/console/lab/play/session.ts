@@ -72,6 +72,11 @@ export class Session {
     return this.wantedMs !== null;
   }
 
+  /** No link has chosen what is shown, and the user has not acted. */
+  get isUntouched(): boolean {
+    return this.address === FIRST_ADDRESS;
+  }
+
   /** What leads to the present moment again. */
   get link(): Address {
     const { address, nowMs: atMs, scene } = this;
@@ -95,6 +100,17 @@ export class Session {
     this.isPlaying = !this.stage.isOver;
     // The next step begins a millisecond later, which slow motion would turn into a visible wait.
     if (this.scene?.isMet === true) this.stage.runUntil(this.nowMs + 1);
+  }
+
+  /** In a scene: finishes the present step at once, or begins the next one if it is finished. */
+  next(): void {
+    const { scene, stage } = this.opened;
+    if (scene === null || scene.isOver) return;
+    if (scene.isMet) return this.play();
+    this.pause();
+    while (!scene.isMet && !scene.isStuck && !stage.isOver) stage.runUntil(this.nowMs + 1);
+    this.owedMs = 0;
+    this.arrive();
   }
 
   pause(): void {
@@ -221,7 +237,7 @@ export class Session {
   /** Plays the steps before this one at once. */
   private skipTo(step: number): void {
     const { scene, stage } = this.opened;
-    while (scene !== null && scene.at < step && !scene.isStuck) stage.runUntil(this.nowMs + 1);
+    while (scene !== null && scene.at < step && !scene.isStuck && !stage.isOver) stage.runUntil(this.nowMs + 1);
     this.arrive();
   }
 }

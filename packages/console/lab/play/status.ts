@@ -32,6 +32,7 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     failure: stage.failure,
     isFullyChecked: cluster?.ledger.isPromised ?? true,
     scene: scene === null ? null : sceneStatus(scene, cluster?.setup.without !== undefined),
+    isUntouched: session.isUntouched,
     broker: { isUp: broker.isUp, isBlocked: broker.isBlocked },
     nodes: stage.nodes.map((id) => nodeStatus(id, stage)),
     load: cluster?.appends.perSecond ?? 0,
@@ -49,8 +50,8 @@ function sceneStatus({ scene, at, step, isMet, isStuck }: ScenePlay, isRemoved: 
 }
 
 function ruleStatus(id: RuleId, isRemoved: boolean): RuleStatus {
-  const { name, removal } = RULES[id];
-  return { id, name, removal, isRemoved };
+  const { name, statement, removal } = RULES[id];
+  return { id, name, statement, removal, isRemoved };
 }
 
 function nodeStatus(id: string, { world }: Stage): NodeStatus {

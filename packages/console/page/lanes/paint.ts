@@ -112,8 +112,13 @@ function paintSegment(
     paintCell(brush, box, state, palette);
     const entry = scale >= EPOCH_WIDTH_MIN ? entryOf(at, seq) : null;
     if (entry === null) continue;
-    brush.fillStyle = state === 'committed' || state === 'other' ? palette['on-cell'] : palette.ink;
+    // The cells of a silent node are faded, and their text is not.
+    const { globalAlpha } = brush;
+    const isOnDark = globalAlpha === 1 && (state === 'committed' || state === 'other');
+    brush.globalAlpha = 1;
+    brush.fillStyle = isOnDark ? palette['on-cell'] : palette.ink;
     paintEntry(brush, state === 'other' ? { ...box, width: box.width - SLASH_WIDTH } : box, entry);
+    brush.globalAlpha = globalAlpha;
   }
 }
 

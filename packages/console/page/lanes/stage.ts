@@ -5,6 +5,9 @@
  *     free        the user has scrolled; the window rests until `follow()`, or until it is scrolled
  *                 to the end again
  *
+ * Lengths are pixels at a font size of 16, so the lanes grow with the page's text. Only `resize` and the
+ * pointer's methods take CSS pixels.
+ *
  * It paints in animation frames, and asks for the next one only while something moves.
  */
 
@@ -31,6 +34,8 @@ import {
 /** Of the change of an entry's width, in ms: the part 1 − 1/e is done after it. */
 const ZOOM_MS = 70;
 
+const FONT_SIZE = 16;
+
 interface StageParts {
   /** False for people who asked for less motion. */
   readonly isSmooth: () => boolean;
@@ -53,6 +58,8 @@ export class Stage {
   private chosenScale: number | null = null;
   private followedScale = SCALE_MAX;
   private width = 0;
+  /** CSS pixels for each of the lanes' own. */
+  private magnification = 1;
   private palette: Palette | null = null;
   private cell: Cell | null = null;
   private readonly motion: Motion;
@@ -74,7 +81,7 @@ export class Stage {
       [`commit ${id}`, commit] as const,
     ]);
     this.motion.move(new Map([['head', head], ['last', this.last], ...own]), performance.now());
-    if (isTaller) this.resize(this.width);
+    if (isTaller) this.resize(this.width * this.magnification);
     this.report();
     this.repaint();
   }
@@ -104,8 +111,9 @@ export class Stage {
   resize(width: number): void {
     const { canvas } = this;
     if (canvas === null) return;
-    const height = this.nodes.length * ROW_HEIGHT + AXIS_HEIGHT;
-    this.width = width;
+    this.magnification = Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / FONT_SIZE;
+    const height = (this.nodes.length * ROW_HEIGHT + AXIS_HEIGHT) * this.magnification;
+    this.width = width / this.magnification;
     canvas.width = Math.round(width * devicePixelRatio);
     canvas.height = Math.round(height * devicePixelRatio);
     canvas.style.height = `${height}px`;
@@ -132,7 +140,7 @@ export class Stage {
   }
 
   scrollBy(dx: number): void {
-    this.move(scroll(this.window, dx, this.extent));
+    this.move(scroll(this.window, dx / this.magnification, this.extent));
   }
 
   /** @param seq of the left edge */
@@ -141,8 +149,9 @@ export class Stage {
   }
 
   /** @param x stays where it is; the middle, or the end while it is followed, if left out */
-  zoomBy(factor: number, x = this.isFollowing.value ? this.width : this.width / 2): void {
-    const zoomed = zoom(this.window, factor, x, this.extent);
+  zoomBy(factor: number, x?: number): void {
+    const usual = this.isFollowing.value ? this.width : this.width / 2;
+    const zoomed = zoom(this.window, factor, x === undefined ? usual : x / this.magnification, this.extent);
     this.chosenScale = zoomed.scale;
     this.move(zoomed);
   }
@@ -162,8 +171,8 @@ export class Stage {
 
   /** The cell at a place on the canvas; null: there is none. */
   cellAt(x: number, y: number): Cell | null {
-    const node = this.nodes[Math.floor(y / ROW_HEIGHT)];
-    const seq = seqAt(this.window, x);
+    const node = this.nodes[Math.floor(y / this.magnification / ROW_HEIGHT)];
+    const seq = seqAt(this.window, x / this.magnification);
     return node === undefined || seq < 1 || seq > this.last ? null : { node: node.id, seq };
   }
 
@@ -219,7 +228,8 @@ export class Stage {
     const last = shown.get('last') ?? this.last;
     const isZooming = this.isFollowing.value && this.followEnd(last, now);
     this.paintedAt = now;
-    brush.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
+    const density = devicePixelRatio * this.magnification;
+    brush.setTransform(density, 0, 0, density, 0, 0);
     const scene = {
       rows: this.nodes.map((node) => rowOf(node, shown)),
       head: Math.ceil(shown.get('head') ?? this.head),
@@ -253,7 +263,7 @@ export class Stage {
   /** On whole pixels of the screen, so that cells have sharp edges. */
   private get aligned(): Window {
     const { left, scale } = this.window;
-    const pixels = scale * devicePixelRatio;
+    const pixels = scale * devicePixelRatio * this.magnification;
     return { left: Math.round(left * pixels) / pixels, scale };
   }
 
