@@ -23,7 +23,7 @@ FROM ${NODE_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts --no-update-notifier
-COPY tsconfig.json ./
+COPY tsconfig.json LICENSE ./
 COPY shared shared
 COPY services services
 COPY tools tools

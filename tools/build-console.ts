@@ -20,7 +20,9 @@ const SOURCES = [
   'packages/simulator',
   'package-lock.json',
   'tools/code-tour-plugin.mts',
+  'tools/lab-file-plugin.mts',
   'docs/code-tour.md',
+  'LICENSE',
 ];
 
 /** It takes 3 s here. */

@@ -27,13 +27,19 @@ const markdown = new Marked({
   },
 });
 
+/** The tour without a page around it. Each section's heading has an id. */
+export function codeTourHtml(): string {
+  // A copy of the sources without the manual must still build.
+  const text = existsSync(SOURCE) ? readFileSync(SOURCE, 'utf8') : '# Code tour\n\nIt was missing from this build.';
+  return `${markdown.parse(text, { async: false })}
+<p>This page is <code>${SOURCE}</code> of the project, where its paths are links.</p>`;
+}
+
 export const codeTour: Plugin = {
   name: 'code-tour',
   resolveId: (id) => (id === MODULE ? `\0${MODULE}` : null),
   load(id) {
     if (id !== `\0${MODULE}`) return null;
-    // A copy of the sources without the manual must still build.
-    const text = existsSync(SOURCE) ? readFileSync(SOURCE, 'utf8') : '# Code tour\n\nIt was missing from this build.';
     // The console's policy allows no inline style.
     const style = this.getFileName(this.emitFile({ type: 'asset', name: 'code-tour.css', source: STYLE }));
     const source = `<!doctype html>
@@ -44,8 +50,7 @@ export const codeTour: Plugin = {
 <link rel="icon" href="data:,">
 <link rel="stylesheet" href="../${style}">
 <main>
-${markdown.parse(text, { async: false })}
-<p>This page is <code>${SOURCE}</code> of the project, where its paths are links.</p>
+${codeTourHtml()}
 </main>
 </html>
 `;

@@ -14,7 +14,10 @@ interface ProgramFile {
 export const PROGRAMS: ReadonlyMap<string, ProgramFile> = new Map([
   ['up', { does: 'Starts a log on this machine: RabbitMQ, a master and secondaries.', file: 'packages/launcher/main' }],
   ['demo', { does: 'Plays the replicated log exercise on a temporary cluster.', file: 'packages/demo/main' }],
-  ['lab', { does: 'Serves a simulated cluster for the browser; needs no RabbitMQ.', file: 'packages/launcher/lab' }],
+  [
+    'lab',
+    { does: 'Serves a simulated cluster for the browser, or writes it as one file.', file: 'packages/launcher/lab' },
+  ],
 ]);
 
 /** From now on this process is the program. */

@@ -1,10 +1,14 @@
 /**
  * Builds the console to dist/console: one page and its assets, whose names have a hash of their
  * content. The page runs under a policy that allows no inline script or style, so nothing is
- * inlined. `npm run build` calls it (tools/build-console.ts).
+ * inlined, except in the lab's own file. `npm run build` calls it (tools/build-console.ts).
  */
 import type { UserConfig } from 'vite';
 import { codeTour } from '../../tools/code-tour-plugin.mjs';
+import { labFile } from '../../tools/lab-file-plugin.mjs';
+
+/** The first with light-dark(), which the colours are made of. */
+const BROWSERS = ['chrome123', 'firefox120', 'safari17.5'];
 
 const config: UserConfig = {
   root: 'packages/console/page',
@@ -12,15 +16,14 @@ const config: UserConfig = {
   base: './',
   // The checkout may be reached through a link (tools/build-console.ts).
   resolve: { preserveSymlinks: true },
-  plugins: [codeTour],
+  plugins: [codeTour, labFile(BROWSERS)],
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   worker: { format: 'es' },
   build: {
     outDir: '../../../dist/console',
     emptyOutDir: true,
     target: 'es2022',
-    // With light-dark(), which the colours are made of.
-    cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
+    cssTarget: BROWSERS,
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     // On a slow machine it would warn of the time that its own plugins take.

@@ -4,6 +4,7 @@
  */
 import { type AppendOutcome, type AppendRequest, type ClusterSource, Refusal } from '../model/source';
 import type { ClusterView, Faults } from '../model/view';
+import { randomId } from '../page/state/random-id';
 import type { Act } from './cluster/acts';
 import type { Call, FromWorker, LabCalls, LabStatus } from './play/calls';
 
@@ -31,6 +32,7 @@ export class LabSource implements ClusterSource {
   private readonly listeners = new Set<Listener>();
   private readonly pending = new Map<number, Pending>();
   private readonly appends = new Map<string, (outcome: AppendOutcome) => void>();
+  private failure: Refusal | null = null;
   private calls = 0;
 
   constructor(private readonly port: LabPort) {
@@ -62,13 +64,19 @@ export class LabSource implements ClusterSource {
     }
   }
 
+  /** Tells the page that the worker has not started. */
+  fail(message: string): void {
+    this.failure = new Refusal(message, 'unreachable');
+    for (const listener of this.listeners) listener(null, this.failure);
+  }
+
   perform(act: Act): Promise<void> {
     return this.call('perform', act);
   }
 
   subscribe(listener: Listener): () => void {
     this.listeners.add(listener);
-    if (this.view !== null) listener(this.view, null);
+    if (this.view !== null || this.failure !== null) listener(this.view, this.failure);
     return () => this.listeners.delete(listener);
   }
 
@@ -80,7 +88,7 @@ export class LabSource implements ClusterSource {
   /** The client that goes (`gone`) leaves the entry where it is. */
   async append(request: AppendRequest, gone: AbortSignal): Promise<AppendOutcome> {
     gone.throwIfAborted();
-    const id = request.id ?? crypto.randomUUID();
+    const id = request.id ?? randomId();
     try {
       return await new Promise((resolve, reject) => {
         this.appends.set(id, resolve);

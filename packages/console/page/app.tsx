@@ -105,6 +105,7 @@ function Lab({ view }: { readonly view: ClusterView }) {
 
 /** Where no state ever came: `npm run lab` serves this page without a node, too. */
 function Unanswered({ refusal }: { readonly refusal: Refusal }) {
+  if (useConsole().source.kind === 'lab') return <>{refusal.message}</>;
   return (
     <>
       {sentence(refusal.message)} The <a href="#lab">lab</a> needs no node.

@@ -19,7 +19,8 @@ async function start(root: HTMLElement): Promise<void> {
     import('../lab/source'),
     import('../lab/controls'),
   ]);
-  const source = createLabSource();
+  const worker = new Worker(new URL('../lab/worker.ts', import.meta.url), { type: 'module', name: 'lab' });
+  const source = createLabSource(worker);
   return startConsole({ root, source, controls: <LabControls source={source} /> });
 }
 

@@ -35,7 +35,7 @@ export function RuleSwitch({ rule: { id, name, statement, removal, isRemoved }, 
         />{' '}
         Without this rule
       </label>
-      <a href={`${codeTour}#${id}`} target="_blank" rel="noopener">
+      <a href={`${codeTour}#${id}`} target={codeTour === '' ? undefined : '_blank'} rel="noopener">
         Code tour: {name}
       </a>
       {isRemoved && <span class="lab-rule-removal">{removal}</span>}

@@ -4,6 +4,7 @@ import { Refusal } from '#console/model/source';
 import { chooseTheme, type ThemeChoice, themeChoice } from '../parts/colours';
 import { StateMark } from '../parts/state-mark';
 import { type ConsoleState, useConsole } from '../state/console-state';
+import { hasNode } from '../state/has-node';
 import type { Tone } from '../state/node-states';
 import { hrefOf, route, type ViewName } from '../state/route';
 
@@ -56,12 +57,6 @@ function Tabs() {
       ))}
     </nav>
   );
-}
-
-/** False under `rlog lab`, which says so in the one response header that a page can read. */
-function hasNode(): boolean {
-  const [page] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-  return page?.serverTiming?.some(({ name }) => name === 'lab-only') !== true;
 }
 
 function Link({ state }: { readonly state: ConsoleState }) {

@@ -6,6 +6,7 @@ import { count, duration, list } from '../format';
 import { Panel } from '../parts/panel';
 import { StateMark } from '../parts/state-mark';
 import { useConsole } from '../state/console-state';
+import { hasNode } from '../state/has-node';
 import { inOrder } from '../state/node-states';
 import { waitsFor } from '../state/sent-append';
 
@@ -95,7 +96,8 @@ function Gate({ view: { closed, quorum } }: { readonly view: ClusterView }) {
     <p class="gate gate-closed tone-bad">
       <StateMark tone="bad" />
       <span>
-        <b>Appends are refused</b> (<a href={`problems/${encodeURIComponent(closed.reason)}`}>{closed.reason}</a>):{' '}
+        <b>Appends are refused</b> (
+        {hasNode() ? <a href={`problems/${encodeURIComponent(closed.reason)}`}>{closed.reason}</a> : closed.reason}):{' '}
         {closed.detail}
         {unnamed.length > 0 && (
           <>

@@ -1,0 +1,31 @@
+/** Starts the lab in its single file, which has no node and no other view (tools/lab-file-plugin.mts). */
+import workerCode from 'virtual:lab-worker';
+import { chooseTheme, themeChoice } from '../../page/parts/colours';
+import { startConsole } from '../../page/start-console';
+import { LabControls } from '../controls';
+import { createLabSource } from '../source';
+import './code-tour.css';
+
+/** A classic worker: a page from file:// cannot start a module as one. */
+function startWorker(): Worker {
+  return new Worker(URL.createObjectURL(new Blob([workerCode], { type: 'text/javascript' })), { name: 'lab' });
+}
+
+/** The code tour's way back leads to the address from which the reader came. */
+function rememberWayBack(link: Element): void {
+  const remember = (): void => {
+    if (location.hash.startsWith('#lab')) link.setAttribute('href', location.hash);
+  };
+  addEventListener('hashchange', remember);
+  remember();
+}
+
+chooseTheme(themeChoice());
+const root = document.getElementById('console');
+const wayBack = document.querySelector('.code-tour-back');
+if (root !== null && wayBack !== null) {
+  const source = createLabSource(startWorker());
+  rememberWayBack(wayBack);
+  root.replaceChildren();
+  startConsole({ root, source, controls: <LabControls source={source} /> });
+}

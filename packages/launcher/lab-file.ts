@@ -1,0 +1,50 @@
+/** Copies the lab's single file, which the build has made, to where the user wants it. */
+import { randomBytes } from 'node:crypto';
+import { open, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { FileError } from '#process/file-error';
+import { nullIfMissing } from '#process/system-error';
+
+/** Every lab file has this among its first bytes (tools/lab-file-plugin.mts). */
+const MARK = '<meta name="generator" content="rlog lab">';
+const HEAD_BYTES = 512;
+
+/**
+ * Writes the whole file or nothing. It replaces an earlier lab file or an empty one, and nothing else.
+ * @throws FileError
+ */
+export async function copyLabFile({ from, to }: { readonly from: string; readonly to: string }): Promise<void> {
+  const html = await readFile(from).catch((error: unknown) => {
+    throw new FileError(from, error);
+  });
+  try {
+    await replace(await targetOf(to), html);
+  } catch (error) {
+    throw new FileError(to, error);
+  }
+}
+
+/** Follows symbolic links. */
+async function targetOf(path: string): Promise<string> {
+  const found = await stat(path).catch(nullIfMissing);
+  if (found === null) return path;
+  if (!found.isFile()) throw new Error(found.isDirectory() ? 'it is a folder' : 'it is not a regular file');
+  if (found.size > 0 && !(await headOf(path)).includes(MARK))
+    throw new Error('it exists, and is not a lab file. Delete it, or name another file');
+  return realpath(path);
+}
+
+async function headOf(path: string): Promise<Buffer> {
+  const file = await open(path);
+  const { buffer } = await file.read(Buffer.alloc(HEAD_BYTES)).finally(() => file.close());
+  return buffer;
+}
+
+async function replace(path: string, content: Buffer): Promise<void> {
+  const part = `${path}.${randomBytes(4).toString('hex')}.part`;
+  try {
+    await writeFile(part, content, { flag: 'wx' });
+    await rename(part, path);
+  } finally {
+    await rm(part, { force: true });
+  }
+}
