@@ -72,7 +72,7 @@ testInBrowser('a scene is played step by step to its end', async () => {
   await page.getByRole('button', { name: 'Slow motion' }).click();
   const next = page.getByRole('button', { name: 'Next' });
   for (const step of [1, 2, 3, 4]) {
-    await page.getByText(`Step ${step} of 5`).waitFor();
+    await page.getByText(`Step ${step} of 5`, { exact: true }).waitFor();
     await next.click();
   }
   await page.getByText('It fetches the missing entry from the master').waitFor();
@@ -88,6 +88,7 @@ testInBrowser('a scene is played step by step to its end', async () => {
 testInBrowser('the switch replays a scene without its rule, joins the link, and leads to the code tour', async () => {
   const { page, complaints } = await visit('#lab?scene=gap&step=4');
   await page.getByText('secondary-1 has 1, 2 and 4 now').waitFor();
+  await page.getByText('A secondary appends an entry only after all entries before it.').waitFor();
   await page.getByRole('switch', { name: 'Without this rule' }).check();
   await page.getByText('Its readers see a gap: Msg1, Msg2, Msg4.').waitFor();
   await page.getByText('log matching and the checksum').waitFor();
@@ -95,6 +96,7 @@ testInBrowser('the switch replays a scene without its rule, joins the link, and 
 
   await page.reload();
   await page.getByRole('button', { name: 'Slow motion' }).click();
+  await page.getByText('Step 4 of 5', { exact: true }).waitFor();
   await page.getByRole('button', { name: 'Next' }).click();
   await page.getByText('Step 5 of 5', { exact: true }).waitFor();
   await page.getByText('The gap stays.').waitFor();
@@ -125,6 +127,58 @@ testInBrowser.each([
   await page.getByRole('button', { name: 'Slow motion' }).click();
   await page.getByText(/^Step \d of \d$/).waitFor();
   expect(await page.locator('.flow').textContent()).toMatch(text);
+});
+
+testInBrowser('the lab opens with an invitation, and Next finishes a step before it begins another', async () => {
+  const { page } = await visit('#lab');
+  await page.getByRole('link', { name: 'Play the first scene' }).click();
+  await page.getByText('Step 1 of 4', { exact: true }).waitFor();
+  expect(await page.getByText('Play the first scene').count()).toBe(0);
+  await page.getByLabel('Speed').selectOption('1/100 speed');
+  const next = page.getByRole('button', { name: 'Next' });
+  await next.click();
+  await page.getByText('Step 2 of 4').waitFor();
+  await page.getByRole('button', { name: 'Pause', exact: true }).first().click();
+  await page.getByText('Step 2 of 4 …').waitFor();
+  await next.click();
+  await page.getByText('Step 2 of 4', { exact: true }).waitFor();
+  expect(await page.locator('.flow').textContent()).toMatch(/client of Msg1\s*w=all · acknowledged/);
+  // The address has not changed since the first step.
+  await page.getByRole('link', { name: 'Blocking replication' }).click();
+  await page.getByText('Step 1 of 4').waitFor();
+});
+
+testInBrowser('a frozen node has one colour in the diagram, its lane and its card', async () => {
+  const { page } = await visit('#lab?scene=split-brain&step=5');
+  await page.locator('.flow').getByText('Frozen').waitFor();
+  const places = ['.flow-node[title="node-1"]', '.lane-names [title="node-1"]', 'article[aria-label="node-1"]'];
+  for (const place of places) expect(await page.locator(`${place} .mark`).getAttribute('class')).toBe('mark tone-bad');
+});
+
+testInBrowser.each([
+  ['gap&step=5&without=order', 1.4, { seq: 3, row: 1, text: 'Msg4' }],
+  ['figure-8&step=9&without=commit', 1.2, { seq: 1, row: 4, text: 'New' }],
+])('on a projector, scene %s is %d times as large and fits the screen', async (scene, factor, { seq, row, text }) => {
+  const { page } = await visit(`#lab?scene=${scene}`);
+  await page.getByText(/^Step \d+ of \d+$/).waitFor();
+  const parts = ['.lab-caption', '.flow', '.lane-canvas canvas'].map((part) => page.locator(part));
+  const fontSize = () => parts[0].evaluate((caption) => Number.parseFloat(getComputedStyle(caption).fontSize));
+  const [smallFont, flow, lanes] = [await fontSize(), await parts[1].boundingBox(), await parts[2].boundingBox()];
+
+  await page.setViewportSize({ width: 1920, height: 1080 });
+  const isTaller = (height) => document.querySelector('.lane-canvas canvas').clientHeight > height;
+  await page.waitForFunction(isTaller, lanes.height * factor);
+  const large = await parts[2].boundingBox();
+  expect(await fontSize()).toBeGreaterThan(smallFont * factor);
+  expect((await parts[1].boundingBox()).height).toBeGreaterThan(flow.height * factor);
+  expect((await parts[1].boundingBox()).width).toBeGreaterThan(1920 * 0.9);
+  expect(large.y + large.height).toBeGreaterThan(1080 * 0.8);
+  expect(large.y + large.height).toBeLessThan(1080);
+
+  const name = await page.locator('.lane-names li').nth(row).boundingBox();
+  await page.mouse.move(large.x + (seq - 0.1) * 96 * (large.height / lanes.height), name.y + name.height * 0.9);
+  await page.locator('.inspector-message').getByText(text, { exact: true }).waitFor();
+  expect(await page.locator('.inspector-place b').textContent()).toBe(`#${seq}`);
 });
 
 testInBrowser('what is cut by mouse and appended can be recorded, and a link repeats it', async () => {

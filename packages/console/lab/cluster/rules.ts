@@ -60,7 +60,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
   },
   quorum: {
     name: 'quorum',
-    statement: 'The master refuses appends once it has lost contact with a majority of the nodes.',
+    statement: 'The master refuses appends once it notices that no majority of the nodes is alive.',
     removal:
       'As with QUORUM_APPEND=false, no majority is needed. Two more guards go with it: the count of live voters, and voting.',
     cores: (real) => ({ master: (settings, start) => real.master({ ...settings, quorumAppend: false }, start) }),

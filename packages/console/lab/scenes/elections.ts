@@ -1,5 +1,5 @@
 /** Scenes of who may lead: a majority that is lost, a takeover, and an attempt at two masters at once. */
-import { append, beginning, isEqual, isWell, lose, queued, RECOVERY, shows } from './parts';
+import { append, beginning, isEqual, isSettled, isWell, lose, queued, RECOVERY, shows } from './parts';
 import type { Scene } from './scene';
 
 const SECONDARIES = ['secondary-1', 'secondary-2'];
@@ -50,7 +50,7 @@ export const QUORUM: Scene = {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
       ...RECOVERY,
       caption:
-        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Only w=majority would also protect the first three seconds.',
+        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Before the master noticed the outage, only w=2 or more was safe.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
       without: {
         caption:
@@ -90,7 +90,7 @@ export const TAKEOVER: Scene = {
     {
       acts: [{ do: 'start', node: 'node-1' }],
       caption: 'The former master rejoins as a secondary and catches up. No election is needed.',
-      holds: (seen) => isWell(seen.view) && isEqual(seen.messagesOf('node-1'), ['Msg1', 'Msg2']),
+      holds: (seen) => isWell(seen.view) && isEqual(seen.messagesOf('node-1'), ['Msg1', 'Msg2']) && isSettled(seen),
     },
   ],
 };
@@ -130,13 +130,18 @@ export const SPLIT_BRAIN: Scene = {
       caption:
         'The old master resumes. No majority follows epoch 1 any more, so it cannot commit Late. It learns of epoch 2 and steps down. Its client is told that the outcome of the append is unknown.',
       pace: 0.5,
-      holds: (seen) => seen.outcomeOf('Late')?.status === 'unknown',
+      holds: (seen) =>
+        seen.outcomeOf('Late')?.status === 'unknown' &&
+        seen.node('node-1').role === 'secondary' &&
+        seen.node('node-1').epoch === 2 &&
+        shows(seen, ['Msg1', 'Late'], 'node-1'),
     },
     {
       acts: [],
       caption:
-        'node-1 follows epoch 2, truncates Late and catches up. All nodes have one log again, with every entry that was acknowledged.',
-      holds: (seen) => isWell(seen.view) && NODES.every((id) => isEqual(seen.messagesOf(id), ['Msg1', 'Msg2'])),
+        'node-1 truncates Late and catches up. All nodes have one log again, with every entry that was acknowledged.',
+      holds: (seen) =>
+        isWell(seen.view) && NODES.every((id) => isEqual(seen.messagesOf(id), ['Msg1', 'Msg2'])) && isSettled(seen),
     },
   ],
 };

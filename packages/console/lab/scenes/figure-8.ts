@@ -4,7 +4,7 @@
  * node-1 and node-2 are the paper's S1 and S2, node-3 is its S5. The captions do not need the paper.
  */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
+import { acksOf, append, beginning, isEqual, isQuiet, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
 const NODES = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
@@ -76,7 +76,7 @@ export const FIGURE_8: Scene = {
       holds: (seen) => {
         const { role, epoch } = seen.node('node-3');
         const isFirst = role === 'master' && epoch === 2 && seen.node('node-3').emptyEpoch === 2;
-        return isFirst && ['node-4', 'node-5'].every((node) => seen.lastEpochOf(node) === 1);
+        return isFirst && isQuiet(seen) && ['node-4', 'node-5'].every((node) => seen.lastEpochOf(node) === 1);
       },
     },
     {
@@ -88,7 +88,7 @@ export const FIGURE_8: Scene = {
         ...join('node-1', 'node-2'),
       ],
       caption:
-        'node-3 is cut off, and node-1 and node-2 return. node-1 becomes a candidate for epoch 3. Its disk is slow now, so the record that starts this epoch will not be stored for a long time.',
+        'node-3 is cut off, and the first two return. node-1 learns that epoch 1 is over, leaves its client in doubt, and becomes a candidate for epoch 3. Its disk is slow now, which will hold up the record that starts this epoch.',
       ...ELECTION,
       holds: (seen) => seen.node('node-1').isElected === false && seen.node('node-1').epoch === 3,
     },
@@ -120,9 +120,9 @@ export const FIGURE_8: Scene = {
     {
       acts: [...cut('node-1', 'node-2'), ...pause(true, 'node-4'), ...join('node-3')],
       caption:
-        'node-1 and node-2 are cut off again, and node-3 wins the election for epoch 4 without having Old. Voters compare the last record of each log, and the later epoch wins: node-3’s record of epoch 2 beats Old, from epoch 1.',
+        'node-1 and node-2 are cut off again, and node-3 is elected without having Old. Voters compare the last record of each log, and the later epoch wins: node-3 had one of epoch 2, and Old is from epoch 1. node-3 starts epoch 4.',
       ...ELECTION,
-      holds: (seen) => seen.lastEpochOf('node-3') === 4,
+      holds: (seen) => seen.lastEpochOf('node-3') === 4 && isQuiet(seen),
     },
     {
       acts: pause(false, 'node-4', 'node-5'),

@@ -7,7 +7,10 @@ export const HEARTBEATS: Scene = {
   title: 'Heartbeats',
   setup: { seed: 3, nodes: 3, leaders: 'master' },
   steps: [
-    beginning('A master and two secondaries. Each secondary sends a heartbeat every 500 ms, drawn as a grey dot.'),
+    {
+      ...beginning('A master and two secondaries. Each secondary sends a heartbeat every 500 ms, drawn as a grey dot.'),
+      holds: ({ view, inFlight }) => isWell(view) && inFlight.some(({ type }) => type === 'heartbeat'),
+    },
     {
       acts: [{ do: 'freeze', node: 'secondary-1' }],
       caption:

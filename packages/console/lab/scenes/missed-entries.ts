@@ -1,5 +1,5 @@
 /** Scenes of nodes that miss entries: on their own account, on the way, and all of them with the disk. */
-import { append, beginning, isEqual, isWell, queued, shows } from './parts';
+import { append, beginning, isEqual, isSettled, isWell, queued, shows } from './parts';
 import type { Scene } from './scene';
 
 const THREE = { seed: 2, nodes: 3, leaders: 'master' } as const;
@@ -27,7 +27,7 @@ export const REJOIN: Scene = {
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
       caption:
-        'secondary-2 is back. Its queue had only Msg3, which leaves a gap: it fetches the first two from the master, and then has all three in order.',
+        'secondary-2 is back. Its queue had only Msg3, which leaves a gap: it fetches the missing entries from the master, and then has all three in order.',
       pace: 0.25,
       holds: (seen) => isEqual(seen.messagesOf('secondary-2'), FOUR.slice(0, 3)),
     },
@@ -114,7 +114,7 @@ export const WIPED_DISK: Scene = {
     {
       acts: [],
       caption: 'Once it has caught up, the master promotes it to voter with its new disk.',
-      holds: ({ view }) => isWell(view),
+      holds: (seen) => isWell(seen.view) && isSettled(seen),
     },
   ],
 };

@@ -40,6 +40,16 @@ export function queued(seen: Seen, node: string): number {
   return seen.node(node).queue?.messages ?? 0;
 }
 
+/** No message but heartbeats is on its way, so the picture shows a result. */
+export function isQuiet({ inFlight }: Seen): boolean {
+  return inFlight.every(({ isRoutine }) => isRoutine);
+}
+
+/** It is quiet, and every queue is empty. */
+export function isSettled(seen: Seen): boolean {
+  return isQuiet(seen) && seen.view.nodes.every(({ id, role }) => role === 'master' || queued(seen, id) === 0);
+}
+
 export function isEqual(a: readonly string[] | null, b: readonly string[]): boolean {
   return a !== null && a.length === b.length && b.every((each, at) => a[at] === each);
 }

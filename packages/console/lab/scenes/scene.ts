@@ -15,6 +15,7 @@ import { entriesFrom } from '../cluster/entries';
 import type { LabCluster } from '../cluster/lab-cluster';
 import type { RuleId } from '../cluster/rules';
 import type { Setup } from '../cluster/setup';
+import type { MessageInFlight } from '../traffic/traffic';
 
 interface Claim {
   /** What happens, for people who see the nodes beside it. */
@@ -65,6 +66,10 @@ export class Seen {
     const node = this.view.nodes.find((each) => each.id === id);
     if (node === undefined) throw new Error(`the scene has no node ${id}`);
     return node;
+  }
+
+  get inFlight(): readonly MessageInFlight[] {
+    return this.cluster.traffic.inFlight;
   }
 
   /** Null: the append with this id waits for its answer. */

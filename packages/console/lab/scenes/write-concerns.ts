@@ -1,6 +1,6 @@
 /** Scenes of what a client waits for: blocking replication, w = 1, 2, 3, and the exercise's self-check. */
 import type { Act } from '../cluster/acts';
-import { acksOf, append, beginning, isEqual, isWell, lose, RECOVERY, shows } from './parts';
+import { acksOf, append, beginning, isEqual, isSettled, isWell, lose, RECOVERY, shows } from './parts';
 import type { Scene, Seen } from './scene';
 
 const THREE = { seed: 1, nodes: 3, leaders: 'master' } as const;
@@ -79,7 +79,8 @@ export const CONCERNS: Scene = {
       holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ALL) && shows(seen, ['Msg1', 'Msg2', 'Msg3']),
       without: {
         caption: 'w=3 is answered at once too. Nothing fails, so the secondaries catch up and nobody notices.',
-        holds: (seen) => isAcknowledgedBy(seen, 'Msg3', ['master']) && shows(seen, ['Msg1', 'Msg2', 'Msg3']),
+        holds: (seen) =>
+          isAcknowledgedBy(seen, 'Msg3', ['master']) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && isSettled(seen),
       },
     },
     {
@@ -141,8 +142,7 @@ export const SELF_CHECK: Scene = {
     {
       acts: [{ do: 'start', node: 'secondary-2' }],
       caption: 'secondary-2 is back. It catches up in order, and Msg3 is answered.',
-      holds: (seen) =>
-        seen.isAcknowledged('Msg3') && isEqual(seen.messagesOf('secondary-2'), ['Msg1', 'Msg2', 'Msg3', 'Msg4']),
+      holds: (seen) => seen.isAcknowledged('Msg3') && shows(seen, ['Msg1', 'Msg2', 'Msg3', 'Msg4']) && isSettled(seen),
     },
   ],
 };

@@ -101,6 +101,12 @@ const TRANSITIONS: Partial<Record<LogEvent, string>> = {
   'leader.followed': 'follows the new epoch',
 };
 
+const STATUSES: Partial<Record<LogEvent, string>> = {
+  'member.healthy': 'Healthy',
+  'member.suspected': 'Suspected',
+  'member.unhealthy': 'Unhealthy',
+};
+
 function describeEvent(event: Event): string | undefined {
   if (event.type === 'append') return `receives an append with w=${event.writeConcern}`;
   if (!('message' in event)) return EVENTS[event.type];
@@ -115,7 +121,11 @@ function describeEffect(effect: Effect): string | undefined {
   if (effect.do === 'publish') return `publishes ${describeRecords(effect.publish.records)}`;
   if (effect.do === 'serve') return `sends ${nodeLabel(effect.node)} what it lacks`;
   if (effect.do === 'answer') return describeAnswer(effect.answer);
-  return effect.do === 'trace' ? TRANSITIONS[effect.event] : EFFECTS[effect.do];
+  if (effect.do !== 'trace') return EFFECTS[effect.do];
+  const status = STATUSES[effect.event];
+  return status === undefined
+    ? TRANSITIONS[effect.event]
+    : `marks ${nodeLabel(String(effect.facts.peer))} as ${status}`;
 }
 
 function describeAnswer(answer: Answer): string {

@@ -6,7 +6,7 @@ import { CELL_HEIGHT, COLOUR_NAMES, paintCell } from './paint';
 
 const WORDS: Readonly<Record<CellState, string>> = {
   committed: 'Committed',
-  held: 'Held, not committed',
+  held: 'Held, commit not known',
   buffered: 'Held out of order',
   fetching: 'Catching up',
   missing: 'Missing',
@@ -24,6 +24,7 @@ export function Legend() {
         </li>
       ))}
       <li>e2: epoch 2</li>
+      <li>Red underline: replaces a truncated entry</li>
     </ul>
   );
 }

@@ -139,12 +139,14 @@ function paintEmptyEpoch(
   { at, row }: { readonly at: number; readonly row: Row },
   palette: Palette,
 ): void {
-  const { emptyEpoch = null, applied } = row;
+  const { emptyEpoch = null, applied, cut } = row;
   if (emptyEpoch === null || emptyEpoch === 1) return;
   const x = xOf(window, applied + 1);
   brush.fillStyle = palette['odd-mark'];
   brush.fillRect(x, at * ROW_HEIGHT + CELL_TOP, 3, CELL_HEIGHT);
-  brush.fillText(`e${emptyEpoch} starts`, x + 7, (at + 0.5) * ROW_HEIGHT + 0.5);
+  // The text stands clear of truncated cells.
+  const textX = xOf(window, Math.max(applied, cut?.to ?? 0) + 1) + 7;
+  brush.fillText(`e${emptyEpoch} starts`, textX, (at + 0.5) * ROW_HEIGHT + 0.5);
 }
 
 /** The beginning of a message, without what would not be seen as a character. */

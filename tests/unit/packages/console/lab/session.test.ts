@@ -118,6 +118,36 @@ test('a scene pauses at the end of each step, until the user acts and leaves it'
   expect(hashOf(other)).toBe(hashOf(session));
 });
 
+test('Next finishes a running step in the state that playing reaches, and then begins the next one', () => {
+  const [played, finished] = [sessionWith(), sessionWith()];
+  for (const session of [played, finished]) {
+    session.open({ what: 'scene', id: 'blocking', step: 2 });
+    session.play();
+    session.pass(33, always);
+  }
+  while (played.isPlaying) played.pass(33, always);
+  finished.next();
+  expect(finished).toMatchObject({ isPlaying: false, nowMs: played.nowMs, scene: { at: 2, isMet: true } });
+  expect(hashOf(finished)).toBe(hashOf(played));
+
+  finished.next();
+  expect(finished).toMatchObject({ isPlaying: true, scene: { at: 3, isMet: false } });
+  finished.next();
+  finished.next();
+  expect(finished).toMatchObject({ isPlaying: false, scene: { at: 3, isOver: true } });
+});
+
+test('the lab is untouched until a link or an act chooses what it shows', () => {
+  const session = sessionWith();
+  session.open(readAddress(''));
+  goTo(session, 2_000);
+  expect(session.isUntouched).toBe(true);
+  session.perform(append('a'));
+  expect(session.isUntouched).toBe(false);
+  session.open(readAddress('?nodes=3'));
+  expect(session.isUntouched).toBe(false);
+});
+
 test('a run of npm run sim is the same run in the lab, however often it is looked at', () => {
   const wish = { seed: 7 };
   const session = new Session(() => undefined);
