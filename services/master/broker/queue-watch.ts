@@ -5,8 +5,8 @@
  *
  *     unknown ──answered──▶ known ──no depth, or no answer for STALE_MS──▶ unknown (left out)
  *
- * Each change is logged once. Between two rounds over all queues, only those that can have a backlog are
- * asked for, so that a filling queue is seen soon and an idle cluster makes no more requests.
+ * Each change is logged once. Between two rounds over all queues, only those that are not known to be empty
+ * are asked for, so that a filling queue is seen soon and an idle cluster makes few requests.
  */
 
 import type { Logger } from 'pino';
@@ -43,9 +43,11 @@ interface QueueWatchOptions {
   readonly now: () => number;
 }
 
-/** With the broker's own second (rabbitmq/rabbitmq.conf), a backlog reaches the console within 3 s. */
+/** With the broker's own delay (rabbitmq/rabbitmq.conf), a backlog reaches the console within 3 s. */
 const POLL_MS = 500;
-const POLLS_PER_ROUND = 4;
+const POLLS_PER_ROUND = 10;
+/** By then a master that has just started has usually declared its queues. */
+const FIRST_ROUND_POLL = 4;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
 const NOT_FOUND = '404 Not Found';
@@ -101,14 +103,14 @@ export class QueueWatch {
     return { messages, bytes, overflowed };
   }
 
-  /** Asks for all queues at every fourth call, and otherwise for the possible backlogs. Never rejects. */
+  /** Asks for all queues when a round is due, and otherwise for the possible backlogs. Never rejects. */
   async poll(): Promise<void> {
     this.polls += 1;
-    if (this.polls % POLLS_PER_ROUND === 0) return this.askAll();
+    if (this.polls % POLLS_PER_ROUND === FIRST_ROUND_POLL) return this.askAll();
     // The next round finds out whether the API is back.
     if (this.isReachable === false) return;
     const { members, isBehind, queueOf } = this.options;
-    const backlogs = members().filter((node) => isBehind(node) || (this.of(node)?.messages ?? 0) > 0);
+    const backlogs = members().filter((node) => isBehind(node) || this.of(node)?.messages !== 0);
     await Promise.all(backlogs.map((node) => this.ask(queueOf(node), 'member', (answer) => this.take(node, answer))));
   }
 

@@ -218,23 +218,23 @@ async function requestsPerPoll(queues: QueueWatch, polls: number): Promise<numbe
   return counts;
 }
 
-test('an idle cluster is asked for at every fourth poll, and a backlog at each until it is gone', async () => {
+test('an empty queue is asked for in rounds only, and an unknown one or a backlog at every poll', async () => {
   let isBehind = false;
   const queues = watch({ otherQueues: ['rlog.replies'], isBehind: () => isBehind });
   answer.body = { messages: 0, message_bytes: 0 };
-  expect(await requestsPerPoll(queues, 4)).toEqual([0, 0, 0, 2]);
+  expect(await requestsPerPoll(queues, 4)).toEqual([1, 0, 0, 2]);
 
   isBehind = true;
   answer.body = { messages: 1, message_bytes: 100 };
-  expect(await requestsPerPoll(queues, 4)).toEqual([1, 1, 1, 2]);
+  expect(await requestsPerPoll(queues, 3)).toEqual([1, 1, 1]);
   expect(queues.of('secondary-1')).toMatchObject({ messages: 1 });
 
   isBehind = false;
   answer.body = { messages: 0, message_bytes: 0 };
-  expect(await requestsPerPoll(queues, 4)).toEqual([1, 0, 0, 2]);
+  expect(await requestsPerPoll(queues, 7)).toEqual([1, 0, 0, 0, 0, 0, 2]);
 });
 
-test('an API that fails is asked at every fourth poll only, even for a backlog', async () => {
+test('an API that fails is asked in rounds only, even for a backlog', async () => {
   const queues = watch({ isBehind: () => true });
   answer.status = 500;
   await queues.askAll();
