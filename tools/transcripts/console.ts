@@ -194,7 +194,7 @@ async function takeover(camera: Camera, cluster: Running): Promise<void> {
 
 async function lab(camera: Camera): Promise<void> {
   const page = await camera.visit(`${MASTER}/#lab?scene=figure-8&step=6`, { ...LIGHT, viewport: WIDE });
-  await page.getByRole('button', { name: 'Next' }).and(page.locator(':enabled')).waitFor();
+  await page.getByText('Step 6 of 10', { exact: true }).waitFor();
   const clip = await clipOf(page, [page.locator('header.top'), panelOf(page, 'Entries')]);
   await camera.take(page, clip, file('lab'));
 }
