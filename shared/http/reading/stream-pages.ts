@@ -22,8 +22,11 @@ import { staleNode } from './staleness';
 
 /** Entries of one answer, shared equally by its streams: some 20 ms of work. */
 const ENTRIES_MAX = 8_192;
-/** Its bytes likewise, in the chunks of an ordinary read: 1 MiB, unless the node is short of memory. */
-const CHUNKS_MAX = 4;
+/**
+ * Its bytes likewise, in the chunks of an ordinary read: 2 MiB, unless the node is short of memory. Each of 32
+ * streams then has room for 200 small events.
+ */
+const CHUNKS_MAX = 8;
 /** Once a page is ready, the others have so long. */
 const STRAGGLER_MS = 100;
 

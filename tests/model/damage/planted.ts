@@ -11,7 +11,7 @@ import { Safeguards } from '#storage/disk/repair/safeguards';
 import { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
 
 /** `change` gets the object, its original method and the arguments. */
-function around(prototype, name: string, change) {
+export function around(prototype, name: string, change) {
   const original = prototype[name];
   return replace(prototype, name, {
     value(...args) {

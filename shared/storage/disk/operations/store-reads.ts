@@ -1,12 +1,15 @@
 /**
- * Reads the records of a disk store: the newest from the cache, which has every record that is not on disk
- * yet, and the others from the files.
+ * Reads the records of a disk store: the newest from the tail cache, which has every record that is not on
+ * disk yet, and the others from the files. Scattered reads also use the record cache. Repairs and backups
+ * read ranges, and the scrub reads files, so all three see what is on the disk.
  */
 import type { LogRecord } from '#protocol/record';
 import { type EntryBytes, type FrameBytes, type ReadLimits, TrimmedError } from '#storage/log-store';
 import { isRepairing } from '#storage/storage-fault';
 import { type Holes, REREADS_MAX } from '../repair/holes';
+import { RecordCache } from '../segments/reading/record-cache';
 import { DecodedRecords, JoinedRecords, type RecordSink } from '../segments/reading/record-sinks';
+import type { OnRecord } from '../segments/reading/scattered-reader';
 import { joinEntries, type TailCache } from '../segments/reading/tail-cache';
 import type { StoreParts } from '../store-parts';
 
@@ -24,12 +27,15 @@ export class StoreReads {
    * may have read them, or that their file is gone.
    */
   private generation = 0;
+  /** Holds only records that were read in the present generation. */
+  private readonly recent = new RecordCache();
 
   constructor(private readonly parts: ReadParts) {}
 
   /** Records were taken back, moved or dropped: what is being read has to be read again. */
   invalidate(): void {
     this.generation += 1;
+    this.recent.clear();
   }
 
   read(from: number, limits: ReadLimits): Promise<readonly LogRecord[]> {
@@ -65,15 +71,19 @@ export class StoreReads {
 
   private async gather<Sink extends RecordSink>(indexes: readonly number[], sink: Sink): Promise<Sink> {
     const { cache, log, outline, holes } = this.parts;
+    const { generation, recent } = this;
+    const remember: OnRecord = (index, buffer, start, end) => {
+      if (generation === this.generation) recent.add(index, buffer, start, end);
+    };
     for (;;) {
       const index = indexes[sink.count];
       if (index === undefined || index <= log.base.index || index > outline.lastIndex || sink.bytesLeft < 0)
         return sink;
       if (index >= cache.firstIndex) sink.addCached(cache.at(index));
-      else {
+      else if (!recent.passTo(sink, index)) {
         const { first, last } = holes.intactAround(index);
         const within = { first: Math.max(first, log.base.index + 1), last: Math.min(last, cache.firstIndex - 1) };
-        await log.readScattered(indexes, within, sink);
+        await log.readScattered(indexes, within, sink, remember);
       }
     }
   }

@@ -37,7 +37,7 @@ import { openDirectory } from '../io/small-file';
 import { type CoveredLog, coveredLogOf } from './covered-log';
 import type { OpenSegments } from './reading/open-segments';
 import type { RecordSink } from './reading/record-sinks';
-import { ScatteredReader, type Within } from './reading/scattered-reader';
+import { type OnRecord, ScatteredReader, type Within } from './reading/scattered-reader';
 import { SegmentReader } from './reading/segment-reader';
 import { type Rewrite, rewriteFile } from './rewrite';
 import { type Piece, splitSegment } from './split';
@@ -190,8 +190,8 @@ export class SegmentedLog {
   }
 
   /** As `ScatteredReader.read`. */
-  readScattered(indexes: readonly number[], within: Within, sink: RecordSink): Promise<void> {
-    return this.scattered.read(indexes, within, sink);
+  readScattered(indexes: readonly number[], within: Within, sink: RecordSink, onRecord: OnRecord): Promise<void> {
+    return this.scattered.read(indexes, within, sink, onRecord);
   }
 
   /** Like `read`, but only the bytes of the entries, with `separator` behind each. */

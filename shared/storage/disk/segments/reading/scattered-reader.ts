@@ -24,6 +24,9 @@ export interface Within {
   readonly last: number;
 }
 
+/** Gets each verified record, as a part of a buffer that will be used again. */
+export type OnRecord = (index: number, buffer: Buffer, start: number, end: number) => void;
+
 /** Consecutive frames that hold the records of `count` indexes of the list, from position `start` on. */
 interface Piece extends FileRange {
   readonly lease: Lease;
@@ -53,7 +56,7 @@ export class ScatteredReader {
    * Adds the next records of a list to the sink, at least one. The indexes ascend or descend, and the
    * sink has the records of the first ones. Rejects with a `StorageError`.
    */
-  async read(indexes: readonly number[], within: Within, sink: RecordSink): Promise<void> {
+  async read(indexes: readonly number[], within: Within, sink: RecordSink, onRecord: OnRecord): Promise<void> {
     const { files, gatherer, segmentOf } = this.parts;
     const first = indexes[sink.count] as number;
     const segment = segmentOf(first);
@@ -64,7 +67,7 @@ export class ScatteredReader {
       for (const piece of pieces) piece.file = piece.lease.file ?? (await piece.lease.opening);
       await gatherer.read(pieces, (piece, buffer, start, end) => {
         this.locate(piece, indexes, buffer, start, end);
-        this.pass(piece, indexes, buffer, sink);
+        this.pass(piece, indexes, buffer, sink, onRecord);
       });
     } catch (cause) {
       const failed = pieces.find(({ start }) => start === sink.count);
@@ -133,12 +136,15 @@ export class ScatteredReader {
     }
   }
 
-  private pass(piece: Piece, indexes: readonly number[], buffer: Buffer, sink: RecordSink): void {
+  private pass(piece: Piece, indexes: readonly number[], buffer: Buffer, sink: RecordSink, onRecord: OnRecord): void {
     const { bounds } = this;
     for (let each = 0; each < piece.count; each += 1) {
       const found = positionOf(piece, indexes, each) - piece.start;
       const index = indexes[piece.start + each] as number;
-      sink.addStored(index, buffer, bounds[2 * found] as number, bounds[2 * found + 1] as number);
+      const start = bounds[2 * found] as number;
+      const end = bounds[2 * found + 1] as number;
+      onRecord(index, buffer, start, end);
+      sink.addStored(index, buffer, start, end);
     }
   }
 }

@@ -159,7 +159,7 @@ describe('concurrent reads', () => {
 
   test.each(['read', 'update'])('download no entry twice when the pages of a %s are short', async (kind) => {
     const names = Array.from({ length: 32 }, (_, at) => `s${at}`);
-    log.append(...names.flatMap((stream) => Array(12).fill({ stream, message: 'x'.repeat(4_000) })));
+    log.append(...names.flatMap((stream) => Array(12).fill({ stream, message: 'x'.repeat(8_000) })));
     const seqs = [];
     const counting = async (url, init) => {
       urls.push(new URL(url));
