@@ -1,6 +1,7 @@
 /**
  * Gathers concurrent stream reads into shared requests. The first reads of a turn of the event loop leave
- * at once, and the later ones at its end. No read waits for an earlier request.
+ * at once, and the later ones at its end. No read waits for an earlier request. None joins a request that has
+ * left, so the master confirms a linearizable request after all of its reads began.
  *
  * A shared request makes one attempt and decides nothing. After any failure, and on a signal or a deadline,
  * the caller gets null and reads the ordinary way (read.ts), which has the retries and the errors. After a silence it
@@ -39,6 +40,8 @@ export type Gathered = Pages | SilenceError | null;
 
 interface Caller {
   readonly starts: readonly StreamStart[];
+  /** If no other caller joins, it prefers its ordinary request. */
+  readonly prefersOrdinary: boolean;
   /** The requests that ask for it. */
   readonly sharing: Shared[];
   /** Only its first call counts. */
@@ -65,7 +68,21 @@ export class GatheredReads {
   constructor(private readonly router: ReadRouter) {}
 
   /** Reads the streams at one commit. Never rejects. */
-  read(starts: readonly StreamStart[], terms: PageTerms, call: CallOptions, iteration?: Iteration): Promise<Gathered> {
+  read(starts: readonly StreamStart[], terms: PageTerms, call: CallOptions): Promise<Gathered> {
+    return this.gather({ starts, prefersOrdinary: false }, terms, call);
+  }
+
+  /** As `read`, but a lone reader gets null: an ordinary read takes one request, however long its stream is. */
+  readStream(start: StreamStart, terms: PageTerms, call: CallOptions, iteration: Iteration): Promise<Gathered> {
+    return this.gather({ starts: [start], prefersOrdinary: true }, terms, call, iteration);
+  }
+
+  private gather(
+    { starts, prefersOrdinary }: Pick<Caller, 'starts' | 'prefersOrdinary'>,
+    terms: PageTerms,
+    call: CallOptions,
+    iteration?: Iteration,
+  ): Promise<Gathered> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
     const count = new PagesRequest(terms).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
@@ -81,7 +98,7 @@ export class GatheredReads {
           if (callers.size === 0) attempt?.abort();
         }
       };
-      const caller: Caller = { starts: starts.slice(0, count), sharing: [], tell };
+      const caller: Caller = { starts: starts.slice(0, count), prefersOrdinary, sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
       const enter = (given: PageTerms): unknown => isTold || join(this.sharedFor(caller, given), caller);
@@ -114,11 +131,12 @@ export class GatheredReads {
       }) ?? null;
     this.open.clear();
     for (const shared of this.unsent.splice(0)) {
-      // An ordinary read serves a lone reader with one request, however long its stream is. But it would
-      // call the token function again.
-      const { source, token } = shared.request.terms;
-      if (shared.callers.size > (source === 'any' && token === undefined ? 1 : 0)) void this.send(shared);
-      else tellAll(shared, null);
+      const [first] = shared.callers.keys();
+      // An ordinary read would call the token function again.
+      const isOrdinary =
+        shared.callers.size === 1 && first?.prefersOrdinary && shared.request.terms.token === undefined;
+      if (first === undefined || isOrdinary) tellAll(shared, null);
+      else void this.send(shared);
     }
   }
 

@@ -114,11 +114,11 @@ export class RangeRead {
     this.timeoutMs = options.timeoutMs;
   }
 
-  /** Whether it is a plain read of a stream's committed entries. */
+  /** Whether it reads a stream's committed entries to the end, and requires no position of the node. */
   get canGather(): boolean {
     const { stream, order = 'asc', from, fromTime, limit, linearizable = false } = this.options;
     const isToEnd = stream !== undefined && order === 'asc' && (from ?? fromTime ?? limit) === undefined;
-    const isPlain = linearizable === false && this.required.length + this.holds.length === 0;
+    const isPlain = typeof linearizable === 'boolean' && this.required.length + this.holds.length === 0;
     return isToEnd && isPlain && this.committed === true && !isFiltering(this.options);
   }
 
@@ -127,9 +127,10 @@ export class RangeRead {
     reads: GatheredReads,
     iteration: Iteration,
   ): Promise<Iterable<readonly Entry[]> | AsyncIterable<readonly Entry[]>> {
-    const { stream = '', fromVersion = 1, timeoutMs } = this.options;
+    const { stream = '', fromVersion = 1, linearizable, timeoutMs } = this.options;
+    const source = linearizable === true ? 'linearizable' : 'any';
     const since = performance.now();
-    const answer = await reads.read([{ stream, fromVersion }], { source: 'any', timeoutMs }, this.options, iteration);
+    const answer = await reads.readStream({ stream, fromVersion }, { source, timeoutMs }, this.options, iteration);
     if (answer instanceof SilenceError) this.silence = answer;
     const page = answer instanceof SilenceError ? null : answer?.pages[0];
     if (page && fromVersion + page.entries.length > page.version) return [page.entries];

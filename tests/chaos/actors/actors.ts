@@ -11,7 +11,7 @@ import { READER, SESSION, WAITER, WRITER } from './client-actors';
 import { QUIET_HOST, STANDBY_HOST } from './consumer-actors';
 import { filteredTail, subscriber } from './feed-actors';
 import { SnapshotStore } from './snapshot-store';
-import { CONSUMER_HOST, STREAM_READER, STREAM_WRITER } from './stream-actors';
+import { CONSUMER_HOST, SHARING_READER, STREAM_READER, STREAM_WRITER } from './stream-actors';
 import { FILTER_READER, UPDATER } from './update-actors';
 
 /** A link's faults hold up all updates of a client, so most updates come from one that bypasses the links. */
@@ -26,6 +26,7 @@ const ACTORS: Readonly<Record<string, Actor>> = {
   'stream-writer-1': STREAM_WRITER,
   'stream-writer-2': STREAM_WRITER,
   'stream-reader': STREAM_READER,
+  'sharing-reader': SHARING_READER,
   'consumer-1': CONSUMER_HOST,
   'consumer-2': CONSUMER_HOST,
   ...several('updater', 8, (at) => ({ ...UPDATER, service: `carts-${at % 4}` })),

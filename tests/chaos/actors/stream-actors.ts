@@ -1,8 +1,11 @@
 /** The actors that append to streams with conditions, read streams and run a consumer. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Entry } from '#protocol/entry';
+import type { Call } from '../answers/call';
 import { CONSUMER } from '../answers/stream-rules';
 import type { Actor, ActorParts } from './actor';
+
+type StreamHead = NonNullable<Call['streamHead']>;
 
 const ACCOUNTS = ['account-1', 'account-2', 'account-3', 'account-4', CONSUMER.input];
 /** Longest time for which an instance of the consumer runs before the next one starts. */
@@ -15,7 +18,7 @@ export const STREAM_WRITER: Actor = {
   async round(parts) {
     const { actor, journal, random, client } = parts;
     const streams = random.shuffle(ACCOUNTS).slice(0, random.between(1, 3));
-    const versions = await Promise.all(streams.map((stream) => versionOf(parts, stream)));
+    const versions = await Promise.all(streams.map(async (stream) => (await headOf(parts, stream))?.version));
     if (versions.includes(undefined)) return;
     const conditions = streams.flatMap((stream, at) =>
       Array.from({ length: random.between(1, 3) }, (_, line) => ({
@@ -53,6 +56,31 @@ export const STREAM_READER: Actor = {
   },
 };
 
+/**
+ * Reads the ends of all accounts linearizably through one client. Reads of one wave share a request, and
+ * those of a later wave find an earlier request in flight.
+ */
+export const SHARING_READER: Actor = {
+  operations: ['streamInfo', 'stream read'],
+  restMsMax: 200,
+  async round(parts) {
+    const { actor, journal, random, client } = parts;
+    const heads = await Promise.all(ACCOUNTS.map((stream) => headOf(parts, stream)));
+    await pause(random.below(500));
+    const read = ({ stream, version, seq }: StreamHead) => {
+      const { committed: minSeq } = journal;
+      return journal.record({ actor, operation: 'stream read' }, async (told) => {
+        const entries: Entry[] = [];
+        told.streamCopy = { stream, from: seq + 1, minSeq, entries };
+        for await (const entry of client.read({ stream, fromVersion: version + 1, linearizable: true }))
+          entries.push(entry);
+      });
+    };
+    const wave = () => Promise.all(heads.flatMap((head) => (head === undefined ? [] : read(head))));
+    await Promise.all([0, 1, 2].map(() => pause(random.below(30)).then(wave)));
+  },
+};
+
 /** Runs one instance of the consumer. Two such actors keep replacing each other's instances. */
 export const CONSUMER_HOST: Actor = {
   operations: ['consume'],
@@ -85,11 +113,11 @@ export const CONSUMER_HOST: Actor = {
   },
 };
 
-async function versionOf({ actor, journal, client }: ActorParts, stream: string): Promise<number | undefined> {
+async function headOf({ actor, journal, client }: ActorParts, stream: string): Promise<StreamHead | undefined> {
   const { committed: minSeq } = journal;
   const { streamHead } = await journal.record({ actor, operation: 'streamInfo' }, async (told) => {
     const { version, seq } = await client.streamInfo(stream, { linearizable: true });
     told.streamHead = { stream, version, seq, minSeq };
   });
-  return streamHead?.version;
+  return streamHead;
 }
