@@ -57,7 +57,7 @@ export class StoreReads {
   }
 
   async readEntriesAt(indexes: readonly number[], maxBytes: number, separator: number): Promise<EntryBytes> {
-    return (await this.readScattered(indexes, () => new JoinedRecords(maxBytes, separator))).joined;
+    return (await this.readScattered(indexes, () => new JoinedRecords(maxBytes, separator, indexes.length))).joined;
   }
 
   private async readScattered<Sink extends RecordSink>(indexes: readonly number[], newSink: () => Sink): Promise<Sink> {

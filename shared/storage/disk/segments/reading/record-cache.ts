@@ -1,7 +1,11 @@
 /**
  * Keeps the verified bytes of the records that scattered reads have fetched, so that a hot stream is read
  * without a system call. Records are copied into a ring of slabs, and the oldest slab is evicted whole.
- * Slabs are reused, so a miss leaves no garbage, and they are allocated on demand.
+ *
+ * Most reads of a large log miss, so a miss must cost little and leave no garbage. Slabs are therefore reused,
+ * and records are found through a set-associative table, as in a CPU's cache. With a Map, misses cost a tenth
+ * more CPU. A record's *place* counts all bytes ever added, so its slot expires by itself when the ring has
+ * passed that place.
  */
 import type { RecordSink } from './record-sinks';
 
@@ -11,64 +15,76 @@ const SLABS = 16;
 /** The system call of a larger record costs little beside its bytes. Its length must fit into the prefix. */
 const RECORD_BYTES_MAX = 16 * 1024;
 const PREFIX_BYTES = 2;
-
-interface Slab {
-  readonly bytes: Buffer;
-  /** Of its records. A record that was added again is also in a later slab. */
-  readonly indexes: number[];
-}
+/** 131,072 slots in 2 MiB. When the ring is full of small events, the sets are half full, and few overflow. */
+const SET_BITS = 14;
+const WAYS = 8;
+/** A slot is an index, or 0, and its place. */
+const SET_LENGTH = 2 * WAYS;
 
 export class RecordCache {
-  private slabs: Slab[] = [];
-  /** By index: where a record's length prefix is, counted from the start of the first slab. */
-  private readonly places = new Map<number, number>();
-  /** The slab that is being filled, and its first free byte. */
-  private current = 0;
+  /** Both are allocated on demand. */
+  private slabs: Buffer[] = [];
+  private slots: Float64Array | null = null;
+  /** The place of the next record. */
   private end = 0;
+  /** Records before this place are evicted. */
+  private start = 0;
 
   constructor(private readonly slabBytes: number = SLAB_BYTES) {}
 
   /** @returns false: the record is not cached, and the sink is unchanged */
   passTo(sink: RecordSink, index: number): boolean {
-    const place = this.places.get(index);
-    if (place === undefined) return false;
-    const { bytes } = this.slabs[Math.floor(place / this.slabBytes)] as Slab;
-    const start = (place % this.slabBytes) + PREFIX_BYTES;
-    sink.addStored(index, bytes, start, start + bytes.readUInt16LE(start - PREFIX_BYTES));
+    const { slots } = this;
+    if (slots === null) return false;
+    const slot = slotOf(slots, index);
+    const place = slots[slot + 1] as number;
+    if (slots[slot] !== index || place < this.start) return false;
+    const [slab, start] = [this.slabAt(place), (place % this.slabBytes) + PREFIX_BYTES];
+    sink.addStored(index, slab, start, start + slab.readUInt16LE(start - PREFIX_BYTES));
     return true;
   }
 
   /** Copies a record, unless it is too large. */
   add(index: number, buffer: Buffer, start: number, end: number): void {
+    const { slabBytes } = this;
     const size = PREFIX_BYTES + end - start;
-    if (size > Math.min(RECORD_BYTES_MAX, this.slabBytes)) return;
-    if (this.end + size > this.slabBytes) this.advance();
-    const slab = this.slabs[this.current] ?? this.allocate();
-    buffer.copy(slab.bytes, slab.bytes.writeUInt16LE(end - start, this.end), start, end);
-    slab.indexes.push(index);
-    this.places.set(index, this.current * this.slabBytes + this.end);
-    this.end += size;
+    if (size > Math.min(RECORD_BYTES_MAX, slabBytes)) return;
+    const left = slabBytes - (this.end % slabBytes);
+    const place = size > left ? this.end + left : this.end;
+    const offset = place % slabBytes;
+    this.start = place - offset - (SLABS - 1) * slabBytes;
+    this.end = place + size;
+    const slab = this.slabAt(place);
+    buffer.copy(slab, slab.writeUInt16LE(end - start, offset), start, end);
+    this.slots ??= new Float64Array(SET_LENGTH << SET_BITS);
+    const slot = slotOf(this.slots, index);
+    this.slots[slot] = index;
+    this.slots[slot + 1] = place;
   }
 
   /** Also releases the slabs, which may hold purged records. */
   clear(): void {
     this.slabs = [];
-    this.places.clear();
-    this.current = 0;
+    this.slots = null;
     this.end = 0;
+    this.start = 0;
   }
 
-  private allocate(): Slab {
-    const slab = { bytes: Buffer.allocUnsafeSlow(this.slabBytes), indexes: [] };
-    this.slabs.push(slab);
-    return slab;
+  private slabAt(place: number): Buffer {
+    const at = Math.floor(place / this.slabBytes) % SLABS;
+    this.slabs[at] ??= Buffer.allocUnsafeSlow(this.slabBytes);
+    return this.slabs[at];
   }
+}
 
-  /** Moves on to the next slab of the ring, and evicts its records. */
-  private advance(): void {
-    this.current = (this.current + 1) % SLABS;
-    this.end = 0;
-    for (const index of this.slabs[this.current]?.indexes.splice(0) ?? [])
-      if (Math.floor((this.places.get(index) ?? -1) / this.slabBytes) === this.current) this.places.delete(index);
+/** The slot that has this index, or else the one to replace: a free one, or the oldest of its set. */
+function slotOf(slots: Float64Array, index: number): number {
+  // Fibonacci hashing, because the indexes of a stream often have a regular stride.
+  const first = (Math.imul(index, 0x9e3779b1) >>> (32 - SET_BITS)) * SET_LENGTH;
+  let oldest = first;
+  for (let slot = first; slot < first + SET_LENGTH; slot += 2) {
+    if (slots[slot] === index || slots[slot] === 0) return slot;
+    if ((slots[slot + 1] as number) < (slots[oldest + 1] as number)) oldest = slot;
   }
+  return oldest;
 }

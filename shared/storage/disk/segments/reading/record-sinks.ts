@@ -45,15 +45,19 @@ export class DecodedRecords extends RecordSink {
 
 /** Enough for a short stream. */
 const FIRST_BYTES = 8 * 1024;
+/** Later records tend to be a little longer, because their seqs and versions have more digits. */
+const SLACK = 1.1;
 
 /** The records' bytes in one piece, with `separator` behind each. No record becomes an object. */
 export class JoinedRecords extends RecordSink {
   private buffer = Buffer.allocUnsafe(FIRST_BYTES);
   private end = 0;
 
+  /** @param expected the records that will be offered, so that the buffer need not double its way up to them */
   constructor(
     maxBytes: number,
     private readonly separator: number,
+    private readonly expected: number = 0,
   ) {
     super(maxBytes);
   }
@@ -77,8 +81,10 @@ export class JoinedRecords extends RecordSink {
     const at = this.end;
     this.end += bytes + 1;
     if (this.end > this.buffer.length) {
+      const projected = Math.ceil((SLACK * this.end * (this.expected - this.count)) / this.count);
       // A reader is charged for the bytes that it holds, so the last growth must not double them.
-      const grown = Buffer.allocUnsafe(this.end + Math.min(this.end, Math.max(0, this.bytesLeft) + this.count));
+      const allowed = Math.max(0, this.bytesLeft) + Math.max(this.count, this.expected);
+      const grown = Buffer.allocUnsafe(this.end + Math.min(Math.max(this.end, projected), allowed));
       this.buffer.copy(grown, 0, 0, at);
       this.buffer = grown;
     }

@@ -34,3 +34,14 @@ test('a large record is not cached, and evicts nothing', () => {
   add(cache, 2, 'x'.repeat(70_000));
   expect([get(cache, 1), get(cache, 2)]).toEqual(['small', null]);
 });
+
+test('more small records than the table has slots displace older ones, and none is taken for another', () => {
+  const cache = new RecordCache();
+  const indexes = Array.from({ length: 200_000 }, (_, at) => 1 + at * 2 ** 16);
+  for (const index of indexes) add(cache, index, `${index}`);
+  const sampled = indexes.filter((_, at) => at % 97 === 0);
+  const held = sampled.filter((index) => get(cache, index) !== null);
+  expect(held.filter((index) => get(cache, index) !== `${index}`)).toEqual([]);
+  expect(held).not.toContain(sampled[0]);
+  expect(held).toEqual(expect.arrayContaining(sampled.slice(-100)));
+});
