@@ -30,9 +30,9 @@ const SLOW_REQUEST_MS = 2_000;
  * Settled deliveries are answered together: so many of them, or a fraction of the prefetch count so
  * that the consumer never waits for it, and after this many milliseconds at the latest.
  */
-const ACKED_TOGETHER = 16;
+export const ACKED_TOGETHER = 16;
 const ACKED_SHARE = 4;
-const ACK_DELAY_MS = 50;
+export const ACK_DELAY_MS = 50;
 
 /** Options of a new channel. */
 export interface ChannelOptions {
