@@ -5,7 +5,7 @@ import { defineProgram, flag, option, type ValuesOf } from '#process/cli/program
 import { positiveField, textField, wholeNumberField, wordField, wordsField } from '#process/setting-fields';
 import { HOST_GROUPS, type HostGroup } from './hosts/rows';
 import { PEER_NAMES, type PeerName } from './peers/peer';
-import { PEER_ROWS } from './peers/ratios';
+import { PEER_ROWS, publishedRows } from './peers/ratios';
 
 export interface Options {
   readonly isQuick: boolean;
@@ -76,7 +76,9 @@ export const PROGRAM = defineProgram({
     '--compare': option('FILE', 'compare with a saved run.json', textField(null)),
     '--check': flag('exit 1 when a ratio has fallen by more than a half against --compare'),
     '--baseline': option('FILE', "check against this CPU's runs in FILE, or else the former build", textField(null)),
-    '--docs': flag('write the run into docs/performance.md and docs/images; with --peers, also into README.md'),
+    '--docs': flag(
+      'write the run into docs/performance.md and docs/images; --peers then measures the rows shown there',
+    ),
     '--into': option('FILE', "show the rows in the place of a saved run's, with its others", textField(null)),
     '--from': option('FILE', 'show a saved run.json (or peers.json, hosts.json), measure nothing', textField(null)),
     '--broker': option('WAY', `one of ${WAYS.join(', ')} (as npm start)`, wordField(WAYS, null)),
@@ -87,7 +89,7 @@ export const PROGRAM = defineProgram({
       textField(null),
     ),
     '--other-node': option('FILE', 'add the row other-node, with the nodes on this Node executable', textField(null)),
-    '--seconds': option('S', 'length of a measurement (3; with --peers 2, or 0.3 if --quick)', positiveField(0)),
+    '--seconds': option('S', 'length of a measurement (3; with --peers 8, or 0.3 if --quick)', positiveField(0)),
     '--profile': option(
       'DIR',
       'write a CPU profile of each node of the shared cluster; with --peers, for each row',
@@ -105,10 +107,12 @@ export function optionsOf(values: ValuesOf<typeof PROGRAM>, root: string): Optio
   // Other peers may sync without the C library, which is where the delay is added.
   if (values['--sync-delay'] > 0 && values['--peers'].join() !== 'postgres')
     throw new Error('--sync-delay needs --peers postgres');
-  const peerSeconds = values['--quick'] ? 0.3 : 2;
+  const peerSeconds = values['--quick'] ? 0.3 : 8;
+  const isPublished = values['--docs'] && values['--peers'].length > 0;
+  const published = isPublished ? publishedRows(values['--sync-delay'] > 0).map(({ id }) => id) : [];
   return {
     isQuick: values['--quick'],
-    rows: (values['--rows'] ?? '').split(',').filter((row) => row !== ''),
+    rows: values['--rows'] ? values['--rows'].split(',').filter((row) => row !== '') : published,
     peers: values['--peers'],
     hasLargeLog: values['--large-log'],
     syncDelayMs: values['--sync-delay'],

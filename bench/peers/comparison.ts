@@ -14,6 +14,8 @@ import { installOfficialClients } from './official/install';
 import { ownSystem } from './own';
 import { cacheFilesIn } from './page-cache';
 import {
+  type Access,
+  APPEND_LOADS,
   LARGE_LOG,
   LOAD_NAMES,
   LOADS,
@@ -27,7 +29,7 @@ import { NotInstalled } from './peer-sandbox';
 import { postgres } from './postgres';
 import { profiled } from './profiles';
 import { rabbitmq } from './rabbitmq';
-import { type PeerRow, peerRowsOf } from './ratios';
+import { BASELINE, type PeerRow, peerRowsOf } from './ratios';
 import { redis } from './redis';
 import { delaySyncs } from './sync-delay';
 
@@ -101,6 +103,7 @@ export class PeerComparison {
     for (const contender of this.contenders) await this.attempt(contender, () => this.start(contender));
     for (const load of LOAD_NAMES.filter((name) => this.rows.some((row) => row.load === name))) {
       await this.measure(load);
+      if (load === 'single') await this.follow();
       onProgress(this.soFar());
     }
     return this.soFar();
@@ -119,7 +122,8 @@ export class PeerComparison {
       this.installed ??= installOfficialClients(this.say, sandbox.signal);
       await this.installed;
     }
-    await contender.start();
+    const isLarge = system.title === LARGE_LOG;
+    await contender.start(isLarge ? [] : this.rows.map(({ load }) => LOADS[load]));
   }
 
   private async measure(load: LoadName): Promise<void> {
@@ -138,10 +142,17 @@ export class PeerComparison {
     for (const turn of turns) await this.attempt(turn.contender, () => this.profile(turn));
   }
 
+  private async follow(): Promise<void> {
+    this.say('a reader that follows the log …');
+    for (const contender of this.contenders.filter(({ system }) => ![LARGE_LOG, OTHER_BUILD].includes(system.title)))
+      for (const side of contender.sides)
+        await this.attempt(contender, () => contender.follow(side, this.options.seconds));
+  }
+
   private turnsOf(contender: Contender, load: LoadName): Turn[] {
     return contender.sides.flatMap((side): Turn[] => {
       if (!this.ours.includes(contender))
-        return LOADS[load].operation === 'append' || side.access.hasStreams ? [{ contender, side }] : [];
+        return takes(contender.system, side.access, load) ? [{ contender, side }] : [];
       const rows = this.rows.filter((row) => row.load === load && row.access === side.access.name);
       const row = rows.find(({ isLarge = false }) => isLarge === (contender.system.title === LARGE_LOG));
       return row === undefined ? [] : [{ contender, side, row }];
@@ -180,7 +191,14 @@ export class PeerComparison {
   }
 }
 
+/** Whether a peer is measured under this load. */
+function takes({ title }: System, { operations = [] }: Access, load: LoadName): boolean {
+  const { operation } = LOADS[load];
+  if (operation !== 'append') return operations.includes(operation);
+  return title === BASELINE || APPEND_LOADS.some((name) => name === load);
+}
+
 function warmUpKindOf(load: LoadName): 'one' | 'many' | 'bulk' {
-  if (load === 'bulk' || load === 'readLong') return 'bulk';
+  if (load === 'bulk' || load === 'readLong' || load === 'readManyLong') return 'bulk';
   return LOADS[load].clients === 1 || 'perSecond' in LOADS[load] ? 'one' : 'many';
 }

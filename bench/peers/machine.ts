@@ -29,7 +29,8 @@ export async function untilQuiet(waitMsMax: number): Promise<void> {
   }
 }
 
-function cpuMs(): { readonly busy: number; readonly idle: number } {
+/** Since the machine started, summed over its CPUs. */
+export function cpuMs(): { readonly busy: number; readonly idle: number } {
   const sum = { busy: 0, idle: 0 };
   for (const { times } of cpus()) {
     sum.busy += times.user + times.nice + times.sys + times.irq;

@@ -3,14 +3,24 @@
  */
 import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
+import { CommandHandler } from '@event-driven-io/emmett';
 import type { RlogClient } from '#client/index';
 import { provideBroker } from '#launcher/broker/provide';
 import { BenchCluster } from '../cluster';
 import { EVENT } from '../load/events';
-import { libraryClient } from '../load/library';
+import { libraryClient, libraryEventStore } from '../load/library';
 import type { Options } from '../options';
+import { commandsOf } from './official/emmett';
 import { extendOverHttp, openOfficialHttp, UNDICI_VERSION } from './official/undici';
-import { type AppendClient, HTTP, LIBRARY, type RunningSystem, type StreamClient, type System } from './peer';
+import {
+  type AppendClient,
+  type FollowClient,
+  HTTP,
+  LIBRARY,
+  type RunningSystem,
+  type StreamClient,
+  type System,
+} from './peer';
 import { profilerEnvironment } from './profiles';
 
 export function ownSystem(
@@ -33,13 +43,13 @@ export function ownSystem(
       sandbox.onStop(() => cluster.stop());
       await cluster.start();
       const { url } = cluster.master;
-      const library = sharedClient(libraryClient(dist, url), url);
+      const library = sharedClient(dist, url);
       const durable = 'fsync on 2 of 3';
       return {
         version: `over ${broker.describe().split(',')[0]}`,
         configuration: `Defaults and \`w=2\`. Each HTTP client is a connection of undici ${UNDICI_VERSION}. All callers of the library share one \`RlogClient\`, which reads from the master.`,
         accesses: [
-          { name: LIBRARY, durable, hasStreams: true, connect: async () => library },
+          { name: LIBRARY, durable, operations: ['read', 'update', 'command'], connect: async () => library },
           { name: HTTP, durable, connect: async () => openOfficialHttp(url) },
         ],
         afterFill: async () => void (await cluster.agreed()),
@@ -49,9 +59,12 @@ export function ownSystem(
   };
 }
 
-function sharedClient(log: RlogClient, url: string): AppendClient {
+function sharedClient(dist: string, url: string): AppendClient {
+  const log = libraryClient(dist, url);
   return {
     streams: streamsOf(log, url),
+    commands: commandsOf(CommandHandler, libraryEventStore(dist, log)),
+    follow: followerOf(log),
     append: async ({ lines }) => {
       const entries = Array.from({ length: lines }, () => ({ id: randomUUID(), message: EVENT }));
       const receipt = await (lines === 1
@@ -61,6 +74,18 @@ function sharedClient(log: RlogClient, url: string): AppendClient {
         throw new Error(`an append of ${lines} got the receipt ${JSON.stringify(receipt)}`);
     },
     close: () => undefined,
+  };
+}
+
+function followerOf(log: RlogClient): FollowClient {
+  const seqsIn = async (options: Parameters<RlogClient['read']>[0]): Promise<number[]> => {
+    const seqs: number[] = [];
+    for await (const { seq } of log.read(options)) seqs.push(seq);
+    return seqs;
+  };
+  return {
+    lastSeq: async () => (await seqsIn({ order: 'desc', limit: 1 }))[0] ?? 0,
+    seqsAfter: (seq) => seqsIn({ from: seq + 1 }),
   };
 }
 

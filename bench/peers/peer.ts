@@ -13,6 +13,9 @@ export type PeerName = (typeof PEER_NAMES)[number];
 export const LIBRARY = 'client library';
 export const HTTP = 'HTTP';
 
+/** The name of PostgreSQL's second access, whose appends commit in the order of their seqs. */
+export const ORDERED = 'pg, ordered commits';
+
 /** The title of a second cluster of ours, which only takes the load `read`. */
 export const LARGE_LOG = 'replicated-log, ten times the streams';
 
@@ -21,7 +24,9 @@ export const OTHER_BUILD = 'the other build';
 
 export interface Load {
   readonly title: string;
-  readonly operation: 'read' | 'update' | 'append';
+  readonly operation: 'read' | 'update' | 'command' | 'append';
+  /** The streams that it works on. Left out: `orders`. */
+  readonly data?: 'long' | 'manyLong' | 'carts';
   /** With one client or `perSecond` the result is the median latency in ms; otherwise it is a rate per second. */
   readonly clients: number;
   /** What an operation counts for in the rate: the events of an append, otherwise 1. */
@@ -36,9 +41,18 @@ export const CLIENTS = 64;
 export const LOADS = {
   read: { title: '64 readers', operation: 'read', clients: CLIENTS, lines: 1 },
   readOne: { title: '1 reader, p50 ms', operation: 'read', clients: 1, lines: 1 },
-  readLong: { title: '64 readers of long streams', operation: 'read', clients: CLIENTS, lines: 1 },
+  readLong: { title: '64 readers of long streams', operation: 'read', data: 'long', clients: CLIENTS, lines: 1 },
+  readManyLong: {
+    title: '64 readers of many long streams',
+    operation: 'read',
+    data: 'manyLong',
+    clients: CLIENTS,
+    lines: 1,
+  },
   update: { title: '64 updaters', operation: 'update', clients: CLIENTS, lines: 1 },
   updateOne: { title: '1 updater, p50 ms', operation: 'update', clients: 1, lines: 1 },
+  command: { title: '64 command handlers', operation: 'command', data: 'carts', clients: CLIENTS, lines: 1 },
+  commandOne: { title: '1 command handler, p50 ms', operation: 'command', data: 'carts', clients: 1, lines: 1 },
   single: { title: '64 clients', operation: 'append', clients: CLIENTS, lines: 1 },
   one: { title: '1 client, p50 ms', operation: 'append', clients: 1, lines: 1 },
   at300: { title: '300/s, p50 ms', operation: 'append', clients: CLIENTS, lines: 1, perSecond: 300 },
@@ -47,6 +61,9 @@ export const LOADS = {
 } as const satisfies Record<string, Load>;
 
 export type LoadName = keyof typeof LOADS;
+
+/** The loads of the peers without streams. */
+export const APPEND_LOADS = ['one', 'single', 'bulk'] as const satisfies readonly LoadName[];
 
 export const LOAD_NAMES = Object.keys(LOADS) as readonly LoadName[];
 
@@ -69,9 +86,25 @@ export interface StreamClient {
   extend(streams: readonly string[], version: number): Promise<void>;
 }
 
+/** Emmett's command handler on a store. */
+export interface CommandClient extends Pick<StreamClient, 'update'> {
+  /** Appends the first events of a stream, in one request. */
+  create(stream: string, events: number): Promise<void>;
+}
+
+/** What a reader needs that follows the whole log by its seqs. */
+export interface FollowClient {
+  lastSeq(): Promise<number>;
+  /** The seqs above this one that are visible now, ascending. */
+  seqsAfter(seq: number): Promise<readonly number[]>;
+}
+
 export interface AppendClient {
   /** Present if the access has streams. */
   readonly streams?: StreamClient;
+  /** Present if the access has commands. */
+  readonly commands?: CommandClient;
+  readonly follow?: FollowClient;
   /** Sends one request of the load, and resolves when all of its events are acknowledged. */
   append(load: Load): Promise<unknown>;
   /** Errors of a connection that is gone already are of no interest. */
@@ -83,8 +116,8 @@ export interface Access {
   readonly name: string;
   /** What is on which disks before the answer, in a few words. */
   readonly durable: string;
-  /** Its clients have `streams`, and the system's other accesses lead to the same log. */
-  readonly hasStreams?: true;
+  /** What it takes besides appends. If one access reads, the system's other accesses lead to the same log. */
+  readonly operations?: readonly Exclude<Load['operation'], 'append'>[];
   /** One client, with a connection of its own unless its package shares them. */
   connect(): Promise<AppendClient>;
 }
@@ -108,10 +141,18 @@ export interface System {
   start(sandbox: PeerSandbox): Promise<RunningSystem>;
 }
 
-export type RoundMeasured = Partial<Record<LoadName | `${LoadName} p99`, number>>;
+/** `cpu` is the whole machine's CPU time for each operation, in µs. */
+export type RoundMeasured = Partial<Record<LoadName | `${LoadName} ${'p99' | 'cpu'}`, number>>;
+
+/** What a reader saw that followed the log during concurrent appends. */
+export interface Followed {
+  readonly appended: number;
+  readonly skipped: number;
+}
 
 export interface AccessResult extends Pick<Access, 'name' | 'durable'> {
   readonly rounds: readonly RoundMeasured[];
+  readonly followed?: Followed;
 }
 
 export interface SystemResult extends Partial<Pick<RunningSystem, 'version' | 'configuration'>> {

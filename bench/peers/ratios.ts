@@ -10,7 +10,9 @@ import {
   LIBRARY,
   LOADS,
   type LoadName,
+  ORDERED,
   OTHER_BUILD,
+  type RoundMeasured,
   type SystemResult,
 } from './peer';
 
@@ -48,8 +50,11 @@ export const PEER_ROWS: readonly PeerRow[] = [
   { ...library('read', 'read', `\`read({ stream })\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.2 },
   library('read-one', 'readOne', '`read({ stream })`, one caller, p50'),
   library('read-long', 'readLong', `\`read({ stream })\` of 200 events, 64 callers ${BATCHED}`),
+  library('read-many-long', 'readManyLong', `The same from ten times the streams ${BATCHED}`),
   { ...library('update', 'update', `\`update()\`, 64 callers ${BATCHED}`), floor: 0.85, goal: 1.5 },
   library('update-one', 'updateOne', '`update()`, one caller, p50'),
+  library('emmett', 'command', `Emmett's command handler, 64 callers ${BATCHED}`),
+  library('emmett-one', 'commandOne', "Emmett's command handler, one caller, p50"),
   { ...library('bulk', 'bulk', `\`appendMany()\` of 100, 64 callers ${BATCHED}`), floor: 0.7, goal: 1.2 },
   http('bulk-http', 'bulk', 'HTTP appends of 100, 64 clients'),
   { ...library('append', 'single', `\`append()\`, 64 callers ${BATCHED}`), floor: 1.7, goal: 4 },
@@ -63,6 +68,20 @@ const LARGE_ROW: PeerRow = {
   ...library('read-large', 'read', '`read({ stream })`, 64 callers, in a log ten times as large'),
   isLarge: true,
 };
+
+/** HTTP and the client library do about the same in these. */
+const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
+/** Of the rows with independent arrivals, these are also shown without a slower disk. */
+const EVERYDAY_ROWS = ['append-300', 'append-300-p99'];
+
+/** The rows that the performance page shows for a run with or without a sync delay. */
+export function publishedRows(isDelayed: boolean): PeerRow[] {
+  return PEER_ROWS.filter((row) => {
+    if (NOT_IN_DOCS.includes(row.id)) return false;
+    if (isDelayed) return ['update', 'append'].includes(LOADS[row.load].operation);
+    return !PACED_ROWS.includes(row) || EVERYDAY_ROWS.includes(row.id);
+  });
+}
 
 interface RowSelection {
   /** Ids; empty: all. */
@@ -81,8 +100,8 @@ export function peerRowsOf({ rows, hasLargeLog }: RowSelection): PeerRow[] {
 }
 
 /** 0: not measured, or no answer in time. */
-export function medianOf(access: AccessResult | undefined, load: LoadName): number {
-  return median((access?.rounds ?? []).flatMap((round) => round[load] ?? []));
+export function medianOf(access: AccessResult | undefined, figure: keyof RoundMeasured): number {
+  return median((access?.rounds ?? []).flatMap((round) => round[figure] ?? []));
 }
 
 /** Omits a row if either side was not measured, or the baseline never answered in time. */
@@ -95,30 +114,52 @@ export function ratiosOf(systems: readonly SystemResult[]): RowResult[] {
   });
 }
 
-/** Our rows against those of `--other-dist`; none without it. */
+/** Our appends and updates against PostgreSQL's with ordered commits. */
+export function orderedRatiosOf(systems: readonly SystemResult[]): RowResult[] {
+  const ordered = systems.find(({ title }) => title === BASELINE)?.accesses.find(({ name }) => name === ORDERED);
+  return PEER_ROWS.flatMap(({ floor: _, goal: __, ...row }) => {
+    const own = systems[0]?.accesses.find(({ name }) => name === row.access);
+    return compared(row, own, 'ordered commits', ordered);
+  });
+}
+
+/** Our rows against those of `--other-dist`, and their CPU time, which is less noisy; none without it. */
 export function buildRatiosOf(systems: readonly SystemResult[]): RowResult[] {
   const builds = [systems[0], systems.find(({ title }) => title === OTHER_BUILD)];
   return PEER_ROWS.flatMap(({ floor: _, goal: __, ...row }) => {
     const [own, other] = builds.map((system) => system?.accesses.find(({ name }) => name === row.access));
-    return compared(row, own, OTHER_BUILD, other);
+    const cpu = pairedRounds(`${row.load} cpu`, own, other);
+    const names = { id: `${row.id}-cpu`, title: `${row.title}: CPU per call`, unit: 'µs', lessIsBetter: true };
+    const cpuRows = cpu.length === 0 ? [] : [{ ...names, ...medianRound(cpu, OTHER_BUILD) }];
+    return [...compared(row, own, OTHER_BUILD, other), ...cpuRows];
+  });
+}
+
+export function figureOf({ load, isP99 }: PeerRow): keyof RoundMeasured {
+  return isP99 ? `${load} p99` : load;
+}
+
+export function unitOf({ load }: PeerRow): Pick<RowResult, 'unit' | 'lessIsBetter'> {
+  const { clients, operation } = LOADS[load];
+  if (clients === 1 || 'perSecond' in LOADS[load]) return { unit: 'ms', lessIsBetter: true };
+  return { unit: operation === 'append' ? 'entries/s' : `${operation}s/s` };
+}
+
+/** The rounds in which both sides were measured, and the other side answered. */
+export function pairedRounds(
+  figure: keyof RoundMeasured,
+  ours?: AccessResult,
+  theirs?: AccessResult,
+): (readonly [own: number, other: number])[] {
+  return (ours?.rounds ?? []).flatMap((round, at) => {
+    const [own, other] = [round[figure], theirs?.rounds[at]?.[figure]];
+    return own === undefined || other === undefined || other === 0 ? [] : [[own, other] as const];
   });
 }
 
 function compared(row: PeerRow, ours: AccessResult | undefined, what: string, theirs?: AccessResult): RowResult[] {
-  const { load, access: _, isLarge: __, isP99, ...described } = row;
-  const figure = isP99 ? (`${load} p99` as const) : load;
-  const rounds = (ours?.rounds ?? []).flatMap((round, at) => {
-    const [own, other] = [round[figure], theirs?.rounds[at]?.[figure]];
-    return own === undefined || other === undefined || other === 0 ? [] : [[own, other] as const];
-  });
-  if (rounds.length === 0) return [];
-  const { clients, operation } = LOADS[load];
-  const rate = operation === 'append' ? 'entries/s' : `${operation}s/s`;
-  return [
-    {
-      ...described,
-      ...(clients === 1 || 'perSecond' in LOADS[load] ? { unit: 'ms', lessIsBetter: true } : { unit: rate }),
-      ...medianRound(rounds, what),
-    },
-  ];
+  const { id, title, floor, goal } = row;
+  const described = { id, title, ...(floor !== undefined && goal !== undefined && { floor, goal }) };
+  const rounds = pairedRounds(figureOf(row), ours, theirs);
+  return rounds.length === 0 ? [] : [{ ...described, ...unitOf(row), ...medianRound(rounds, what) }];
 }

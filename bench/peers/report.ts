@@ -5,24 +5,40 @@
 
 import { notesOf, shown, tableLines, tableOf } from '../report/report';
 import type { RowResult } from '../row';
-import { LARGE_LOG, LOADS, type LoadName, OTHER_BUILD, type PeersRun, type SystemResult } from './peer';
-import { BASELINE, BATCHED, buildRatiosOf, medianOf, ratiosOf } from './ratios';
+import {
+  APPEND_LOADS,
+  LARGE_LOG,
+  LOADS,
+  type LoadName,
+  ORDERED,
+  OTHER_BUILD,
+  type PeersRun,
+  type SystemResult,
+} from './peer';
+import {
+  BASELINE,
+  BATCHED,
+  buildRatiosOf,
+  figureOf,
+  medianOf,
+  orderedRatiosOf,
+  type PeerRow,
+  pairedRounds,
+  ratiosOf,
+  unitOf,
+} from './ratios';
 import { EVENTS_PER_STREAM } from './workload';
 
 const RSS_MIB_MAX = 200;
-/** Most rounds lie this close to their median, so a smaller lead is not claimed. */
-const SPREAD = 0.3;
-
-const APPEND_LOADS = ['one', 'single', 'bulk'] as const;
 
 export const BATCHING_NOTE = `${BATCHED} Our client library can combine concurrent calls into one request; the other clients do not.`;
 
 /** All of it: the facts, the ratios with their targets, the appends of all systems, the notes. */
 export function peersParts(run: PeersRun): string[] {
-  const ratios = [...ratiosOf(run.systems), ...buildRatiosOf(run.systems)];
+  const ratios = [ratiosOf, orderedRatiosOf, buildRatiosOf].flatMap((each) => each(run.systems));
   const rows = [...ratios, ...memoryRows(run)];
   const compared = rows.length === 0 ? [] : [tableOf(rows), BATCHING_NOTE, notesOf(ratios)];
-  return [peersFacts(run), ...compared, peersTable(run), peersNotes(run)];
+  return [peersFacts(run), ...compared, ...followedTables(run), peersTable(run), peersNotes(run)];
 }
 
 function memoryRows({ systems }: PeersRun): RowResult[] {
@@ -40,17 +56,37 @@ export function speedOf({ ratio = 1, lessIsBetter = false }: RowResult): string 
   return speed.toFixed(speed < 10 ? 2 : 1);
 }
 
-/** These rows against PostgreSQL, without targets. */
-export function ratiosTable({ systems }: PeersRun, ids: readonly string[], hasFigures: boolean = true): string {
-  const major = systems.find(({ title }) => title === BASELINE)?.version?.split('.')[0];
-  const figures = (...cells: string[]): string[] => (hasFigures ? cells : []);
-  const rows = ratiosOf(systems).flatMap((row) => {
-    const [{ id, title, value, unit, limit }, speed] = [row, speedOf(row)];
-    if (limit?.what !== BASELINE || !ids.includes(id)) return [];
-    const verdict = Number(speed) < 1 ? 'slower' : Number(speed) > 1 + SPREAD ? 'faster' : 'level';
-    return [[title, ...figures(`${shown(value)} ${unit}`, shown(limit.value)), `${speed}, ${verdict}`]];
+/** These rows against both accesses of PostgreSQL: each side's median, their ratio, and its range over the rounds. */
+export function ratiosTable({ systems }: PeersRun, rows: readonly PeerRow[]): string {
+  const postgres = systems.find(({ title }) => title === BASELINE);
+  const baselines = [postgres?.accesses[0], postgres?.accesses.find(({ name }) => name === ORDERED)];
+  const body = rows.map((row) => {
+    const [figure, { unit, lessIsBetter }] = [figureOf(row), unitOf(row)];
+    const ours = systems[0]?.accesses.find(({ name }) => name === row.access);
+    const speed = ([own, other]: readonly [number, number]): number => (lessIsBetter ? other / own : own / other);
+    const cells = baselines.flatMap((theirs) => {
+      const speeds = pairedRounds(figure, ours, theirs).map(speed);
+      if (speeds.length === 0) return ['', ''];
+      const medians = [medianOf(ours, figure), medianOf(theirs, figure)] as const;
+      const range = [Math.min(...speeds), Math.max(...speeds)].map((each) => each.toFixed(2)).join('–');
+      return [shown(medians[1]), `${speed(medians).toFixed(2)} (${range})`];
+    });
+    return [row.title, `${shown(medianOf(ours, figure))} ${unit}`, ...cells];
   });
-  return tableLines(['Measurement', ...figures('replicated-log', `${BASELINE} ${major}`), 'Speed'], rows);
+  const plain = `${BASELINE} ${postgres?.version?.split('.')[0]}`;
+  return tableLines(['Measurement', 'replicated-log', plain, 'Speed', 'With ordered commits', 'Speed'], body);
+}
+
+/** What a reader missed that followed each log by its seqs; nothing if none was followed. */
+export function followedTables({ systems }: PeersRun): string[] {
+  const body = systems.flatMap(({ title, accesses }) =>
+    accesses.flatMap(({ name, followed }) => {
+      if (followed === undefined) return [];
+      const log = name === ORDERED ? `${title}, with ordered commits` : title;
+      return [[log, shown(followed.appended), shown(followed.skipped)]];
+    }),
+  );
+  return body.length === 0 ? [] : [tableLines(['A reader follows', 'Events appended', 'Events that it skipped'], body)];
 }
 
 /** The nodes' peak memory, and the reads in the large log if they were measured. */

@@ -4,7 +4,7 @@
  * version that it must find is known.
  */
 import { EVENT } from '../load/events';
-import { type AppendClient, type Evolve, LOADS, type Load, type StreamClient } from './peer';
+import { type AppendClient, type Evolve, LOADS, type Load } from './peer';
 
 export const EVENTS_PER_STREAM = 20;
 
@@ -25,6 +25,11 @@ export class Workload {
     this.versions = new Uint32Array(streams).fill(events);
   }
 
+  /** The events of the fill. */
+  get size(): number {
+    return this.streams * this.events;
+  }
+
   /** Appends one version of all streams at a time. A client without streams appends as many events. */
   async fill(clients: readonly AppendClient[]): Promise<void> {
     const { lines } = LOADS.bulk;
@@ -41,14 +46,24 @@ export class Workload {
     }
   }
 
-  /** One operation of the load. @throws Error for a wrong result */
-  perform(load: Load, client: AppendClient): Promise<unknown> {
-    if (load.operation === 'append') return client.append(load);
-    if (client.streams === undefined) throw new Error(`a client without streams cannot ${load.operation}`);
-    return this.onNextStream(load.operation, client.streams);
+  /** Creates each stream whole: an event store has no append to many streams. */
+  async create(clients: readonly AppendClient[]): Promise<void> {
+    let next = 0;
+    const createThrough = async ({ commands }: AppendClient): Promise<void> => {
+      if (commands === undefined) throw new Error('a client without commands cannot create streams');
+      while (next < this.streams) await commands.create(this.prefix + next++, this.events);
+    };
+    await Promise.all(clients.map(createThrough));
   }
 
-  private async onNextStream(operation: 'read' | 'update', client: StreamClient): Promise<void> {
+  /** One operation of the load. @throws Error for a wrong result */
+  perform(load: Load, client: AppendClient): Promise<unknown> {
+    return load.operation === 'append' ? client.append(load) : this.onNextStream(load.operation, client);
+  }
+
+  private async onNextStream(operation: Load['operation'], { streams, commands }: AppendClient): Promise<void> {
+    const updater = operation === 'command' ? commands : streams;
+    if (streams === undefined || updater === undefined) throw new Error(`this client cannot ${operation}`);
     const at = this.take();
     const [stream, expected = 0] = [this.prefix + at, this.versions[at]];
     const evolve: Evolve = (version, event) => {
@@ -59,9 +74,9 @@ export class Workload {
       if (version !== expected) throw new Error(`${version} events of ${stream} were read, not ${expected}`);
       return EVENT;
     };
-    if (operation === 'read') decide(await client.read(stream, evolve));
+    if (operation === 'read') decide(await streams.read(stream, evolve));
     else {
-      await client.update(stream, evolve, decide);
+      await updater.update(stream, evolve, decide);
       this.versions[at] = expected + 1;
     }
     this.inUse.delete(at);

@@ -1,16 +1,17 @@
 /**
  * Writes a run into docs/performance.md and its plots into docs/images. Rows, host outages and the
- * comparison with peers each have a block, and the README repeats the table against PostgreSQL. Targets,
- * per-round details and rows that say the same as another appear only in the terminal report.
+ * comparison with peers each have a block. Targets, per-round details and rows that say the same as another
+ * appear only in the terminal report.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { putBetween } from '#tools/page';
 import { type HostsRun, hostsSummary } from '../hosts/report';
 import type { PeersRun } from '../peers/peer';
-import { BASELINE, PACED_ROWS, PEER_ROWS, ratiosOf } from '../peers/ratios';
+import { BASELINE, publishedRows, ratiosOf } from '../peers/ratios';
 import {
   BATCHING_NOTE,
+  followedTables,
   otherPeersOf,
   peersFacts,
   peersNotes,
@@ -21,6 +22,7 @@ import {
 } from '../peers/report';
 import type { RowResult } from '../row';
 import { budgetPlot, budgetTable } from './budget';
+import { comparisonChart } from './comparison-chart';
 import { nameOf, type Plot, plotsOf } from './plot';
 import { type Run, shown, tableLines } from './report';
 
@@ -45,10 +47,6 @@ const PAUSES_PLACE = [
 const SYNC_PLACE = ['<!-- sync: written by npm run bench -- --sync-delay … --docs -->', '<!-- /sync -->'] as const;
 const PEERS_PLACE = ['<!-- peers: written by npm run bench -- --peers … --docs -->', '<!-- /peers -->'] as const;
 
-/** HTTP and the client library do about the same in these. */
-const NOT_IN_DOCS = ['bulk-http', 'append-one-http'];
-/** Of the rows with independent arrivals, these are also shown without a slower disk. */
-const EVERYDAY_ROWS = ['append-300', 'append-300-p99'];
 const TURNS_SHOWN = 3;
 
 /**
@@ -131,41 +129,26 @@ export function allPlots({ series, budgets }: Run, saved: Run | null): (readonly
 }
 
 /**
- * Writes the comparison, and the README's table against PostgreSQL.
+ * Writes the comparison and its chart, or the table of a run with a sync delay.
  *
  * @param root of the checkout
- * @throws Error if the run lacks one of those rows: a selection could hide a loss
+ * @throws Error if the run lacks a published row: a selection could hide a loss
  */
 export function writePeersDocs(run: PeersRun, root: string): void {
-  const rows = ratiosOf(run.systems);
   const isDelayed = run.syncDelayMs !== undefined;
-  const paced = PACED_ROWS.map(({ id }) => id);
-  // Reads do not sync.
-  const isLeftOut = (id: string): boolean =>
-    isDelayed ? id.startsWith('read') : paced.includes(id) && !EVERYDAY_ROWS.includes(id);
-  const all = PEER_ROWS.map(({ id }) => id).filter((id) => !isLeftOut(id));
-  const ids = all.filter((id) => !NOT_IN_DOCS.includes(id));
-  const missing = (isDelayed ? ids : all).filter((id) => !rows.some((row) => row.id === id));
+  const [rows, measured] = [publishedRows(isDelayed), ratiosOf(run.systems)];
+  const missing = rows.filter(({ id }) => !measured.some((row) => row.id === id)).map(({ id }) => id);
   if (missing.length > 0)
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
-  if (isDelayed)
-    return replace(join(root, 'docs', 'performance.md'), SYNC_PLACE, [
-      `${commitOf(run)}, ${peersFacts(run)}`,
-      ratiosTable(run, paced),
-      // Rates of different runs would invite a comparison that they do not bear.
-      ratiosTable(
-        run,
-        ids.filter((id) => !paced.includes(id)),
-        false,
-      ),
-    ]);
-  const table = [ratiosTable(run, ids), BATCHING_NOTE];
+  const page = join(root, 'docs', 'performance.md');
+  const table = [`${commitOf(run)}, ${peersFacts(run)}`, ratiosTable(run, rows)];
+  if (isDelayed) return replace(page, SYNC_PLACE, table);
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];
-  const parts = [`${commitOf(run)}, ${peersFacts(run)}`, ...table, readsAndMemory(run), ...others, peersNotes(run)];
-  replace(join(root, 'docs', 'performance.md'), PEERS_PLACE, parts);
-  const caveat = run.isQuick ? ['A quick run, with a short log:'] : [];
-  replace(join(root, 'README.md'), PEERS_PLACE, [...caveat, ...table]);
+  const rest = [BATCHING_NOTE, readsAndMemory(run), ...followedTables(run), ...others, peersNotes(run)];
+  replace(page, PEERS_PLACE, [...table, ...rest]);
+  mkdirSync(join(root, 'docs', 'images'), { recursive: true });
+  writeFileSync(join(root, 'docs', 'images', 'comparison.svg'), comparisonChart(run));
 }
 
 /** @param root of the checkout */

@@ -1,7 +1,7 @@
 /** PostgreSQL through node-postgres (pg), the usual client for Node: PostgreSQL has none itself. */
 import { randomUUID } from 'node:crypto';
 import { EVENT } from '#bench/load/events';
-import type { AppendClient, StreamClient, StreamEvent } from '../peer';
+import type { AppendClient, FollowClient, StreamClient, StreamEvent } from '../peer';
 import { loadOfficialClient } from './install';
 
 interface Query {
@@ -41,7 +41,7 @@ export const TABLES = `
     ts timestamptz NOT NULL DEFAULT now(), stream text, version integer, message text NOT NULL);
   CREATE UNIQUE INDEX ON log (stream, version) WHERE stream IS NOT NULL`;
 
-const STATEMENTS = {
+const PLAIN = {
   one: 'INSERT INTO log (id, message) VALUES ($1, $2) RETURNING seq',
   // Our receipt for a bulk names a range, not each entry.
   many: `WITH added AS (INSERT INTO log (id, message) SELECT * FROM unnest($1::uuid[], $2::text[]) RETURNING seq)
@@ -51,9 +51,27 @@ const STATEMENTS = {
   next: 'INSERT INTO log (id, stream, version, message) VALUES ($1, $2, $3, $4) RETURNING seq',
   extend: `INSERT INTO log (id, stream, version, message)
     SELECT id, stream, $3, $4 FROM unnest($1::uuid[], $2::text[]) AS given (id, stream)`,
+  last: 'SELECT coalesce(max(seq), 0) AS seq FROM log',
+  after: 'SELECT seq, epoch, id, ts::text, stream, version, message FROM log WHERE seq > $1 ORDER BY seq',
 };
 
-type Run = (name: keyof typeof STATEMENTS, ...values: readonly unknown[]) => Promise<Result>;
+/** Held until the commit. A row that is selected from it draws its seq after the lock was granted. */
+const TURN = 'WITH turn AS (SELECT pg_advisory_xact_lock(1))';
+
+/** A plain append can commit after one with a higher seq. Ordered ones take turns, as in Message DB. */
+export const STATEMENTS = {
+  plain: PLAIN,
+  ordered: {
+    ...PLAIN,
+    one: `${TURN} INSERT INTO log (id, message) SELECT $1, $2 FROM turn RETURNING seq`,
+    many: `${TURN}, added AS (
+      INSERT INTO log (id, message) SELECT given.* FROM turn, unnest($1::uuid[], $2::text[]) AS given RETURNING seq)
+      SELECT min(seq), max(seq), count(*)::integer FROM added`,
+    next: `${TURN} INSERT INTO log (id, stream, version, message) SELECT $1, $2, $3, $4 FROM turn RETURNING seq`,
+  },
+};
+
+type Run = (name: keyof typeof PLAIN, ...values: readonly unknown[]) => Promise<Result>;
 
 export async function connectPostgres(port: number): Promise<Client> {
   const { Client } = loadOfficialClient<Pg>('pg');
@@ -64,11 +82,12 @@ export async function connectPostgres(port: number): Promise<Client> {
 }
 
 /** A connection of its own. */
-export async function openOfficialPostgres(port: number): Promise<AppendClient> {
+export async function openOfficialPostgres(port: number, commits: keyof typeof STATEMENTS): Promise<AppendClient> {
   const client = await connectPostgres(port);
-  const run: Run = (name, ...values) => client.query({ name, text: STATEMENTS[name], values });
+  const run: Run = (name, ...values) => client.query({ name, text: STATEMENTS[commits][name], values });
   return {
     streams: streamsOf(run),
+    follow: followerOf(run),
     append: async ({ lines }) => {
       if (lines === 1) return expectInserted((await run('one', randomUUID(), EVENT)).rowCount, 1);
       const ids = Array.from({ length: lines }, () => randomUUID());
@@ -76,6 +95,14 @@ export async function openOfficialPostgres(port: number): Promise<AppendClient> 
       expectInserted((rows[0] as { readonly count: number }).count, lines);
     },
     close: () => client.end(),
+  };
+}
+
+function followerOf(run: Run): FollowClient {
+  const seqsIn = ({ rows }: Result): number[] => rows.map((row) => Number((row as { readonly seq: string }).seq));
+  return {
+    lastSeq: async () => seqsIn(await run('last'))[0] ?? 0,
+    seqsAfter: async (seq) => seqsIn(await run('after', seq)),
   };
 }
 

@@ -11,7 +11,7 @@ import { eventually } from '../eventually';
 export interface Session {
   on(event: 'error', listener: () => void): unknown;
   connect(): Promise<unknown>;
-  query<Row>(text: string): Promise<{ rows: Row[] }>;
+  query<Row>(text: string, values?: readonly unknown[]): Promise<{ rows: Row[] }>;
   end(): Promise<void>;
 }
 const { Client } = createRequire(__filename)('pg') as { Client: new (url: string) => Session };

@@ -20,7 +20,7 @@ describe('the options of the benchmark', () => {
 
   it('give the turns of peers a length of their own, unless one is asked for', () => {
     const secondsOf = (...argv: string[]) => read(...argv)?.seconds;
-    expect([secondsOf(), secondsOf('--peers=etcd'), secondsOf('--peers=etcd', '--quick')]).toEqual([3, 2, 0.3]);
+    expect([secondsOf(), secondsOf('--peers=etcd'), secondsOf('--peers=etcd', '--quick')]).toEqual([3, 8, 0.3]);
     expect(secondsOf('--peers=etcd', '--quick', '--seconds=2.5')).toBe(2.5);
   });
 

@@ -1,5 +1,5 @@
-import { LARGE_LOG } from '#bench/peers/peer';
-import { peerRowsOf, ratiosOf } from '#bench/peers/ratios';
+import { LARGE_LOG, OTHER_BUILD } from '#bench/peers/peer';
+import { buildRatiosOf, peerRowsOf, ratiosOf } from '#bench/peers/ratios';
 import { peersFacts, peersNotes, peersParts, peersTable } from '#bench/peers/report';
 
 const round = (factor) => ({ one: factor, single: 1_000 * factor, bulk: 20_000 * factor });
@@ -50,11 +50,22 @@ describe('the ratios to PostgreSQL', () => {
   });
 });
 
+it('the ratios to another build include the CPU time per call', () => {
+  const build = (title, read, cpu) => ({
+    title,
+    accesses: [{ name: 'client library', rounds: [{ read, 'read cpu': cpu }] }],
+  });
+  expect(buildRatiosOf([build('ours', 600, 200), build(OTHER_BUILD, 300, 250)])).toMatchObject([
+    { id: 'read', ratio: 2 },
+    { id: 'read-cpu', ratio: 0.8, lessIsBetter: true },
+  ]);
+});
+
 describe('the rows of a comparison', () => {
   const idsOf = (rows, hasLargeLog = false) => peerRowsOf({ rows, hasLargeLog }).map(({ id }) => id);
 
   it('are those that are named; the large log brings the row that it is compared with', () => {
-    expect(idsOf([])).toHaveLength(19);
+    expect(idsOf([])).toHaveLength(22);
     expect(idsOf(['bulk-http', 'update'])).toEqual(['update', 'bulk-http']);
     expect(idsOf(['update'], true)).toEqual(['read', 'update', 'read-large']);
   });

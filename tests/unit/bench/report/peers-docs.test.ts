@@ -1,17 +1,20 @@
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LARGE_LOG, type PeersRun, type RoundMeasured } from '#bench/peers/peer';
+import { LARGE_LOG, ORDERED, type PeersRun, type RoundMeasured } from '#bench/peers/peer';
 import { writeHostsDocs, writePeersDocs } from '#bench/report/docs';
 import { ROOT } from '#tools/build';
 
-const PAGES = ['README.md', 'docs/performance.md'];
+const PAGES = ['docs/performance.md'];
 const BLOCK = /(?<=<!-- peers:.*?-->).*(?=<!-- \/peers )/s;
 
 const access = (name: string, round: RoundMeasured) => ({ name, durable: 'synced', rounds: [round] });
 const OURS = {
   read: 500,
   readLong: 90,
+  readManyLong: 45,
+  command: 900,
+  commandOne: 8,
   readOne: 2,
   update: 3_000,
   updateOne: 1,
@@ -24,6 +27,9 @@ const OURS = {
 const THEIRS = {
   read: 5_000,
   readLong: 60,
+  readManyLong: 60,
+  command: 300,
+  commandOne: 4,
   readOne: 0.5,
   update: 2_000,
   updateOne: 2,
@@ -39,7 +45,9 @@ const ours = {
   accesses: [access('client library', OURS), access('HTTP', { single: 3_000, one: 3, bulk: 60_000 })],
   peakRssMiB: { master: 150, 'secondary-1': 120 },
 };
-const postgres = { title: 'PostgreSQL', version: '15.18', accesses: [access('pg', THEIRS)] };
+const ORDERED_ACCESS = { ...access(ORDERED, { single: 1_000, one: 3 }), followed: { appended: 1_200, skipped: 0 } };
+const postgres = { title: 'PostgreSQL', version: '15.18', accesses: [access('pg', THEIRS), ORDERED_ACCESS] };
+const etcd = { title: 'etcd', version: '3', accesses: [access('etcd3', { one: 1, single: 900, bulk: 9_000 })] };
 const RUN: PeersRun = {
   at: '2026-01-02T03:04Z',
   commit: 'abc1234',
@@ -66,65 +74,85 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-test('both pages get their rows against PostgreSQL, the losses too, and keep the rest', () => {
-  const [readme = '', performance = ''] = blocksOf(RUN);
-  const tableIn = (block: string) => block.split('\n').filter((line) => /^(\| [^-]|†)/.test(line));
-  const table = tableIn(performance);
-  expect(table).toEqual([
-    '| Measurement | replicated-log | PostgreSQL 15 | Speed |',
-    '| `read({ stream })`, 64 callers † | 500 reads/s | 5,000 | 0.10, slower |',
-    '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 0.25, slower |',
-    '| `read({ stream })` of 200 events, 64 callers † | 90 reads/s | 60 | 1.50, faster |',
-    '| `update()`, 64 callers † | 3,000 updates/s | 2,000 | 1.50, faster |',
-    '| `update()`, one caller, p50 | 1 ms | 2 | 2.00, faster |',
-    '| `appendMany()` of 100, 64 callers † | 40,000 entries/s | 50,000 | 0.80, slower |',
-    '| `append()`, 64 callers † | 8,000 entries/s | 4,000 | 2.00, faster |',
-    '| HTTP appends, 64 clients | 3,000 entries/s | 4,000 | 0.75, slower |',
-    '| `append()`, one caller, p50 | 2 ms | 2 | 1.00, level |',
-    '| `append()` at 300/s †, p50 | 4 ms | 2 | 0.50, slower |',
-    '| `append()` at 300/s †, p99 | 20 ms | 5 | 0.25, slower |',
+test('the page gets every row against both accesses of PostgreSQL, the losses too, and keeps the rest', () => {
+  const [performance = ''] = blocksOf(RUN);
+  const rows = performance.split('\n').filter((line) => /^(\| [^-]|†)/.test(line));
+  expect(rows.map((row) => row.replace(/ \([\d.–]+\)/g, ''))).toEqual([
+    '| Measurement | replicated-log | PostgreSQL 15 | Speed | With ordered commits | Speed |',
+    '| `read({ stream })`, 64 callers † | 500 reads/s | 5,000 | 0.10 | | |',
+    '| `read({ stream })`, one caller, p50 | 2 ms | 0.5 | 0.25 | | |',
+    '| `read({ stream })` of 200 events, 64 callers † | 90 reads/s | 60 | 1.50 | | |',
+    '| The same from ten times the streams † | 45 reads/s | 60 | 0.75 | | |',
+    '| `update()`, 64 callers † | 3,000 updates/s | 2,000 | 1.50 | | |',
+    '| `update()`, one caller, p50 | 1 ms | 2 | 2.00 | | |',
+    "| Emmett's command handler, 64 callers † | 900 commands/s | 300 | 3.00 | | |",
+    "| Emmett's command handler, one caller, p50 | 8 ms | 4 | 0.50 | | |",
+    '| `appendMany()` of 100, 64 callers † | 40,000 entries/s | 50,000 | 0.80 | | |',
+    '| `append()`, 64 callers † | 8,000 entries/s | 4,000 | 2.00 | 1,000 | 8.00 |',
+    '| HTTP appends, 64 clients | 3,000 entries/s | 4,000 | 0.75 | 1,000 | 3.00 |',
+    '| `append()`, one caller, p50 | 2 ms | 2 | 1.00 | 3 | 1.50 |',
+    '| `append()` at 300/s †, p50 | 4 ms | 2 | 0.50 | | |',
+    '| `append()` at 300/s †, p99 | 20 ms | 5 | 0.25 | | |',
     expect.stringMatching(/^† Our client library can combine/),
+    '| A reader follows | Events appended | Events that it skipped |',
+    '| PostgreSQL, with ordered commits | 1,200 | 0 |',
   ]);
-  expect(tableIn(readme)).toEqual(table);
   expect(performance).toMatch(/^Commit abc1234, 2026-01-02, 2 cores/);
   expect(performance).toContain('Peak RSS: master 150 MiB, secondary-1 120 MiB.');
-  expect(performance).not.toContain('| System |');
   const outside = (from: string) => pages(from).map((page) => page.replace(BLOCK, ''));
   expect(outside(root)).toEqual(outside(ROOT));
 });
 
-test('the large log and the other peers appear in the performance page alone', () => {
+test('the large log and the other peers get their own figures', () => {
   const large = { title: LARGE_LOG, accesses: [access('client library', { read: 400 })], peakRssMiB: { master: 170 } };
-  const etcd = { title: 'etcd', version: '3', accesses: [access('etcd3', { one: 1, single: 900, bulk: 9_000 })] };
-  const [readme, performance] = blocksOf({ ...RUN, systems: [ours, large, postgres, etcd] });
+  const [performance] = blocksOf({ ...RUN, systems: [ours, large, postgres, etcd] });
   expect(performance).toContain('at 0.80 times the rate. Peak RSS there: master 170 MiB.');
   expect(performance).toContain('| etcd 3 | etcd3 | 1 | 900 | 9,000 | synced |');
-  expect(readme).toBe(blocksOf(RUN)[0]);
+});
+
+test('the chart draws a bar for each system, in proportion to its figure', () => {
+  writePeersDocs({ ...RUN, systems: [ours, postgres, etcd] }, root);
+  const chart = readFileSync(join(root, 'docs/images/comparison.svg'), 'utf8');
+  const bars = [...chart.matchAll(/>([^<>]+)<\/text><rect class="(\w+)".*? width="([\d.]+)".*?>([\d.,]+)</g)];
+  const [longest] = bars.map(([, , , width]) => Number(width));
+  expect(bars.slice(0, 4).map(([, name, kind, width, label]) => [name, kind, Number(width) / longest, label])).toEqual([
+    ['replicated-log', 'ours', 1, '8,000'],
+    ['PostgreSQL', 'peer', 0.5, '4,000'],
+    ['PostgreSQL, ordered', 'peer', expect.closeTo(0.125), '1,000'],
+    ['etcd', 'peer', expect.closeTo(0.1125), '900'],
+  ]);
 });
 
 test('long prose is wrapped, and loses no word', () => {
   const configuration = 'Several words. '.repeat(20).trim();
-  const [, performance = ''] = blocksOf({ ...RUN, systems: [ours, { ...postgres, configuration }] });
-  expect(performance.split('\n').filter((line) => line.length > 110)).toEqual([]);
+  const [performance = ''] = blocksOf({ ...RUN, systems: [ours, { ...postgres, configuration }] });
+  expect(performance.split('\n').filter((line) => line.length > 110 && !line.startsWith('|'))).toEqual([]);
   expect(performance.replace(/\s+/g, ' ')).toContain(configuration);
 });
 
-test('a lead within the spread of the rounds is called level', () => {
-  const close = { ...postgres, accesses: [access('pg', { ...THEIRS, read: 400, readOne: 2.5 })] };
-  expect(blocksOf({ ...RUN, systems: [ours, close] })[0]).toMatch(/1\.25, level.*1\.25, level/s);
+test('a speed is the ratio of the medians, followed by its range over the rounds', () => {
+  const inRounds = (system, reads) => {
+    const [first, ...others] = system.accesses;
+    return {
+      ...system,
+      accesses: [{ ...first, rounds: reads.map((read) => ({ ...first.rounds[0], read })) }, ...others],
+    };
+  };
+  const systems = [inRounds(ours, [300, 900, 600]), inRounds(postgres, [400, 300, 500])];
+  expect(blocksOf({ ...RUN, systems })[0]).toContain('| 600 reads/s | 400 | 1.50 (0.75–3.00) |');
 });
 
-test('a slower disk gets times for independent arrivals, and otherwise only speeds', () => {
+test('a slower disk gets the rows that sync, with all independent arrivals', () => {
   const withPaced = (system, p50, p99) => {
     const paced = { at300: p50, 'at300 p99': p99, at1200: p50, 'at1200 p99': p99 };
     return { ...system, accesses: system.accesses.map(({ name, rounds }) => access(name, { ...rounds[0], ...paced })) };
   };
   writePeersDocs(RUN, root);
   writePeersDocs({ ...RUN, syncDelayMs: 1, systems: [withPaced(ours, 8, 20), withPaced(postgres, 4, 5)] }, root);
-  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[1] ?? '')?.[0].replace(/ +/g, ' ');
+  const block = /<!-- sync:.*<!-- \/sync /s.exec(pages(root)[0] ?? '')?.[0].replace(/ +/g, ' ');
   expect(block).toContain('<!-- Commit abc1234');
-  expect(block).toContain('| HTTP appends at 300/s, p99 | 20 ms | 5 | 0.25, slower |');
-  expect(block).toContain('| HTTP appends, 64 clients | 0.75, slower |');
+  expect(block).toContain('| HTTP appends at 300/s, p99 | 20 ms | 5 | 0.25 (0.25–0.25) |');
+  expect(block).not.toContain('read(');
 });
 
 test.each([
@@ -134,15 +162,11 @@ test.each([
 ])('a table of %s shows its setup only if commit or machine differ', (_, difference, start) => {
   writePeersDocs(RUN, root);
   writeHostsDocs({ ...RUN, broker: 'RabbitMQ', rows: [], ...difference }, root);
-  expect(pages(root)[1]).toContain(`--hosts … --docs -->\n\n${start}`);
-});
-
-test('a quick run is named as one', () => {
-  expect(blocksOf({ ...RUN, isQuick: true })[0]).toMatch(/^A quick run/);
+  expect(pages(root)[0]).toContain(`--hosts … --docs -->\n\n${start}`);
 });
 
 test('a run that lacks a row is refused, and no page changes', () => {
   const systems = [{ ...ours, accesses: ours.accesses.slice(0, 1) }, postgres];
-  expect(() => writePeersDocs({ ...RUN, systems }, root)).toThrow('lacks bulk-http, append-http, append-one-http');
+  expect(() => writePeersDocs({ ...RUN, systems }, root)).toThrow('lacks append-http');
   expect(pages(root)).toEqual(pages(ROOT));
 });
