@@ -77,6 +77,15 @@ export function ratiosTable({ systems }: PeersRun, rows: readonly PeerRow[]): st
   return tableLines(['Measurement', 'replicated-log', plain, 'Speed', 'With ordered commits', 'Speed'], body);
 }
 
+/** Only the speeds against the plain table. Figures would invite a comparison with those of another run. */
+export function speedsTable({ systems }: PeersRun, rows: readonly PeerRow[]): string {
+  const measured = ratiosOf(systems).filter(({ id }) => rows.some((row) => row.id === id));
+  return tableLines(
+    ['Measurement', 'Speed'],
+    measured.map((row) => [row.title, speedOf(row)]),
+  );
+}
+
 /** What a reader missed that followed each log by its seqs; nothing if none was followed. */
 export function followedTables({ systems }: PeersRun): string[] {
   const body = systems.flatMap(({ title, accesses }) =>

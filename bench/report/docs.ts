@@ -19,6 +19,7 @@ import {
   ratiosTable,
   readsAndMemory,
   speedOf,
+  speedsTable,
 } from '../peers/report';
 import type { RowResult } from '../row';
 import { budgetPlot, budgetTable } from './budget';
@@ -32,6 +33,7 @@ const SCALE_PLACE = ['<!-- scale: written by npm run bench -- --rows scale,… -
 /** The rows with a block of their own, and the ids of their results. */
 const OWN_BLOCKS = {
   'append-cpu': /^append-cpu/,
+  'one-client': /^one-(client|library)/,
   lists: /^lists-/,
   sharing: /^sharing-/,
   backup: /^(backup|restore)/,
@@ -141,12 +143,12 @@ export function writePeersDocs(run: PeersRun, root: string): void {
   if (missing.length > 0)
     throw new Error(`the docs need every row against ${BASELINE}, and this run lacks ${missing.join(', ')}`);
   const page = join(root, 'docs', 'performance.md');
-  const table = [`${commitOf(run)}, ${peersFacts(run)}`, ratiosTable(run, rows)];
-  if (isDelayed) return replace(page, SYNC_PLACE, table);
+  const facts = `${commitOf(run)}, ${peersFacts(run)}`;
+  if (isDelayed) return replace(page, SYNC_PLACE, [facts, speedsTable(run, rows)]);
   const systems = otherPeersOf(run);
   const others = systems.length === 0 ? [] : [peersTable({ ...run, systems })];
   const rest = [BATCHING_NOTE, readsAndMemory(run), ...followedTables(run), ...others, peersNotes(run)];
-  replace(page, PEERS_PLACE, [...table, ...rest]);
+  replace(page, PEERS_PLACE, [facts, ratiosTable(run, rows), ...rest]);
   mkdirSync(join(root, 'docs', 'images'), { recursive: true });
   writeFileSync(join(root, 'docs', 'images', 'comparison.svg'), comparisonChart(run));
 }
