@@ -6,7 +6,7 @@ import type { MASTER_FIELDS } from './config';
 export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
   ...NODE_TEXTS,
   SECONDARIES: {
-    does: 'Ids of the members, comma-separated. New ones are added at startup; omitting one does not [remove it](../operations/recovery.md#removing-a-node).',
+    does: 'Ids of the members, comma-separated. New ones are added at startup; omitting one does not [remove it](../operations/membership.md#removing-a-node).',
   },
   OPEN_MEMBERSHIP: { does: '`true`: unknown nodes may join. Needs `SECONDARIES` or `LOG_ID`.' },
   DEFAULT_W: { does: 'Default write concern: a number of nodes, `majority` or `all`.' },
@@ -17,7 +17,7 @@ export const MASTER_TEXTS: SettingTexts<typeof MASTER_FIELDS> = {
     does: '[Format](../operations/upgrade.md#upgrading-the-log-format) of a new log: `3`, or `2` so that older releases can join. It never changes an existing log. A non-numeric value is ignored with a warning.',
   },
   STANDBY: {
-    does: 'Set `true` on every master process but one. A [standby](../guarantees.md#standby-master) can take over a log but never bootstraps one.',
+    does: 'Set `true` on every master process but one. A [standby](../operations/availability.md#standby-master) can take over a log but never bootstraps one.',
   },
   SUSPECT_AFTER_MS: {
     does: 'Silence after which a member is Suspected. Must exceed two heartbeats.',

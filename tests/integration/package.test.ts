@@ -25,6 +25,8 @@ import { beyondCiSample } from '#tests/support/ci-sample';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
 import { needing } from '#tests/support/requirements';
+import { followGuide, guidePage } from '#tools/transcripts/guide';
+import { blockOf, fenced } from '#tools/transcripts/replay';
 
 /** An installation from git installs the development packages and builds: two minutes of a core that others share. */
 jest.setTimeout(1_200_000);
@@ -156,6 +158,39 @@ it('rlog demo plays steps of the exercise', async () => {
   const { stdout } = await promisify(execFile)(rlog, ['demo', 'echo', 'retry'], { cwd: pathOf('tarball'), env });
   expect(stdout).toContain('2 of 2 steps passed');
 });
+
+needing('bash, curl and the script of util-linux')(
+  'the guide, followed in order from the tarball, compiles under strict and shows what it prints',
+  async () => {
+    const place = await makePlace(4);
+    const cwd = place.dataDir;
+    const tarball = `replicated-log-${VERSION}.tgz`;
+    cpSync(pathOf('source', tarball), join(cwd, tarball));
+    const { RLOG_TEST_AMQP_URL: AMQP_URL } = process.env;
+    const env = { ...process.env, AMQP_URL, LOG_NAME: place.logName, npm_config_prefer_offline: 'true' };
+    const page = guidePage()
+      .replace(/\b800([012])\b/g, (_, node) => `${place.port + Number(node)}`)
+      .replace(/\b3000\b/g, `${place.port + 3}`)
+      .replace(/^npx replicated-log$/m, `$& --port ${place.port}`);
+    // Times, the seqs behind a consumer's positions, the fastest secondary and Node's summary differ.
+    const stable = (text: string) =>
+      text.replace(/ \([\d.]+ms\)|(?<=^Entry )\d+|(?<= is on master).*|^ℹ (?!pass|fail).*\n/gm, '');
+    // The terminals are echoed there; a failure shows them.
+    const echo = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
+    try {
+      expect(page).toContain('"strict": true');
+      const made = Object.entries(await followGuide({ cwd, env, shown: (text) => text.trimEnd() }, page));
+      expect(made.map(([, text]) => stable(fenced(text)))).toEqual(made.map(([mark]) => stable(blockOf(page, mark))));
+      expect(made.at(-1)?.[1]).toMatch(/pass 1\n.*fail 0/);
+    } catch (error) {
+      process.stdout.write(echo.mock.calls.map(([text]) => text).join(''));
+      throw error;
+    } finally {
+      echo.mockRestore();
+      await removePlace(place, []);
+    }
+  },
+);
 
 it('rlog lab serves the lab', async () => {
   const lab = execFile(pathOf('tarball', 'node_modules/.bin/rlog'), ['lab', '--port', '0']);

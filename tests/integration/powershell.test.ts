@@ -1,4 +1,4 @@
-/** The requests of the README and the tutorial, typed into PowerShell after the manual's set-up for Windows. */
+/** The first append and the requests of the tutorial, typed into PowerShell after the manual's set-up for Windows. */
 import { execFile, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { ROOT } from '#tools/build';
 import { typedLines } from '#tools/transcripts/replay';
 
-const [README, TUTORIAL, INSTALL] = ['README.md', 'docs/tutorial.md', 'docs/install.md'].map((page) =>
+const [TUTORIAL, INSTALL] = ['docs/tutorial.md', 'docs/install.md'].map((page) =>
   readFileSync(join(ROOT, page), 'utf8'),
 );
 const SET_UP = /```powershell\n(.*?)```/s.exec(INSTALL)[1];
@@ -34,7 +34,7 @@ async function type(cluster: RealCluster, passing: string, lines: readonly strin
       await eventually('the log is healthy', async () => expect((await master.health()).status).toBe('ok'));
       const output = await type(cluster, passing, [
         'health',
-        ...commands(README, 'first-append'),
+        ...commands(INSTALL, 'first-append'),
         `post '{"message":"Привіт, \\"world\\""}'`,
         ...commands(TUTORIAL, 'append', 'blocking', 'ids'),
         "await lists '8002.*Msg7'",

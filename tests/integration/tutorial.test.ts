@@ -15,7 +15,7 @@ const FACT = new RegExp(
     /"seq":\d+|"message":"[^"]*"|"acks":\[.*?\]|\/problems\/[\w-]+|\d{3}(?= [\d.]+s$)/,
     /replication\.(delay-injected|loss-injected|failure-injected|gap) seq=\d+/,
     /ready, \d+ entries|^Entry \d+|\S+ (is stopped|was removed)|is the master|^rlog: .*\(\d{3}\)$/,
-    /^hello$|^failures .*|.* complete$|^withdrew .*|^insufficient funds|\[account.*|^\{ 'account.*/,
+    /^hello$|^failures .*|.* complete$/,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -73,7 +73,7 @@ needing('bash, curl and the script of util-linux')(
       expect(made.quorum.split(`: ${upTo(14)}`)).toHaveLength(4);
 
       rmSync(join(cwd, 'data'), { recursive: true });
-      const again = await expectFollowed(page.slice(0, page.indexOf('## The exercise')));
+      const again = await expectFollowed(page.slice(0, page.indexOf('## The steps')));
       expect(again.append).toContain('{"seq":1,');
     } catch (error) {
       process.stdout.write(echo.mock.calls.map(([text]) => text).join(''));

@@ -9,14 +9,15 @@ const EXTERNAL_LINK_DEFINITION = /^\[[\w-]+\]: https:\S+$/gm;
 /** A page named by its path from the root, as comments, messages and alert rules do. */
 const PAGE_NAME = /(?:\bdocs\/[\w/-]+|(?<![\w/])[A-Z]{4,})\.md(?:#[\w-]+)?/g;
 
-/** The anchors that GitHub derives from the headings of a page. */
+/** The anchors that GitHub derives from the headings of a page, and its explicit ones. */
 function anchorsOf(page: string): readonly string[] {
-  return [...page.replaceAll(CODE_BLOCK, '').matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+  const derived = [...page.replaceAll(CODE_BLOCK, '').matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N}_ -]/gu, '')
       .replaceAll(' ', '-'),
   );
+  return [...derived, ...(page.match(/(?<=<a id=")[\w-]+/g) ?? [])];
 }
 
 /** The files that `path` refers to, as `path` or `path#anchor` relative to `root`. */

@@ -1,9 +1,14 @@
 /** The text of docs/reference/logs.md, from the catalogue of log events. */
 import { LOG_EVENTS } from '#protocol/log-events';
 
+/** Whether the event's name has the stem of every longer word of its message. */
+function repeatsName(event: string, message: string): boolean {
+  return (message.match(/[a-z]{4,}/gi) ?? []).every((word) => event.includes(word.slice(0, 4)));
+}
+
 /** A list item, wrapped at 100 columns. */
 function itemOf(event: string, message: string): string {
-  const item = `* \`${event}\`: ${message}`;
+  const item = repeatsName(event, message) ? `* \`${event}\`` : `* \`${event}\`: ${message}`;
   return `${item.replace(/^(?=.{101})(.{1,100}) /, '$1\n  ')}\n`;
 }
 
@@ -37,7 +42,9 @@ A line names the entry \`seq\`, or the entries from \`first\` to \`seq\`. A gap 
 ones. Beyond 30 lines a second for one step and peer, a node writes one \`replication.summary\` a
 second instead, whose \`counts\` say how many lines of each kind it replaces.
 
-## Events and their messages
+## Events
+
+An event's message is listed where it says more than the name.
 
 ${events.map(([event, message]) => itemOf(event, message)).join('')}`;
 }

@@ -1,5 +1,5 @@
 /**
- * The pictures of the console and of the lab: starts clusters as `npm start` does, and photographs
+ * The pictures of the console: starts clusters as `npm start` does, and photographs
  * what their nodes serve while entries are appended and nodes come and go.
  */
 import { join } from 'node:path';
@@ -34,7 +34,6 @@ export async function consolePictures(home: string): Promise<Record<string, stri
       await messages(camera, page);
       await waiting(camera, page);
       await readOnly(camera, page);
-      await lab(camera);
     });
     await withCluster(join(home, 'equal'), '--equal', (cluster) => takeover(camera, cluster));
   } finally {
@@ -190,11 +189,4 @@ async function takeover(camera: Camera, cluster: Running): Promise<void> {
     const clip = await clipOf(page, [page.locator('header.top'), panelOf(page, 'Entries')]);
     await camera.take(page, clip, file('console-takeover'));
   });
-}
-
-async function lab(camera: Camera): Promise<void> {
-  const page = await camera.visit(`${MASTER}/#lab?scene=figure-8&step=6`, { ...LIGHT, viewport: WIDE });
-  await page.getByText('Step 6 of 10', { exact: true }).waitFor();
-  const clip = await clipOf(page, [page.locator('header.top'), panelOf(page, 'Entries')]);
-  await camera.take(page, clip, file('lab'));
 }

@@ -15,6 +15,8 @@ import { cli } from './cli';
 import { codeTour } from './code-tour';
 import { consolePictures } from './console';
 import { docker } from './docker';
+import { guide } from './guide';
+import { labPictures } from './lab';
 import { operations } from './operations';
 import { pictures } from './pictures';
 import { readme } from './readme';
@@ -32,10 +34,11 @@ interface Script {
 }
 
 const PAGES: ReadonlyMap<string, Script> = new Map([
-  ['readme', { files: ['README.md'], make: readme }],
+  ['readme', { files: ['README.md', 'docs/install.md'], make: readme }],
   ['tutorial', { files: ['docs/tutorial.md'], make: tutorial }],
+  ['guide', { files: ['docs/guide.md'], make: guide }],
   ['tour', { files: ['docs/code-tour.md'], make: codeTour }],
-  ['api', { files: ['docs/http-api.md', 'docs/reading.md'], make: api }],
+  ['api', { files: ['docs/http-api.md', 'docs/reading.md', 'docs/writing-a-client.md'], make: api }],
   ['cli', { files: ['docs/cli.md'], make: cli }],
   ['docker', { files: ['docs/tutorial.md'], make: docker }],
   [
@@ -46,6 +49,7 @@ const PAGES: ReadonlyMap<string, Script> = new Map([
     },
   ],
   ['console', { files: ['docs/console.md'], make: consolePictures }],
+  ['lab', { files: ['docs/console.md'], make: labPictures }],
   ['pictures', { files: ['docs/tutorial.md'], make: pictures }],
 ]);
 const NAMES = [...PAGES.keys()];
@@ -55,12 +59,13 @@ const PROGRAM = defineProgram({
   synopsis: [`npm run transcript -- [${NAMES.join(' | ')}] …`],
   options: {},
   operands: { min: 0, max: NAMES.length, rule: `At most ${NAMES.length} pages can be given.` },
-  notes: `readme (the default), tutorial, tour and docker run in a fresh clone of the last commit; the others run in this
-checkout. console takes the pictures of the console and the lab, and pictures those of RabbitMQ's management UI.
-tutorial and docker run the commands that the page prints, so edit those in the page.
+  notes: `readme (the default), tutorial, guide, tour and docker run in a fresh clone of the last commit; the others run in
+this checkout. console and lab take their pictures, and pictures those of RabbitMQ's management UI.
+tutorial, guide and docker run the commands that the page prints, so edit those in the page.
 
-All need the ports 8000 to 8004; docker and pictures need a Docker engine and port 15672, console and pictures
-a Chromium (CHROMIUM_PATH names one that PATH does not have). Exit codes: 0 written; 1 failed; 2 wrong use.`,
+Most need the ports 8000 to 8004, and guide also 3000; docker and pictures need a Docker engine and port 15672;
+console, lab and pictures a Chromium (CHROMIUM_PATH names one that PATH does not have).
+Exit codes: 0 written; 1 failed; 2 wrong use.`,
 });
 
 async function write(name: string): Promise<void> {

@@ -1,4 +1,4 @@
-/** The transcripts of README.md: an append and a read after `npm start`, and a step of the demo, in a fresh clone. */
+/** The transcripts of README.md and docs/install.md, in a fresh clone: a step of the demo, and a first append. */
 import { cloned } from './clone';
 import { removeVolume, startCluster, untilAllVote } from './cluster';
 import { run, transcribe } from './terminal';

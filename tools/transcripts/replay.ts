@@ -39,9 +39,9 @@ export function fenced(text: string): string {
   return text.startsWith('```') ? text : `\`\`\`console\n${text}\n\`\`\``;
 }
 
-/** Saves each JavaScript block whose first line is a comment with a file name. */
+/** Saves each code block whose first line is a comment with a file name. A later one replaces an earlier one. */
 export function saveListings(page: string, folder: string): void {
-  for (const [, text = '', name = ''] of page.matchAll(/^```js\n(\/\/ ([\w-]+\.mjs)\n.*?)^```$/gms))
+  for (const [, text = '', name = ''] of page.matchAll(/^```\w+\n(\/\/ ([\w/.-]+\.(?:mjs|ts|json))\n.*?)^```$/gms))
     writeFileSync(join(folder, name), text);
 }
 

@@ -1,5 +1,5 @@
 /** Links and anchors resolve: in the pages, and in source files and alert rules that name a page. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { brokenReferences, referencesOf } from '#tests/support/links';
@@ -18,16 +18,30 @@ function filesIn(folder: string): string[] {
   });
 }
 
+const RELEASED_LINKS = join('tests/unit/docs/released-links.txt');
 const FILES = filesIn('').filter((path) => path !== relative(ROOT, __filename));
 
 test('every link, anchor and named page exists', () => {
-  expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml')]));
+  expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml'), RELEASED_LINKS]));
   expect(FILES.flatMap((path) => brokenReferences(ROOT, path).map((target) => `${path} → ${target}`))).toEqual([]);
 });
 
 test('the README links to every page of the manual', () => {
-  const pages = filesIn('docs').filter((path) => path.endsWith('.md'));
+  // docs/broker.md only forwards a released link.
+  const pages = filesIn('docs').filter((path) => path.endsWith('.md') && path !== join('docs/broker.md'));
   expect(referencesOf(ROOT, 'README.md')).toEqual(expect.arrayContaining(pages));
+});
+
+test("the README's figures are those of the performance page", () => {
+  const [readme, performance] = ['README.md', 'docs/performance.md'].map((page) =>
+    readFileSync(join(ROOT, page), 'utf8'),
+  );
+  const figuresIn = (text: string) => text.match(/\d+(?:[.,]\d+)*/g) ?? [];
+  const figures = figuresIn(readme.split('## Performance')[1].split('\n## ')[0]);
+  expect(figures).not.toEqual([]);
+  expect(figuresIn(performance.split('<!-- peers:')[1].split('<!-- /peers')[0])).toEqual(
+    expect.arrayContaining(figures),
+  );
 });
 
 test.each([
@@ -35,6 +49,7 @@ test.each([
   ['docs/a.md', '[theirs]: https://example.com/docs/theirs.md\n[ours]: docs/gone.md', ['docs/gone.md']],
   ['docs/a.md', '[page](gone.md) ![picture](gone.png)', [join('docs/gone.md'), join('docs/gone.png')]],
   ['docs/a.md', '# Here\n[ok](#here) [wrapped\nlink](#there)', ['docs/a.md#there']],
+  ['docs/a.md', '<a id="here"></a> [ok](#here) [gone](#there)', ['docs/a.md#there']],
   ['rules.yml', 'runbook: docs/b.md#a-shell-comment', ['docs/b.md#a-shell-comment']],
   ['error.ts', "'See docs/b.md, docs/old/page.md or GONE.md.'", ['docs/old/page.md', 'GONE.md']],
 ])('in %s with %j the check finds %j', (path, text, broken) => {
