@@ -10,7 +10,7 @@ const SHARPNESS = 2;
 /** Between two pictures of a film, in ms, where the machine is fast enough. */
 const FRAME_MS = 100;
 /** A film is a picture for a page of text. */
-const BYTES_MAX = 300_000;
+const BYTES_MAX = 600_000;
 
 /** A part of a page, in its own pixels. */
 export interface Clip {
