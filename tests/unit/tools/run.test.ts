@@ -53,7 +53,10 @@ test('a program in TypeScript runs in the same process, with its own arguments a
 
 test.each([
   [['dockr'], 'no page is named dockr; did you mean docker?\n'],
-  [['x'], 'no page is named x; there are readme, tutorial, tour, api, cli, docker, operations, console, pictures\n'],
+  [
+    ['x'],
+    'no page is named x; there are readme, tutorial, guide, tour, api, cli, docker, operations, console, lab, pictures\n',
+  ],
 ])('npm run transcript refuses the unknown page %j', (args, stderr) => {
   expect(run(ROOT, ['tools/transcripts/main.ts', ...args])).toMatchObject({ status: 2, stdout: '', stderr });
 });
