@@ -63,7 +63,10 @@ export class JoinedRecords extends RecordSink {
   }
 
   get joined(): EntryBytes {
-    return { bytes: this.buffer.subarray(0, this.end), count: this.count };
+    const bytes = this.buffer.subarray(0, this.end);
+    // Large first records make the projection too high, and a reader is charged only for the bytes in use.
+    const isOversized = this.buffer.length > Math.max(FIRST_BYTES, 2 * this.end);
+    return { bytes: isOversized ? Buffer.from(bytes) : bytes, count: this.count };
   }
 
   protected keepStored(_index: number, buffer: Buffer, start: number, end: number): void {
