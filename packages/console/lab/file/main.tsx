@@ -1,7 +1,7 @@
 /** Starts the lab in its single file, which has no node and no other view (tools/lab-file-plugin.mts). */
 import workerCode from 'virtual:lab-worker';
-import { chooseTheme, themeChoice } from '../../page/parts/colours';
-import { startConsole } from '../../page/start-console';
+import { chooseTheme, themeChoice } from '#console/page/parts/colours';
+import { startConsole } from '#console/page/start-console';
 import { LabControls } from '../controls';
 import { createLabSource } from '../source';
 import './code-tour.css';

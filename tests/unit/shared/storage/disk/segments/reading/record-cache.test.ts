@@ -1,6 +1,6 @@
 import { RecordCache } from '#storage/disk/segments/reading/record-cache';
 import { JoinedRecords } from '#storage/disk/segments/reading/record-sinks';
-import { randomOf } from '../../disk-harness';
+import { randomOf } from '#tests/unit/shared/storage/disk/disk-harness';
 
 const SLAB_BYTES = 100;
 
