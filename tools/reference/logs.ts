@@ -1,9 +1,9 @@
 /** The text of docs/reference/logs.md, from the catalogue of log events. */
 import { LOG_EVENTS } from '#protocol/log-events';
 
-/** Whether the event's name has the stem of every longer word of its message. */
+/** Whether the event's name has every longer word of its message. */
 function repeatsName(event: string, message: string): boolean {
-  return (message.match(/[a-z]{4,}/gi) ?? []).every((word) => event.includes(word.slice(0, 4)));
+  return (message.match(/[a-z]{4,}/gi) ?? []).every((word) => event.includes(word));
 }
 
 /** A list item, wrapped at 100 columns. */
