@@ -172,6 +172,7 @@ test('a scattered read opens the file once, and verifies its records', async () 
   const read = await store.readAt(indexes, 1e9);
   expect(plain(read)).toEqual(plain(log.filter(({ index }) => indexes.includes(index))));
   expect(open.mock.calls.filter(([path]) => path.endsWith('.log'))).toHaveLength(1);
-  fileSystem.flipBit('/log/0000000000000001.log', 500, 1);
-  await expect(store.readAt(indexes, 1e9)).rejects.toMatchObject({ code: 'damaged' });
+  // In record 3, which is not cached yet.
+  fileSystem.flipBit('/log/0000000000000001.log', 2_600, 1);
+  await expect(store.readAt([3, ...indexes.slice(1)], 1e9)).rejects.toMatchObject({ code: 'damaged' });
 });
