@@ -1,8 +1,21 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The files below the folder that contain the text. */
+const SCANS_MAX = 100;
+
+/**
+ * The files below the folder that contain the text. A running node renames and deletes files. If one is gone
+ * before it is read, the scan starts again, because its content may now have another name.
+ */
 export function filesWith(folder: string, text: string): string[] {
-  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name));
-  return paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(text));
+  for (let scans = 1; ; scans += 1) {
+    try {
+      const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+      return names
+        .map((name) => join(folder, name))
+        .filter((path) => statSync(path).isFile() && readFileSync(path).includes(text));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT' || scans === SCANS_MAX) throw error;
+    }
+  }
 }

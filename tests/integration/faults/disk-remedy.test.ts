@@ -1,7 +1,7 @@
 /** Real disks that fill, and real folders that must lose the bytes of purged and expired entries. */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { eventually } from '#tests/support/eventually';
+import { filesWith } from '#tests/support/files-with';
 import { onCluster, type RealCluster } from '#tests/support/real/cluster';
 import { SmallDisk, whyNoSmallDisk } from '#tests/support/real/small-disk';
 import { runRlog } from '#tests/support/run-rlog';
@@ -61,11 +61,7 @@ async function untilWritable(cluster: RealCluster): Promise<void> {
 
 /** The nodes whose folders have this text in some file. */
 function holdersOf(cluster: RealCluster, text: string): string[] {
-  return NODES.filter((id) =>
-    readdirSync(cluster.dataDirOf(id), { recursive: true, encoding: 'utf8' })
-      .map((name) => join(cluster.dataDirOf(id), name))
-      .some((path) => statSync(path).isFile() && readFileSync(path).includes(text)),
-  );
+  return NODES.filter((id) => filesWith(cluster.dataDirOf(id), text).length > 0);
 }
 
 onSmallDisk.each([
