@@ -22,6 +22,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { VERSION } from '#process/version';
 import { beyondCiSample } from '#tests/support/ci-sample';
+import { withQuietTerminals } from '#tests/support/quiet-terminals';
 import { makePlace, NpmStart, removePlace } from '#tests/support/real/npm-start';
 import { awaitGone } from '#tests/support/real/processes';
 import { needing } from '#tests/support/requirements';
@@ -175,20 +176,12 @@ needing('bash, curl and the script of util-linux')(
     // Times, the seqs behind a consumer's positions, the fastest secondary and Node's summary differ.
     const stable = (text: string) =>
       text.replace(/ \([\d.]+ms\)|(?<=^Entry )\d+|(?<= is on master).*|^ℹ (?!pass|fail).*\n/gm, '');
-    // The terminals are echoed there; a failure shows them.
-    const echo = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
-    try {
+    await withQuietTerminals(async () => {
       expect(page).toContain('"strict": true');
       const made = Object.entries(await followGuide({ cwd, env, shown: (text) => text.trimEnd() }, page));
       expect(made.map(([, text]) => stable(fenced(text)))).toEqual(made.map(([mark]) => stable(blockOf(page, mark))));
       expect(made.at(-1)?.[1]).toMatch(/pass 1\n.*fail 0/);
-    } catch (error) {
-      process.stdout.write(echo.mock.calls.map(([text]) => text).join(''));
-      throw error;
-    } finally {
-      echo.mockRestore();
-      await removePlace(place, []);
-    }
+    }).finally(() => removePlace(place, []));
   },
 );
 

@@ -1,6 +1,7 @@
 /** Follows docs/tutorial.md in order on one log, and compares the results with those that it prints. */
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withQuietTerminals } from '#tests/support/quiet-terminals';
 import { brokerUrl } from '#tests/support/real/cluster';
 import { makePlace, removePlace } from '#tests/support/real/npm-start';
 import { needing } from '#tests/support/requirements';
@@ -61,9 +62,7 @@ needing('bash, curl and the script of util-linux')(
       expect(seen).toEqual(marks.map((mark) => [mark, factsOf(blockOf(text, mark))]));
       return made;
     };
-    // The terminals are echoed there; a failure shows them.
-    const echo = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
-    try {
+    await withQuietTerminals(async () => {
       linkCheckout(cwd);
       const made = await expectFollowed(page);
       const upTo = (last: number) => Array.from({ length: last }, (_, at) => `Msg${at + 1}`).join(' ');
@@ -75,12 +74,6 @@ needing('bash, curl and the script of util-linux')(
       rmSync(join(cwd, 'data'), { recursive: true });
       const again = await expectFollowed(page.slice(0, page.indexOf('## The steps')));
       expect(again.append).toContain('{"seq":1,');
-    } catch (error) {
-      process.stdout.write(echo.mock.calls.map(([text]) => text).join(''));
-      throw error;
-    } finally {
-      echo.mockRestore();
-      await removePlace(place, []);
-    }
+    }).finally(() => removePlace(place, []));
   },
 );
