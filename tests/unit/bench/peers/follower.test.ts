@@ -26,6 +26,10 @@ test.each([
   ['commits one seq behind a higher one', 4, 1],
 ])('a follower of a log that %s counts what it skipped', async (_, late, skipped) => {
   const log = logWith(late);
-  const followed = await followDuringAppends(log.reader, [log.append, log.append], 0.5);
+  // Each reading of the clock advances it, so the run ends after about 50 calls, however slow the machine is.
+  let now = 0;
+  const clock = jest.spyOn(performance, 'now').mockImplementation(() => (now += 20));
+  const followed = await followDuringAppends(log.reader, [log.append, log.append], 1);
+  clock.mockRestore();
   expect(followed).toEqual({ appended: log.appended(), skipped });
 });
