@@ -98,6 +98,8 @@ export class RangeRead {
   silence: SilenceError | undefined;
   /** Null until an entry was handed over: before that, a retry starts again. */
   private progress: Progress | null = null;
+  /** A request of its own was answered; a shared page does not count. */
+  private isAnswered = false;
   /** What `gather` has left of the time until the first entry. */
   private timeoutMs: number | undefined;
 
@@ -195,11 +197,14 @@ export class RangeRead {
   }
 
   private nextAsk(): Ask {
+    const { from, fromVersion, limit, linearizable } = this.options;
     if (this.progress !== null) {
       const { range, last, count } = this.progress;
-      return this.askFrom(last.seq + this.step, range.highest, range.count - count);
+      const rest = this.askFrom(last.seq + this.step, range.highest, range.count - count);
+      // The rest of a shared page comes from the master too, so that the read does not depend on a secondary.
+      if (linearizable !== true || this.isAnswered) return rest;
+      return { ...rest, query: { ...rest.query, linearizable }, isForMaster: true };
     }
-    const { from, fromVersion, limit, linearizable } = this.options;
     const minSeq = this.required.length === 0 ? undefined : furthest(this.required).seq;
     const fromTime = this.options.fromTime?.toISOString();
     const query = {
@@ -244,6 +249,7 @@ export class RangeRead {
 
   private async *batchesOf(reply: Reply): AsyncGenerator<readonly Entry[], void> {
     const range = this.progress?.range ?? this.rangeOf(reply);
+    this.isAnswered = true;
     try {
       for await (const lines of reply.lines()) {
         const arrived = lines.map((line) => reply.parse<Entry>(line));

@@ -5,6 +5,8 @@ import { getRlogEventStore } from '#emmett/event-store';
 /** A master that fixes each answer when the request arrives, and sends it when the test says so. */
 class Master {
   version = 1;
+  /** The most entries of a shared page. */
+  pageMax = Number.POSITIVE_INFINITY;
   readonly requests: { readonly url: URL; readonly answer: (response?: Response) => void }[] = [];
   private onRequest = () => undefined;
 
@@ -36,6 +38,7 @@ class Master {
 
   private answerTo({ pathname, searchParams }: URL): Response {
     const { version } = this;
+    const [from, to] = [Number(searchParams.get('from') ?? 1), pathname === '/stream-pages' ? this.pageMax : version];
     const entriesOf = (stream) =>
       Array.from({ length: version }, (_, at) => ({
         seq: at + 1,
@@ -47,10 +50,10 @@ class Master {
       }));
     const pages = searchParams
       .getAll('stream')
-      .map((stream) => ({ stream, version, token: null, entries: entriesOf(stream) }));
+      .map((stream) => ({ stream, version, token: `${version}-t`, entries: entriesOf(stream).slice(from - 1, to) }));
     const lines = pages.flatMap(({ entries }) => entries.map((entry) => `${JSON.stringify(entry)}\n`));
     const positions = ['Head', 'Commit', 'Count'].map((name) => [`Rlog-${name}`, `${version}`]);
-    const headers = { 'Rlog-Role': 'master', 'Rlog-Epoch': '1', ...Object.fromEntries(positions) };
+    const headers = { 'Rlog-Role': 'master', 'Rlog-Epoch': '1', 'Rlog-First': '1', ...Object.fromEntries(positions) };
     return new Response(pathname === '/stream-pages' ? JSON.stringify(pages) : lines.join(''), { headers });
   }
 }
@@ -102,6 +105,16 @@ test('after a failed shared request, each read is repeated linearizably', async 
   await master.answerAll(3);
   expect(await reads).toEqual([2, 2]);
   expect(master.asked.slice(1)).toEqual(['/messages a linearizable', '/messages b linearizable']);
+});
+
+test('the rest of a long stream is read from the master, because a secondary may lag', async () => {
+  Object.assign(master, { version: 3, pageMax: 2 });
+  const reads = Promise.all([versionOf('a'), versionOf('b')]);
+  await master.answerAll(1);
+  await master.answerAll(3);
+  expect(await reads).toEqual([3, 3]);
+  expect(master.asked.slice(1)).toEqual(['/messages a linearizable', '/messages b linearizable']);
+  expect(master.requests.slice(1).map(({ url }) => url.searchParams.get('from'))).toEqual(['3', '3']);
 });
 
 test("Emmett's reads share a request", async () => {
