@@ -45,9 +45,9 @@ interface QueueWatchOptions {
 
 /** With the broker's own delay (rabbitmq/rabbitmq.conf), a backlog reaches the console within 3 s. */
 const POLL_MS = 500;
-const POLLS_PER_ROUND = 10;
+const ROUND_MS = 5_000;
 /** By then a master that has just started has usually declared its queues. */
-const FIRST_ROUND_POLL = 4;
+const FIRST_ROUND_MS = 2_000;
 const ANSWER_MS_MAX = 2_000;
 const STALE_MS = 15_000;
 const NOT_FOUND = '404 Not Found';
@@ -65,7 +65,7 @@ export class QueueWatch {
   /** Why the API does not answer; null: it does. */
   private failure: string | null = 'not asked yet';
   private timer: NodeJS.Timeout | null = null;
-  private polls = 0;
+  private roundAt: number | null = null;
   private isReachable: boolean | null = null;
 
   constructor(private readonly options: QueueWatchOptions) {
@@ -105,8 +105,12 @@ export class QueueWatch {
 
   /** Asks for all queues when a round is due, and otherwise for the possible backlogs. Never rejects. */
   async poll(): Promise<void> {
-    this.polls += 1;
-    if (this.polls % POLLS_PER_ROUND === FIRST_ROUND_POLL) return this.askAll();
+    const now = this.options.now();
+    this.roundAt ??= now - POLL_MS + FIRST_ROUND_MS;
+    if (now >= this.roundAt) {
+      this.roundAt = now + ROUND_MS;
+      return this.askAll();
+    }
     // The next round finds out whether the API is back.
     if (this.isReachable === false) return;
     const { members, isBehind, queueOf } = this.options;

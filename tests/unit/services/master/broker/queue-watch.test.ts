@@ -208,10 +208,12 @@ test.each([
   expect(reported).toEqual(named);
 });
 
-async function requestsPerPoll(queues: QueueWatch, polls: number): Promise<number[]> {
+/** @param everyMs the pause between two polls, and the time that the API takes */
+async function requestsPerPoll(queues: QueueWatch, polls: number, everyMs = 500): Promise<number[]> {
   const counts: number[] = [];
   for (let poll = 0; poll < polls; poll += 1) {
     asked.length = 0;
+    now += everyMs;
     await queues.poll();
     counts.push(asked.length);
   }
@@ -232,6 +234,11 @@ test('an empty queue is asked for in rounds only, and an unknown one or a backlo
   isBehind = false;
   answer.body = { messages: 0, message_bytes: 0 };
   expect(await requestsPerPoll(queues, 7)).toEqual([1, 0, 0, 0, 0, 0, 2]);
+});
+
+test('a slow API does not postpone the rounds until the other queues are outdated', async () => {
+  const queues = watch({ otherQueues: ['rlog.replies'], isBehind: () => true });
+  expect(await requestsPerPoll(queues, 7, 2_000)).toEqual([1, 2, 1, 1, 2, 1, 1]);
 });
 
 test('an API that fails is asked in rounds only, even for a backlog', async () => {
