@@ -83,15 +83,15 @@ export class Actors {
     const { signal } = this.stopping;
     const random = this.parts.random.split(actor);
     const urls = (): string[] => this.drawUrls(random);
-    const client =
-      this.clients.get(service) ??
+    const newClient = (): ActorParts['client'] =>
       new cluster.product.library.RlogClient({
         urls: urls(),
         retryMs: RETRY_MS,
         fetch: isDirect ? this.directFetch : undefined,
       });
+    const client = this.clients.get(service) ?? newClient();
     this.clients.set(service, client);
-    const parts = { ...this.parts, actor, random, urls, client, snapshots: this.snapshots, healed: signal };
+    const parts = { ...this.parts, actor, random, urls, client, newClient, snapshots: this.snapshots, healed: signal };
     while (await pause(random.below(restMsMax), true, { signal }).catch(() => false)) await round(parts);
     // On a slow machine, faults can cover every round of a short run.
     const hasDone = (operation: Operation): boolean => {

@@ -57,16 +57,20 @@ export const STREAM_READER: Actor = {
 };
 
 /**
- * Reads the ends of all accounts linearizably through one client. Reads of one wave share a request, and
- * those of a later wave find an earlier request in flight.
+ * Appends, and at once reads the ends of all accounts linearizably, so that a stale answer misses an entry.
+ * Reads of one wave share a request, and those of a later wave find an earlier request in flight. It bypasses
+ * the links, whose faults would leave it only a few reads in a run.
  */
 export const SHARING_READER: Actor = {
-  operations: ['streamInfo', 'stream read'],
-  restMsMax: 200,
+  operations: [...STREAM_WRITER.operations, 'stream read'],
+  restMsMax: 600,
+  isDirect: true,
   async round(parts) {
-    const { actor, journal, random, client } = parts;
+    const { actor, journal, random } = parts;
+    // The actor's own client may hold on to a deposed master, and a new one may begin at a lagging node.
+    const client = random.chance(0.5) ? parts.client : parts.newClient();
     const heads = await Promise.all(ACCOUNTS.map((stream) => headOf(parts, stream)));
-    await pause(random.below(500));
+    await STREAM_WRITER.round(parts);
     const read = ({ stream, version, seq }: StreamHead) => {
       const { committed: minSeq } = journal;
       return journal.record({ actor, operation: 'stream read' }, async (told) => {
