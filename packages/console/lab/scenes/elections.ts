@@ -50,11 +50,11 @@ export const QUORUM: Scene = {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
       ...RECOVERY,
       caption:
-        'The master loses its disk, and all nodes restart in a new epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Before the master noticed the outage, only w=2 or more was safe.',
+        'The master loses its disk, and all nodes restart in a higher epoch. With the quorum back, appends are accepted again. Msg2 was refused, so its client knows that it must retry. Before the master noticed the outage, only w=2 or more was safe.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && !seen.isAcknowledged('Msg2'),
       without: {
         caption:
-          'The master loses its disk, and all nodes restart in a new epoch. The queues deliver Msg2, but the secondaries discard it, because its epoch is over. An acknowledged entry is lost, as every append of the outage would be.',
+          'The master loses its disk, and all nodes restart in a higher epoch. The queues deliver Msg2, but the secondaries discard it, because its epoch is over. An acknowledged entry is lost, as every append of the outage would be.',
         holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1']) && seen.isAcknowledged('Msg2'),
       },
     },

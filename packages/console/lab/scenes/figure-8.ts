@@ -32,7 +32,7 @@ function isOnMajority(seen: Seen): boolean {
   return (
     isEqual(holdersOfOld(seen), ['node-1', 'node-2', 'node-4']) &&
     seen.node('node-1').epoch === 3 &&
-    NODES.every((node) => seen.lastEpochOf(node) < 3)
+    NODES.every((node) => seen.lastEpochOf(node) < 3 && seen.node(node).state !== 'stopped')
   );
 }
 
@@ -42,7 +42,8 @@ function isOldTruncated(seen: Seen): boolean {
     seen.node('node-3').emptyEpoch === 4 &&
     seen.view.closed === null &&
     isEqual(holdersOfOld(seen), ['node-1', 'node-2']) &&
-    seen.node('node-4').cut?.from === 1
+    seen.node('node-4').cut?.from === 1 &&
+    isQuiet(seen)
   );
 }
 
@@ -88,7 +89,7 @@ export const FIGURE_8: Scene = {
         ...join('node-1', 'node-2'),
       ],
       caption:
-        'node-3 is cut off, and the first two return. node-1 learns that epoch 1 is over, leaves its client in doubt, and becomes a candidate for epoch 3. Its disk is slow now, which will hold up the record that starts this epoch.',
+        'node-3 is cut off, and the first two return. node-1 learns that epoch 1 is over, leaves its client in doubt, and becomes a candidate for epoch 3. Its disk is slow now, which will hold up the record that starts this epoch. The others only vote for now.',
       ...ELECTION,
       holds: (seen) => seen.node('node-1').isElected === false && seen.node('node-1').epoch === 3,
     },
@@ -97,7 +98,8 @@ export const FIGURE_8: Scene = {
       caption:
         'node-1 is elected and copies Old to node-4, so three of five nodes have it. Yet node-1 does not commit Old, which is from epoch 1. It must first get a record of its own epoch 3 onto a majority.',
       ...ELECTION,
-      forMs: 1_000,
+      // After a second, the others would give up on the master with the slow disk, and start an election.
+      forMs: 300,
       holds: (seen) => isOnMajority(seen) && seen.view.commit === 0,
       without: {
         caption:
@@ -111,16 +113,16 @@ export const FIGURE_8: Scene = {
         'The client retries Old with the same id. A majority has the entry, and the client still waits. The next two steps show why.',
       ...ELECTION,
       forMs: 100,
-      holds: (seen) => acksOf(seen, 'Old')?.length === 3 && seen.outcomeOf('Old') === null,
+      holds: (seen) => isOnMajority(seen) && acksOf(seen, 'Old')?.length === 3 && seen.outcomeOf('Old') === null,
       without: {
         caption: 'The client retries Old with the same id, and it is acknowledged with w=majority.',
-        holds: (seen) => seen.isAcknowledged('Old'),
+        holds: (seen) => isOnMajority(seen) && seen.isAcknowledged('Old'),
       },
     },
     {
       acts: [...cut('node-1', 'node-2'), ...pause(true, 'node-4'), ...join('node-3')],
       caption:
-        'node-1 and node-2 are cut off again, and node-3 is elected without having Old. Voters compare the last record of each log, and the later epoch wins: node-3 had one of epoch 2, and Old is from epoch 1. node-3 starts epoch 4.',
+        'node-1 and node-2 are cut off again, and node-3 is elected without having Old. Voters compare the last record of each log, and the later epoch wins: node-3 had “e2 starts”, and Old is from epoch 1. node-3 starts epoch 4; its voters take no entries yet.',
       ...ELECTION,
       holds: (seen) => seen.lastEpochOf('node-3') === 4 && isQuiet(seen),
     },

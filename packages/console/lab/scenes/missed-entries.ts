@@ -75,7 +75,7 @@ export const GAP: Scene = {
     },
     {
       acts: [],
-      caption: 'It fetches the missing entry from the master, appends 3, and then appends 4 from its buffer.',
+      caption: 'It fetches what it lacks from the master, and appends 3 and 4 in order.',
       forMs: 1_000,
       holds: (seen) => isEqual(seen.messagesOf('secondary-1'), FOUR),
       without: {

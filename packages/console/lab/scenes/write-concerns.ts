@@ -97,11 +97,11 @@ export const CONCERNS: Scene = {
       acts: [{ do: 'lose disk', node: 'master' }, { do: 'heal' }],
       ...RECOVERY,
       caption:
-        'The master loses its disk, fetches the log and starts a new epoch. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
+        'The master loses its disk, fetches the log and starts a higher epoch. Every acknowledged entry survives. Msg4 is gone, but was never acknowledged.',
       holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && !seen.isAcknowledged('Msg4'),
       without: {
         caption:
-          'The master loses its disk, fetches the log and starts a new epoch. An acknowledged entry is lost: Msg4 is in no log.',
+          'The master loses its disk, fetches the log and starts a higher epoch. An acknowledged entry is lost: Msg4 is in no log.',
         holds: (seen) => isWell(seen.view) && shows(seen, ['Msg1', 'Msg2', 'Msg3']) && seen.isAcknowledged('Msg4'),
       },
     },

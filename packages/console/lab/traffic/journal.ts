@@ -96,7 +96,7 @@ const EFFECTS: Partial<Record<Effect['do'], string>> = {
 
 const TRANSITIONS: Partial<Record<LogEvent, string>> = {
   'election.started': 'starts an election',
-  'leader.elected': 'is elected',
+  'leader.elected': 'begins to serve as master',
   'leader.deposed': 'steps down',
   'leader.followed': 'follows the new epoch',
 };

@@ -35,7 +35,9 @@ export function Inspector({ nodes, view, lanes }: InspectorProps) {
   const { source, cell: selected } = useConsole();
   const cell = selected.value;
   const node = nodes.find(({ id }) => id === cell?.node);
-  if (cell === null || node === undefined) return <p class="inspector empty">{view.head === 0 ? EMPTY : HINT}</p>;
+  // A former master's entries can remain on some nodes while the present master has none.
+  const isEmpty = view.head === 0 && nodes.every(({ applied }) => !applied);
+  if (cell === null || node === undefined) return <p class="inspector empty">{isEmpty ? EMPTY : HINT}</p>;
   const { seq } = cell;
   // Read, so that this is shown anew when the entry comes.
   lanes.fetched.value;
