@@ -75,7 +75,7 @@ testInBrowser('a scene is played step by step to its end', async () => {
     await page.getByText(`Step ${step} of 5`, { exact: true }).waitFor();
     await next.click();
   }
-  await page.getByText('It fetches the missing entry from the master').waitFor();
+  await page.getByText('It fetches what it lacks from the master').waitFor();
   await page.getByText('Positions as a table').click();
   await page
     .getByRole('row', { name: /secondary-1/ })
