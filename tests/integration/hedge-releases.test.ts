@@ -6,9 +6,9 @@ import { onCluster } from '#tests/support/real/cluster';
 import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 
-const COMMITS = { '0.5.0': 'f943f7ec', '0.6.0': '6e71cdae', '0.7.0': 'e1d63d89' };
+const COMMITS = { '0.5.0': 'f943f7ec', '0.6.0': '6e71cdae', '0.7.0': 'e1d63d89', '0.8.0': '2e1bf778' };
 
-describe.each([...beyondCiSample('0.5.0', '0.6.0'), '0.7.0'])('release %s', (release) => {
+describe.each([...beyondCiSample('0.5.0', '0.6.0', '0.7.0'), '0.8.0'])('release %s', (release) => {
   needing('the full Git history')('serves hedged calls, and its client leaves a frozen node for a current one', () => {
     const former = buildNodesOf(COMMITS[release]);
     const distOf = (id) => (id === 'master' ? former : null);

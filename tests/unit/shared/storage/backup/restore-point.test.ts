@@ -214,7 +214,7 @@ describe.each([false, true])('with sameLog %s', (sameLog) => {
     expect(await restored({ seq: 12 })).toMatchObject({ first: 11, last: 10, omitted: 2 });
   });
 
-  it.each(['0.2.0-4f3fc41', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0'])(
+  it.each(['0.2.0-4f3fc41', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0'])(
     'the chain of release %s is restored up to each entry',
     async (release) => {
       const folder = join(__dirname, '../../../../contract/releases/recorded', release);
