@@ -60,6 +60,10 @@ test('a store heals when the copy of a segment reads a sector that failed before
   await expect(runHistory(201_448)).resolves.toContain('*.log');
 });
 
+test('a store heals when the repair of another hole cures an erratic sector', async () => {
+  await expect(runHistory(920_018)).resolves.toContain('*.log');
+});
+
 test.each(PLANTED)('the planted bug is detected: %s', async (_, finding, plant) => {
   const restore = plant();
   let found = '';

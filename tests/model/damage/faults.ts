@@ -44,6 +44,7 @@ export function failReads(node: StoreNode, path: string, byte: number, random: R
   };
   const [way, error] = pick(random, Object.entries(ways));
   node.disk.failReads(path, { start, end, ...error });
+  if ('fails' in error) for (let at = start; at < end; at += 4_096) node.erraticSectors.push({ path, start: at });
   return `${way} on ${node.name} from ${start} to ${end} of ${path}`;
 }
 

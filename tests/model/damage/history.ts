@@ -167,6 +167,7 @@ class History implements World {
 
   private endReadErrors(node: StoreNode): Promise<void> {
     node.disk.endReadErrors();
+    node.takeCure();
     return node.attempt(({ store }) => store.reread());
   }
 

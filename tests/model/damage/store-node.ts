@@ -60,6 +60,8 @@ export class StoreNode {
   acked = 0;
   commit = 0;
   wasFull = false;
+  /** The sectors at which most reads fail, or did so until a write cured them. */
+  erraticSectors: { readonly path: string; readonly start: number }[] = [];
   excuses: Excuses = { from: Infinity, lostFrom: Infinity, explainedTo: 0, isMarkerExact: true };
   /** Entries that only a fault or a trim may take from the disk. */
   private survivors: readonly LogRecord[] = [];
@@ -94,6 +96,7 @@ export class StoreNode {
   private async open(copies: readonly Copy[]) {
     const { world, name: nodeId, excuses } = this;
     excuseReadErrors(this);
+    this.takeCure();
     if (copies.length + this.commit > 0 && isBaseLost(this.disk)) excuses.from = 1;
     for (let excused = Infinity; ; ) {
       const { disk } = this;
@@ -166,6 +169,15 @@ export class StoreNode {
   fillDisk(room: number): void {
     this.disk.room = room;
     this.wasFull = true;
+  }
+
+  /** Whether an erratic sector was cured since the last call, or since the last open. */
+  takeCure(): boolean {
+    const { disk, erraticSectors } = this;
+    this.erraticSectors = erraticSectors.filter(({ path, start }) =>
+      disk.readErrorsOf(path).some((error) => error.start === start),
+    );
+    return this.erraticSectors.length < erraticSectors.length;
   }
 
   async stop(): Promise<void> {
