@@ -44,29 +44,44 @@ async function refusedStart(cluster, errors) {
   return JSON.stringify([process.lines, process.said]);
 }
 
-test(
-  'a start at which every read fails changes nothing, and the next one has the whole log',
+test.each([
+  ['every read fails', /./, 'store.json'],
+  ['only store.json can be read', /^(?!store\.json$)/, 'promise.json'],
+])('a start at which %s changes nothing, and the next one has the whole log', (_, pattern, blamed) =>
   onCluster(SOLE, async (cluster) => {
     const folder = await trimmedLog(cluster);
     const before = contentsOf(folder);
-    const said = await refusedStart(cluster, failing(folder, /./));
-    expect(said).toMatch(/store\.json and .* both give read errors.*Nothing was changed/);
+    const said = await refusedStart(cluster, failing(folder, pattern));
+    expect(said).toMatch(new RegExp(`${blamed} and \\S+ both give read errors.*Nothing was changed`));
     expect(said).not.toContain('checksum');
     expect(contentsOf(folder)).toEqual(before);
     expect(await messagesAt(await cluster.start())).toEqual(KEPT);
-  }),
+  })(),
 );
 
-test(
-  'if the errors last, the steps in the message bring the log back',
+test.each([
+  ['store.json', /^(store|promise)\.json$/],
+  ['the sync marker', /^(synced|promise\.json)$/],
+])('if the errors in promise.json and %s last, the steps in the message bring the log back', (_, pattern) =>
   onCluster(SOLE, async (cluster) => {
     const folder = await trimmedLog(cluster);
-    const errors = failing(folder, /^(store|promise)\.json$/);
+    const errors = failing(folder, pattern);
     const [, from, to] = /rename (\S+) to (\S+) and start again.*rlog force/.exec(await refusedStart(cluster, errors));
     renameSync(from, join(folder, to));
     const master = await cluster.startMaster(errors);
     expect(await runRlog(['force', cluster.log, '--yes', '--url', master.url], {})).toMatchObject({ code: 0 });
     expect(await messagesAt(master)).toEqual(KEPT);
+  })(),
+);
+
+test(
+  'a node that is told to start although no file can be read names its set-aside folder',
+  onCluster(SOLE, async (cluster) => {
+    const folder = await trimmedLog(cluster);
+    const errors = failing(folder, /./);
+    renameSync(join(folder, 'store.json'), join(folder, 'store.json.unreadable'));
+    const { losses } = await clientOf(await cluster.startMaster(errors)).health();
+    expect(losses).toContainEqual(expect.stringContaining(join(folder, 'damaged-')));
   }),
 );
 

@@ -71,11 +71,12 @@ export async function loseFile(node: StoreNode, path: string): Promise<void> {
 
 /** The two files that an open has blamed when it refused a failing disk; null for any other error. */
 export function blamedFiles(error: unknown): readonly string[] | null {
-  return /(\/log\/store\.json) and (\S+) both give read errors/.exec(String(error))?.slice(1) ?? null;
+  return /(\/log\/(?:store|promise)\.json) and (\S+) both give read errors/.exec(String(error))?.slice(1) ?? null;
 }
 
 /** Checks that the refusal was justified, and follows its advice for lasting errors. */
 export async function renameManifest({ disk }: StoreNode, blamed: readonly string[]): Promise<void> {
+  assert.notEqual(blamed[0], blamed[1]);
   for (const path of blamed)
     if (disk.readErrorsOf(path).length === 0) await assert.rejects(disk.readAll(path), { code: 'EIO' });
   disk.crashAt = 0;

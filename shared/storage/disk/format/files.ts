@@ -38,7 +38,7 @@ export const STREAMS_FORMAT = 3;
 export const MANIFEST = 'store.json';
 /** File name of the base. */
 export const BASE = 'base.json';
-const PROMISE = 'promise.json';
+export const PROMISE = 'promise.json';
 /** File name of the synced marker (sync-marker.ts). */
 export const MARKER = 'synced';
 /** File name of the request for a new store id. */

@@ -6,7 +6,7 @@
  * judges).
  */
 import { StorageError } from '#storage/log-store';
-import { endsInFiller, hasFiller } from '../io/bad-sectors';
+import { endsInFiller, hasFiller, isUnreadableHeader } from '../io/bad-sectors';
 import type { OpenFile } from '../io/file-system';
 import { FRAME_HEADER_BYTES, Frame, readFrameHeader } from './frame';
 
@@ -58,7 +58,10 @@ export function bytesFault(bytes: Buffer): string {
     : 'its bytes do not match their checksum';
 }
 
-const HEADER_FAULT = 'its header is damaged';
+/** The fault of a frame or segment whose header, at this offset of the file, cannot be decoded. */
+export function headerFault(header: Buffer, offset: number): string {
+  return isUnreadableHeader(header, offset) ? 'its header gives a read error' : 'its header is damaged';
+}
 
 function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifiesBytes: boolean): ScanEnd {
   const frame = new Frame();
@@ -70,7 +73,8 @@ function scanFrames(buffer: Buffer, from: ScanPlace, visit: FrameVisitor, verifi
   for (;;) {
     if (at === buffer.length) return ended('end');
     if (buffer.length - at < FRAME_HEADER_BYTES) return ended('short');
-    if (!readFrameHeader(buffer, at, frame)) return ended('bad', HEADER_FAULT);
+    if (!readFrameHeader(buffer, at, frame))
+      return ended('bad', headerFault(buffer.subarray(at, at + FRAME_HEADER_BYTES), from.offset + at));
     if (frame.index !== index + 1) return ended('bad', `record ${frame.index} is in its place`);
     if (buffer.length - at < frame.size) return ended('short', '', frame.size);
     frame.offset = from.offset + at;
@@ -113,10 +117,10 @@ export async function scanFile(
 
 /** A frame is damaged. */
 export class DamagedFrame extends StorageError {
-  /** @param end of the scan that met it; a place alone means that the header is damaged */
+  /** @param end of the scan that met it; a place alone means that the cause is not known */
   constructor(
     readonly path: string,
-    { offset, index, stop = 'bad', fault = HEADER_FAULT }: ScanPlace & Partial<ScanEnd>,
+    { offset, index, stop = 'bad', fault = 'it is corrupt, or gives a read error' }: ScanPlace & Partial<ScanEnd>,
   ) {
     const what = stop === 'bad' ? fault : 'the file ends inside it';
     super(`${path} at byte ${offset}: record ${index + 1}: ${what}`, { code: 'damaged', fatal: true });

@@ -61,7 +61,7 @@ export function foundIn({ place, end, lastIndex }: Span, frame: Frame, start: nu
 /**
  * Adds read points until the record is near one. A *probe* reads where the record should be. A *hop* reads
  * the next header, which is cheaper among large records: a probe that misses every header is followed by
- * hops of the same cost. Resolves with the place behind which the header is damaged, or with null.
+ * hops of the same cost. Resolves with the place behind which the header is damaged or unreadable, or with null.
  */
 export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPlace | null> {
   let [hits, misses, hopBytesLeft] = [0, 0, 0];

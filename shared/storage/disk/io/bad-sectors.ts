@@ -48,6 +48,16 @@ export function endsInFiller(bytes: Buffer): boolean {
   return bytes.at(-1) === FILLER;
 }
 
+/**
+ * Whether a header at this offset of its file lies partly in an unreadable sector. A header is binary and may end
+ * like filler by chance, so a short run of filler counts only if it is all that the header has of one sector.
+ */
+export function isUnreadableHeader(header: Buffer, offset: number): boolean {
+  const boundary = SECTOR_BYTES - (offset % SECTOR_BYTES);
+  const isFiller = (part: Buffer): boolean => part.length > 0 && part.every((byte) => byte === FILLER);
+  return hasFiller(header) || isFiller(header.subarray(0, boundary)) || isFiller(header.subarray(boundary));
+}
+
 export function toleratingBadSectors(fileSystem: FileSystem): FileSystem {
   const open: FileSystem['open'] = (path, mode) =>
     fileSystem.open(path, mode).then((file) => tolerant(file, basename(path), () => fileSystem.open(path, 'direct')));

@@ -1,12 +1,13 @@
 /**
- * Refuses to open a store whose disk fails as a whole. Without store.json a repair sets aside everything that it
- * cannot read, and the log would be empty although the error passes. One unreadable file is a bad sector, and
- * is repaired as usual.
+ * Refuses to open a store whose disk fails as a whole. Without store.json or promise.json, a repair sets aside
+ * everything that it cannot read, and the log would be empty although the error passes. Either file starts the
+ * check, because the page cache may still hold the other. One unreadable file is a bad sector, and is repaired
+ * as usual.
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { StorageError } from '#storage/log-store';
-import { IDS, MANIFEST, MARKER, STREAMS, type StorePlace } from '../format/files';
+import { IDS, MANIFEST, MARKER, PROMISE, STREAMS, type StorePlace } from '../format/files';
 import { ifUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
 import type { ScanProgress } from '../segments/log-scan';
@@ -20,20 +21,23 @@ interface Reading extends StorePlace {
 }
 
 /**
- * Changes nothing. Rejects with a `StorageError` `failed` if store.json and another file give read errors.
+ * Changes nothing. Rejects with a `StorageError` `failed` if two files give read errors, and one of them is
+ * store.json or promise.json. A folder without store.json is not checked: an operator renames that file to
+ * start the node in spite of the errors.
  * @param reading with a file system that does not tolerate bad sectors
  */
 export async function refuseFailingDisk(reading: Reading): Promise<void> {
-  const { directory } = reading;
-  if (await isReadable(reading, MANIFEST)) return;
-  for (const name of await otherFiles(reading)) {
-    if (await isReadable(reading, name)) continue;
-    const manifest = join(directory, MANIFEST);
-    throw new StorageError(
-      `${manifest} and ${join(directory, name)} both give read errors, so the disk may be failing. Nothing was changed. Check the disk, and start again once it can be read. If the errors last and other nodes hold the log, start this node with an empty folder. Otherwise rename ${manifest} to ${MANIFEST}.unreadable and start again: the node then keeps what it can read, sets the rest aside, and needs rlog force (docs/operations/recovery.md)`,
-      { code: 'failed', fatal: true },
-    );
-  }
+  const { fileSystem, directory } = reading;
+  const first = await firstUnreadable(reading, [MANIFEST, PROMISE]);
+  if (first === null || !(await fileSystem.list(directory)).includes(MANIFEST)) return;
+  const others = (await filesOf(reading)).filter((name) => name !== first);
+  const second = await firstUnreadable(reading, others);
+  if (second === null) return;
+  const manifest = join(directory, MANIFEST);
+  throw new StorageError(
+    `${join(directory, first)} and ${join(directory, second)} both give read errors, so the disk may be failing. Nothing was changed. Check the disk, and start again once it can be read. If the errors last and other nodes hold the log, start this node with an empty folder. Otherwise rename ${manifest} to ${MANIFEST}.unreadable and start again: the node then keeps what it can read, sets the rest aside, and needs rlog force (docs/operations/recovery.md)`,
+    { code: 'failed', fatal: true },
+  );
 }
 
 /** Throws the error with which the store's lock could not be taken, with advice if the disk caused it. */
@@ -47,16 +51,21 @@ export function explainUnreadableLock(directory: string, cause: unknown): never 
 }
 
 /** The small files first, because a failing disk shows in them at once. */
-async function otherFiles({ fileSystem, directory }: StorePlace): Promise<string[]> {
+async function filesOf({ fileSystem, directory }: StorePlace): Promise<string[]> {
   const names = await fileSystem.list(directory);
   const runsIn = async (folder: string): Promise<string[]> =>
     names.includes(folder) ? (await fileSystem.list(join(directory, folder))).map((name) => join(folder, name)) : [];
   return [
-    ...names.filter((name) => name === MARKER || (name.endsWith('.json') && name !== MANIFEST)),
+    ...names.filter((name) => name === MARKER || name.endsWith('.json')),
     ...names.filter((name) => name.endsWith('.log')),
     ...(await runsIn(IDS)),
     ...(await runsIn(STREAMS)),
   ];
+}
+
+async function firstUnreadable(reading: Reading, names: readonly string[]): Promise<string | null> {
+  for (const name of names) if (!(await isReadable(reading, name))) return name;
+  return null;
 }
 
 async function isReadable({ fileSystem, directory, onProgress }: Reading, name: string): Promise<boolean> {

@@ -9,7 +9,7 @@ import type { Hole } from '#protocol/log/repair';
 import type { LogRecord } from '#protocol/record';
 import { repairingFault } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
-import { bytesFault, DamagedFrame, type ScanPlace } from '../format/frame-scan';
+import { DamagedFrame, type ScanPlace, scanBuffer } from '../format/frame-scan';
 import type { Segment } from '../format/segment';
 import { errorCode, type OpenFile, readRange } from '../io/file-system';
 import { trimmedIndexOf } from '../segments/controls';
@@ -261,9 +261,9 @@ export class Holes {
     const other = found.find((stretch) => !holes.includes(stretch));
     this.add(holes);
     if (other === undefined) return;
-    const hasHeader = other.header?.index === other.before.index + 1;
-    const fault = hasHeader && { fault: bytesFault(await this.bytesOf({ ...other, segment })) };
-    throw new DamagedFrame(openSegments.pathOf(segment), { ...other.before, ...fault });
+    // The bytes are read again to name the cause. If the sector is erratic, this read may find no fault.
+    const end = scanBuffer(await this.bytesOf({ ...other, segment }), other.before, () => false);
+    throw new DamagedFrame(openSegments.pathOf(segment), end.stop === 'bad' ? end : other.before);
   }
 
   /** The synced frames from `start` on that are in no hole. */

@@ -10,7 +10,7 @@ import { laterVersionFault, unlessDamaged } from '#storage/storage-fault';
 import type { LogPoint } from '../format/base';
 import type { StorePlace } from '../format/files';
 import { FRAME_HEADER_BYTES, Frame, FrameKind, readFrameHeader } from '../format/frame';
-import { type ScanEnd, type ScanPlace, scanBuffer, scanFile } from '../format/frame-scan';
+import { headerFault, type ScanEnd, type ScanPlace, scanBuffer, scanFile } from '../format/frame-scan';
 import { spacingFor } from '../format/read-points';
 import { decodeSegmentHeader, firstIndexOf, SEGMENT_HEADER_BYTES, Segment, startFault } from '../format/segment';
 import type { SyncedUpTo } from '../format/sync-marker';
@@ -130,7 +130,7 @@ export class LogScan {
     if (start === null) {
       const isUnwritten = size < header.length || (size === header.length && hasUnwrittenSector(header, 0));
       if (isUnwritten && next === undefined && Math.max(synced.index, commit) <= lastIndex) this.tornBytes = size;
-      else if (!this.passes('damaged-header', name, 0, 'its header is damaged')) return null;
+      else if (!this.passes('damaged-header', name, 0, headerFault(header, 0))) return null;
     } else {
       const [firstId = ''] = this.storeIds.add(start.storeId);
       const fault = startFault(start, { storeId: storeId ?? firstId, lastIndex, running });

@@ -1,6 +1,8 @@
 /** Records that cannot be read for a while are neither overwritten nor cut. */
 
 import { basename } from 'node:path';
+import { FRAME_HEADER_BYTES } from '#storage/disk/format/frame';
+import { scanBuffer } from '#storage/disk/format/frame-scan';
 import { UNLIMITED } from '#storage/disk/io/room';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
@@ -65,12 +67,65 @@ test.each(['store.json', 'promise.json', '0000000000000001.log'])(
   },
 );
 
-test('read errors in store.json and deep in a segment refuse the open', async () => {
+test.each([
+  ['store.json', basename(PATH)],
+  ['promise.json', basename(PATH)],
+  ['promise.json', 'synced'],
+  ['store.json', 'promise.json'],
+])('read errors in %s and in %s refuse the open', async (first, second) => {
   const { fileSystem } = await written(SHAPE);
-  fileSystem.failReads('/log/store.json', { start: 0, end: 4_096 });
+  for (const name of [first, second]) {
+    const start = name.endsWith('.log') ? 3 * 4_096 : 0;
+    fileSystem.failReads(`/log/${name}`, { start, end: start + 4_096 });
+  }
+  const paths = fileSystem.paths();
+  await expect(repaired(fileSystem)).rejects.toMatchObject({
+    code: 'failed',
+    message: expect.stringMatching(`^/log/${first} and /log/${second} both give read errors.* rename /log/store.json `),
+  });
+  expect(fileSystem.paths()).toEqual(paths);
+});
+
+test('without store.json, a store opens although several files give read errors', async () => {
+  const { fileSystem } = await written(SHAPE);
+  fileSystem.failReads('/log/promise.json', { start: 0, end: 4_096 });
   failSectors(fileSystem, 3, 3);
-  await expect(repaired(fileSystem)).rejects.toMatchObject({ code: 'failed' });
-  expect(foldersOf(fileSystem)).toEqual([]);
+  await fileSystem.rename('/log/store.json', '/log/store.json.unreadable');
+  const store = await repaired(fileSystem);
+  expect(store.losses).toContainEqual(expect.stringContaining('/log/damaged-1000'));
+  fileSystem.endReadErrors();
+  expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(1));
+});
+
+describe('a header', () => {
+  const ignore = async () => undefined;
+
+  test.each([0, 1, 2, 3])('in the unreadable sector %i is not reported as damaged', async (sector) => {
+    const { fileSystem } = await committedTo(0);
+    failSectors(fileSystem, sector, sector);
+    const inspected = JSON.stringify(await inspectStore(fileSystem, '/log', ignore));
+    const { replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), runIds: 1_000 });
+    for (const text of [inspected, replaced.what]) {
+      expect(text).toContain('read error');
+      expect(text).not.toContain('header is damaged');
+    }
+  });
+
+  test.each([1, 2, 20, 39, 40])('of which %i bytes are unreadable gives a read error', (count) => {
+    const header = () => Buffer.alloc(FRAME_HEADER_BYTES, 1);
+    const faultAt = (offset, bytes) => scanBuffer(bytes, { offset, index: 0, running: 0 }, () => true).fault;
+    const readable = FRAME_HEADER_BYTES - count;
+    expect(faultAt(4_096 - count, header().fill(0xee, 0, count))).toBe('its header gives a read error');
+    expect(faultAt(4_096 - readable, header().fill(0xee, readable))).toBe('its header gives a read error');
+    expect(faultAt(100, header().fill(0xee, FRAME_HEADER_BYTES - 1))).toBe('its header is damaged');
+  });
+
+  test('that becomes unreadable in a running store is reported as a read error', async () => {
+    const { fileSystem } = await committedTo(0);
+    const store = await repaired(fileSystem);
+    failSectors(fileSystem, 0, 0);
+    await expect(store.verify(ignore)).rejects.toThrow('its header gives a read error');
+  });
 });
 
 test('a reread narrows a hole to the entry that is damaged for good', async () => {
