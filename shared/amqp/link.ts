@@ -231,27 +231,33 @@ export class AmqpLink<Ready> implements Anchor {
   }
 
   private async run(): Promise<void> {
+    while (!this.stop.signal.aborted) await this.runAttempt();
+  }
+
+  /**
+   * Runs one session, and waits out the backoff after it. As a part of the loop, it would keep the session's error
+   * during the next session, and the stack of that error refers to the role that ended the session.
+   */
+  private async runAttempt(): Promise<void> {
     const { brokers, anchor = null } = this.options;
-    while (!this.stop.signal.aborted) {
-      const mooring = anchor === null ? null : await anchor.whenUp(this.stop.signal);
-      if (this.stop.signal.aborted) return;
-      brokers.reload(this.role.trace);
-      const url = mooring === null ? brokers.current : brokers.withCurrentCredentials(mooring.url);
-      const end = await this.runSession(url, mooring?.session ?? null);
-      if (this.stop.signal.aborted) return;
-      // The anchor reports its own end, and has its own backoff.
-      if (mooring?.session.isOpen === false) continue;
-      const mayHurry = this.quickRetries < QUICK_RETRIES && !KEPT_CODES.has(end.error.code);
-      const quickMs = mayHurry ? (this.role.quickRetryMs?.() ?? null) : null;
-      if (quickMs !== null) this.quickRetries += 1;
-      this.failures += 1;
-      this.reportEnd(url, end);
-      // What this side has closed says nothing against the broker.
-      if (end.error.code !== 'closed' && mooring === null) brokers.turn();
-      // With a long election timeout, the first quick retries would be slower than the backoff.
-      const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
-      await pause(delayMs, this.stop.signal);
-    }
+    const mooring = anchor === null ? null : await anchor.whenUp(this.stop.signal);
+    if (this.stop.signal.aborted) return;
+    brokers.reload(this.role.trace);
+    const url = mooring === null ? brokers.current : brokers.withCurrentCredentials(mooring.url);
+    const end = await this.runSession(url, mooring?.session ?? null);
+    if (this.stop.signal.aborted) return;
+    // The anchor reports its own end, and has its own backoff.
+    if (mooring?.session.isOpen === false) return;
+    const mayHurry = this.quickRetries < QUICK_RETRIES && !KEPT_CODES.has(end.error.code);
+    const quickMs = mayHurry ? (this.role.quickRetryMs?.() ?? null) : null;
+    if (quickMs !== null) this.quickRetries += 1;
+    this.failures += 1;
+    this.reportEnd(url, end);
+    // What this side has closed says nothing against the broker.
+    if (end.error.code !== 'closed' && mooring === null) brokers.turn();
+    // With a long election timeout, the first quick retries would be slower than the backoff.
+    const delayMs = quickMs === null ? this.retryDelayMs() : Math.min(quickMs, RETRY.delayMsMin * this.failures);
+    await pause(delayMs, this.stop.signal);
   }
 
   /**
@@ -281,15 +287,18 @@ export class AmqpLink<Ready> implements Anchor {
     this.session = session;
     this.url = url;
     const end = (): void => session.end(closedHere());
-    anchored?.signal.addEventListener('abort', end, { signal: session.signal });
+    anchored?.signal.addEventListener('abort', end);
     if (this.stop.signal.aborted || anchored?.isOpen === false) end();
     else this.reportConnected(url, session);
-    const left = new Promise<AmqpError>((resolve) => {
-      this.left = () => resolve(closedHere());
-    });
+    const leaving = new AbortController();
+    this.left = () => leaving.abort();
     await this.setUp(session);
     const phase = this.isUp ? 'up' : 'setting up';
-    const error = await Promise.race([session.ended, left]);
+    // The anchor's session outlives this link. A listener that stayed on it, or a wait for its `ended`, would keep
+    // the link's role in memory.
+    await eitherAborts(session.signal, leaving.signal);
+    anchored?.signal.removeEventListener('abort', end);
+    const error = session.signal.aborted ? await session.ended : closedHere();
     this.session = null;
     this.becomeDown(error);
     return { phase, error };
@@ -434,4 +443,16 @@ export class AmqpLink<Ready> implements Anchor {
       this.role.callbackThrew(error);
     }
   }
+}
+
+/** Resolves when one of the signals has aborted, and leaves no listener on either. */
+function eitherAborts(...signals: readonly AbortSignal[]): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      for (const signal of signals) signal.removeEventListener('abort', done);
+      resolve();
+    };
+    for (const signal of signals) signal.addEventListener('abort', done);
+    if (signals.some(({ aborted }) => aborted)) done();
+  });
 }

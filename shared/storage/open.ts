@@ -215,8 +215,9 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
       now: Date.now(),
     });
     const { store, segments, tornBytes, unreadBytes } = opened;
-    const { scrubBytesPerSecond = 0 } = options;
-    if (scrubBytesPerSecond > 0) void keepScrubbing(store, scrubBytesPerSecond, options);
+    const { scrubBytesPerSecond = 0, scrubIntervalMs, verifyAfterMs, onVerified, onDamage } = options;
+    if (scrubBytesPerSecond > 0)
+      void keepScrubbing(store, scrubBytesPerSecond, { scrubIntervalMs, verifyAfterMs, onVerified, onDamage });
     const { takenFrom: lockTakenFrom } = lock;
     const records = store.opened.lastIndex;
     return { store, report: { records, segments, tornBytes, unreadBytes, lockTakenFrom, replaced } };
@@ -228,15 +229,20 @@ async function openDisk(options: LogStoreOptions): Promise<Opened> {
   }
 }
 
+/** The scrub holds its options for as long as its store is open, so they must not include the former store. */
+type ScrubOptions = {
+  readonly [Name in 'scrubIntervalMs' | 'verifyAfterMs' | 'onVerified' | 'onDamage']: LogStoreOptions[Name];
+};
+
 /** Scrubs the store until it is closed, or has to be. Never rejects. */
-async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: LogStoreOptions): Promise<void> {
-  await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS);
+async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, options: ScrubOptions): Promise<void> {
+  await idle(options.verifyAfterMs ?? SCRUB_AFTER_MS, store.closed);
   for (;;) {
     const [start, isFirst] = [performance.now(), store.scrubbedAt === null];
     let bytes = 0;
     const pause = (more: number): Promise<void> => {
       bytes += more;
-      return idle((1_000 * more) / bytesPerSecond);
+      return idle((1_000 * more) / bytesPerSecond, store.closed);
     };
     try {
       if (!(await store.verify(pause))) return;
@@ -244,12 +250,12 @@ async function keepScrubbing(store: DiskLogStore, bytesPerSecond: number, option
       await idle(options.scrubIntervalMs ?? SCRUB_RETRY_MS, store.closed);
     } catch (error) {
       if (!isPassing(error)) return options.onDamage?.(error);
-      await idle(SCRUB_RETRY_MS);
+      await idle(SCRUB_RETRY_MS, store.closed);
     }
   }
 }
 
 /** Waits without keeping the process alive, or until the signal. */
-async function idle(ms: number, signal?: AbortSignal): Promise<void> {
+async function idle(ms: number, signal: AbortSignal): Promise<void> {
   await delay(ms, undefined, { ref: false, signal }).catch(() => undefined);
 }

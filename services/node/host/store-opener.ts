@@ -51,31 +51,33 @@ export class StoreOpener {
     this.lease = this.lease?.next ?? null;
     if (this.lease !== null) return this.lease.store;
     this.needsOpen = false;
-    const store = await this.openAnew(this.user);
+    const store = await this.openAnew();
     if (!(store instanceof DiskLogStore)) return store;
     this.lease = new StoreLease(store, () => this.isPassedOn && !this.needsOpen);
     return this.lease.store;
   }
 
-  private async openAnew(user: User): Promise<LogStore> {
-    const { logger } = user;
+  /** The present role's. It is first read in `open`, which sets the role. */
+  private get logger(): Logger {
+    return (this.user as User).logger;
+  }
+
+  private async openAnew(): Promise<LogStore> {
     for (const retryInMs of this.former === undefined ? [] : RETRY_DELAYS_MS) {
       try {
-        return await this.openOnce(user);
+        return await this.openOnce();
       } catch (err) {
         if (!isPassing(err) || isFailedSync(err.cause)) throw err;
-        logEvent(logger, 'warn', 'disk.waiting', { err, retryInMs });
+        logEvent(this.logger, 'warn', 'disk.waiting', { err, retryInMs });
       }
       await delay(retryInMs, undefined, { signal: this.stopping }).catch(() => Promise.reject(closedFault()));
     }
-    return this.openOnce(user);
+    return this.openOnce();
   }
 
-  private async openOnce(first: User): Promise<LogStore> {
+  /** A store outlives the role that opens it, so its callbacks look up the present role and capture none. */
+  private async openOnce(): Promise<LogStore> {
     const { settings } = this;
-    const { logger } = first;
-    // A store that was passed on reports to its present role; a closed one to none that is running.
-    const user = (): User => (this.opens === open ? (this.user ?? first) : first);
     this.opens += 1;
     const open = this.opens;
     const { store, report } = await openLogStore({
@@ -87,22 +89,28 @@ export class StoreOpener {
       logId: namedLogId(settings),
       onProgress: (progress) => {
         this.lock.check();
-        logEvent(logger, 'info', 'log.checking', progress);
+        logEvent(this.logger, 'info', 'log.checking', progress);
       },
-      onVerified: (facts) => logEvent(user().logger, 'info', 'log.verified', facts),
-      onDamage: (error) => user().onDamage(error),
-      onRepair: (event, facts) => logEvent(user().logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
+      onVerified: (facts) => logEvent(this.logger, 'info', 'log.verified', facts),
+      onDamage: (error) => {
+        // Damage in a store that has been replaced is no reason to end the role that runs on its successor.
+        if (this.opens === open) this.user?.onDamage(error);
+      },
+      onRepair: (event, facts) => logEvent(this.logger, event === 'store.repaired' ? 'warn' : 'error', event, facts),
       scrubBytesPerSecond: settings.scrubBytesPerSecond,
       scrubIntervalMs: settings.scrubIntervalMs,
       freeBytesMin: settings.diskFreeBytesMin,
       onShortage: (shortage) =>
         shortage === null
-          ? logEvent(user().logger, 'info', 'disk.recovered')
-          : logEvent(user().logger, 'warn', 'disk.low', shortage),
+          ? logEvent(this.logger, 'info', 'disk.recovered')
+          : logEvent(this.logger, 'warn', 'disk.low', shortage),
       keptLock: this.lock,
-      lock: { onWait: (wait) => logEvent(logger, 'warn', 'disk.lock-watched', { ...wait }), onLost: this.onLockLost },
+      lock: {
+        onWait: (wait) => logEvent(this.logger, 'warn', 'disk.lock-watched', { ...wait }),
+        onLost: this.onLockLost,
+      },
     });
-    logOpened(logger, store, report);
+    logOpened(this.logger, store, report);
     this.former = store;
     return store;
   }

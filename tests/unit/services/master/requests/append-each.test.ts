@@ -3,8 +3,6 @@
  * same append alone would. The broker is one that confirms everything; the test plays the secondary.
  */
 import { once } from 'node:events';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import pino from 'pino';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
@@ -17,6 +15,7 @@ import { StorageError } from '#storage/log-store';
 import { MemoryLogStore } from '#storage/memory';
 import { appendUnit } from '#tests/support/append-unit';
 import { eventually } from '#tests/support/eventually';
+import { collectGarbage } from '#tests/support/garbage';
 import type { Answer, HttpService } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 import { countingTurns, mostInOneTurn } from '#tests/support/slices';
@@ -334,10 +333,8 @@ describe('a line of a request with atomic=false', () => {
     asked.splice(0);
     const { socket, texts } = await stream(['a', { message: 'b', w: 2 }, { message: 'c', w: 2, id: 'c' }]);
     await eventually('the first is there', () => expect(texts).not.toEqual([]));
-    setFlagsFromString('--expose-gc');
-    const collect = runInNewContext('gc') as () => void;
     await eventually('the entries are collected', () => {
-      collect();
+      collectGarbage();
       expect(asked.map((entries) => entries.deref())).toEqual([undefined, undefined, undefined]);
     });
     socket.destroy();

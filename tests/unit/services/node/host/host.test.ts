@@ -11,6 +11,7 @@ import { nodeFileSystem } from '#storage/disk/io/file-system';
 import { openLogStore } from '#storage/open';
 import { damagedFault } from '#storage/storage-fault';
 import { eventually } from '#tests/support/eventually';
+import { untilCollected } from '#tests/support/garbage';
 
 let dataDir: string;
 let stop: () => Promise<void>;
@@ -52,6 +53,24 @@ async function hosted({ kind = 'disk', closed = Promise.resolve() } = {}) {
   const exit = (pattern: RegExp) =>
     eventually('it exits', async () => expect(exits).toEqual([expect.stringMatching(pattern)]));
   return { host, exits, exit, started, tenure, first: await tenure(0) };
+}
+
+/** Hosts roles of which the test keeps only weak references. */
+async function hostedWeakly(kind: string) {
+  dataDir = mkdtempSync(join(tmpdir(), 'rlog-host-'));
+  const settings = readSecondarySettings({ NODE_ID: 'a', HTTP_PORT: '0', DATA_DIR: dataDir, LOG_STORE: kind });
+  const root = pino({ level: 'silent' });
+  const host = new NodeHost(settings, {}, root);
+  stop = () => host.stop();
+  const references = [];
+  const create = ({ store, logger }, ending) => {
+    // A role sees a disk store through a proxy, so the store's own outline stands for the store.
+    references.push({ store: new WeakRef(store.opened), logger: new WeakRef(logger), ending: new WeakRef(ending) });
+    return { node: { start: () => undefined, stop: () => store.close() }, app: new Koa() };
+  };
+  const plan = () => ({ logger: root.child({}), create });
+  await host.start(plan());
+  return { host, plan, references };
 }
 
 function gate() {
@@ -132,4 +151,15 @@ test('a store whose write failed is not reopened', async () => {
   await expect(first.store.renew()).rejects.toMatchObject({ code: 'failed' });
   first.restart(DAMAGE);
   await exit(/^74 .*EIO/);
+});
+
+test.each(['disk', 'memory'])('a closed %s store and the roles that used it are collected', async (kind) => {
+  const { host, plan, references } = await hostedWeakly(kind);
+  for (const reason of ['change', 'repair', 'change', 'change'] as const)
+    expect(await host.reopen(plan(), reason)).toBe(true);
+  const ended = references.slice(0, -1).map(({ logger, ending }, at) => [
+    [`logger ${at}`, logger],
+    [`signal ${at}`, ending],
+  ]);
+  await untilCollected(new Map([...ended.flat(), ['the first store', references[0].store]]));
 });

@@ -1,10 +1,9 @@
 import { EventEmitter, once } from 'node:events';
 import type { Socket } from 'node:net';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import type { WaitingClient } from '#http/wait-signal';
 import type { AppendRequest, Outcome } from '#master/core/append';
 import { FakeMaster } from '#tests/support/fakes/master';
+import { collectGarbage } from '#tests/support/garbage';
 import { type HttpService, readToEnd } from '#tests/support/http/http-service';
 import { serveMaster } from '#tests/support/http/master-service';
 
@@ -131,9 +130,7 @@ async function postOver(socket: Socket, message: string): Promise<Socket> {
 
 /** Bytes of live objects, buffers included. */
 function heapUsed(): number {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  collect();
+  collectGarbage();
   const { heapUsed: objects, external } = process.memoryUsage();
   return objects + external;
 }
