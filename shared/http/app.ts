@@ -27,6 +27,7 @@ import { GrantGuard } from './grants/guard';
 import { grantOf } from './grants/permit';
 import { RefusalLog } from './grants/refusal-log';
 import { type Address, hostGuard, isLoopback } from './known-host';
+import { onClose } from './on-close';
 import { PROBLEM_EVENT, PROBLEM_KINDS, type Problem, problemOf, sendProblem } from './problem';
 import { isQueryReader, refuseQueries } from './query';
 import { sendRefusal } from './refusal';
@@ -302,7 +303,7 @@ const CLIENT_LEFT = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED', 'ERR_STREAM_
 function logWhenDone(logger: Logger, ctx: Context): void {
   const startedAt = performance.now();
   const { path, res } = ctx;
-  res.once('close', () => {
+  onClose(res, () => {
     const elapsedMs = Math.round((performance.now() - startedAt) * 10) / 10;
     logEvent(logger, 'debug', 'http.request-done', {
       ...factsOf(ctx),

@@ -3,6 +3,7 @@
  * stopping.
  */
 import type { ServerResponse } from 'node:http';
+import { onClose } from './on-close';
 
 /** Longest delay of a Node timer, 24 days; a longer one would expire at once. */
 export const WAIT_MS_MAX = 2 ** 31 - 1;
@@ -13,9 +14,9 @@ export const WAIT_MS_MAX = 2 ** 31 - 1;
 export function waitSignal(response: ServerResponse, stopping?: AbortSignal): AbortSignal {
   const controller = new AbortController();
   const abort = () => controller.abort();
-  if (response.closed || stopping?.aborted) abort();
+  if (stopping?.aborted) abort();
   stopping?.addEventListener('abort', abort, { once: true });
-  response.once('close', () => {
+  onClose(response, () => {
     stopping?.removeEventListener('abort', abort);
     if (!response.writableFinished) abort();
   });

@@ -10,6 +10,7 @@ import { Readable } from 'node:stream';
 import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
+import { onClose } from '#http/on-close';
 import { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { once, parseQuery, readsQuery } from '#http/query';
@@ -74,20 +75,16 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   if (confirmed !== null && 'kind' in confirmed) throw new ProblemError(confirmed);
   checkLog(log, reader);
   if (differs?.() === true) throw notNow('the log of this node differs from that of its master: ask another node');
-  // It waited for a change of role, and its client did not.
-  if (ctx.res.closed) return;
   checkRunning(stopping);
   places.take();
-  const cut = () => ctx.res.destroy();
-  ctx.res.once('close', () => {
-    stopping.removeEventListener('abort', cut);
-    places.give();
-  });
+  onClose(ctx.res, () => places.give());
   const backup = await backups.begin(since, new Date());
   if ('refused' in backup) throw refusalOf(backup.refused, reader);
   // Only now, so that corruption in the snapshot, which ends the role, is still answered with its cause.
   checkRunning(stopping);
-  if (!ctx.res.closed) stopping.addEventListener('abort', cut, { once: true });
+  const cut = () => ctx.res.destroy();
+  stopping.addEventListener('abort', cut, { once: true });
+  onClose(ctx.res, () => stopping.removeEventListener('abort', cut));
   setPosition(ctx, reader.position());
   ctx.set({ 'Content-Type': BACKUP_MEDIA_TYPE, 'Cache-Control': 'no-store', [SIZE_HEADER]: String(backup.bytes) });
   ctx.status = 200;

@@ -9,6 +9,7 @@ import type { Context } from 'koa';
 import type { EdgeSettings, Forward } from '#http/app';
 import { basePathIn, withoutBasePath } from '#http/base-path';
 import { isOutOfReach } from '#http/not-master';
+import { onClose } from '#http/on-close';
 import { Places } from '#http/places';
 import { isAppend, PROBLEM_KINDS, type Problem, sendProblem } from '#http/problem';
 import { MAYBE_STORED_BEFORE, sendRefusal } from '#http/refusal';
@@ -122,10 +123,9 @@ function isSame(one: Leader, other: Leader): boolean {
 
 /** Aborts when the client leaves, and with the `Loss` as its reason when the master is lost. */
 function signalOf({ res }: Context, watch: MasterWatch): AbortSignal {
-  if (res.closed) return AbortSignal.abort();
   const controller = new AbortController();
   const unwatch = watch.add((loss) => controller.abort(loss));
-  res.once('close', () => {
+  onClose(res, () => {
     unwatch();
     if (!res.writableFinished) controller.abort();
   });

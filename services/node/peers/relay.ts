@@ -7,6 +7,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Context } from 'koa';
 import { requestIdOf } from '#http/app';
 import { hasBody } from '#http/body/rest';
+import { onClose } from '#http/on-close';
 import type { Places } from '#http/places';
 import { isAppend, type Problem, ProblemError, sendProblem } from '#http/problem';
 import { sendRefusal } from '#http/refusal';
@@ -48,8 +49,7 @@ export function takePlace({ res }: Context, places: Places): Problem | null {
     if (error instanceof ProblemError) return error.problem;
     throw error;
   }
-  if (res.closed) places.give();
-  else res.once('close', () => places.give());
+  onClose(res, () => places.give());
   return null;
 }
 

@@ -4,6 +4,7 @@
  * report is built ten times a second, and each stream gets at most one event for it.
  */
 import type { ServerResponse } from 'node:http';
+import { onClose } from '#http/on-close';
 import { COMMENT } from '#http/reading/events';
 import type { AskNode } from '#node/peers/ask-node';
 import type { NodeDirectory } from '#node/peers/directory';
@@ -56,15 +57,13 @@ export class StateFeed {
 
   /** Sends events until the client leaves. The headers must be sent. */
   follow(response: ServerResponse): void {
-    // A client may leave while a change of role lets its request wait.
-    if (response.closed) return;
     const stream = new StateStream(response, this.parts.stalledMs);
-    response.once('close', () => this.leave(stream));
     if (this.streams.size === 0) this.begin();
     // Those who were there get what has changed up to here, and the new one all of it.
     else this.tick();
     this.streams.add(stream);
     stream.send(null, this.whole);
+    onClose(response, () => this.leave(stream));
   }
 
   /** Ends every stream in order: this node stops, or changes its role. */

@@ -6,6 +6,7 @@ import type Router from '@koa/router';
 import type { Context } from 'koa';
 import { z } from 'zod';
 import { setCommonHeaders } from '#http/app';
+import { onClose } from '#http/on-close';
 import { overloaded } from '#http/places';
 import { invalidRequest, sendProblem } from '#http/problem';
 import { isTrue, parseQuery, readsQuery } from '#http/query';
@@ -66,7 +67,7 @@ class StateFeeds {
     const feed = this.feeds.get(key) ?? new StateFeed(this.parts, audience);
     this.feeds.set(key, feed);
     feed.follow(response);
-    response.once('close', () => {
+    onClose(response, () => {
       if (feed.size === 0) this.feeds.delete(key);
     });
   }

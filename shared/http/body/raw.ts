@@ -121,6 +121,8 @@ function collect(body: Readable, bounds: BodyBounds, request: IncomingMessage): 
       if (settle !== null) end({ bytes: joined(chunks) });
     });
     body.on('error', fail).on('close', fail);
+    // The client may have left while a change of role held its request.
+    if (request.destroyed) return fail();
     if (body === request) return;
     request.once('error', fail).once('close', () => {
       if (!request.complete) body.destroy();

@@ -4,6 +4,7 @@
  * cut off by the app (`stalledMs`), and what it held is given back with its connection.
  */
 import type { ServerResponse } from 'node:http';
+import { onClose } from '../on-close';
 import { overloaded, Places } from '../places';
 import { ProblemError } from '../problem';
 
@@ -41,7 +42,6 @@ export class Reads {
     const { readBytesMax } = this.limits;
     if (this.bytes >= readBytesMax) throw new ProblemError(overloaded(`${this.bytes} bytes wait for slow readers`));
     const chunkBytes = this.bytes < readBytesMax / 2 ? CHUNK_BYTES : SMALL_CHUNK_BYTES;
-    if (response.closed) return { chunkBytes, hold: () => undefined };
     this.places.take(count);
     let held = 0;
     const hold = (bytes: number) => {
@@ -49,7 +49,7 @@ export class Reads {
       this.bytes += bytes - held;
       held = bytes;
     };
-    response.once('close', () => {
+    onClose(response, () => {
       this.bytes -= held;
       this.places.give(count);
     });

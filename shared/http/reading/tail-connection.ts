@@ -25,6 +25,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { ResetReason, ResumePoint, ResumeVerdict } from '#protocol/resume-token';
+import { onClose } from '../on-close';
 import { PROBLEM_KINDS, type Problem } from '../problem';
 import { type EventChunk, errorEvent, type Reset } from './events';
 import type { EntryFilter } from './filters/filter';
@@ -144,7 +145,7 @@ export class Tail {
     this.close();
     this.response.end(errorEvent(problem));
     const linger = setTimeout(() => this.response.destroy(), LINGER_MS).unref();
-    this.response.once('close', () => clearTimeout(linger));
+    onClose(this.response, () => clearTimeout(linger));
   }
 
   close(): void {

@@ -13,6 +13,7 @@ import type { ServerResponse } from 'node:http';
 import { CLIENT_LIMITS } from '#process/node-settings';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { judge, judgeSeq, type ResumePoint, type ResumeVerdict } from '#protocol/resume-token';
+import { onClose } from '../on-close';
 import { overloaded } from '../places';
 import { PROBLEM_KINDS, type Problem } from '../problem';
 import {
@@ -102,8 +103,8 @@ export class EntryTails {
     this.keepAlive ??= setInterval(() => this.keepAllAlive(), this.options.keepAliveMs ?? KEEP_ALIVE_MS);
     this.keepAlive.unref();
     this.staleCheck ??= setInterval(() => this.reportStaleness(), STALE_CHECK_MS).unref();
-    response.once('close', () => this.forget(tail));
-    if (stream !== null) response.once('close', this.watches[committed ? 'commit' : 'head'].add(stream, tail));
+    onClose(response, () => this.forget(tail));
+    if (stream !== null) onClose(response, this.watches[committed ? 'commit' : 'head'].add(stream, tail));
     tail.run();
   }
 
