@@ -4,8 +4,8 @@
  * the headers would say.
  */
 
+import { CHUNK_BYTES } from '#http/reading/limits/chunks';
 import type { LogReader } from '#http/reading/log-reader';
-import { CHUNK_BYTES } from '#http/reading/reads';
 import type { TextAnswer } from '#http/text-answer';
 import { JSON_CONTENT_TYPE } from '#http/text-answer';
 import type { Outcome, OutcomeOf } from '#master/core/append';

@@ -9,8 +9,8 @@ import { escapeLineBreaks } from '../line-breaks';
 import { type Problem, problemBody } from '../problem';
 import type { Progress } from './filters/progress';
 import type { Slice, SliceEntry } from './filters/slices';
+import { CHUNK_BYTES } from './limits/chunks';
 import type { LogReader, ReaderPosition } from './log-reader';
-import { CHUNK_BYTES } from './reads';
 import { type EntryScan, joinLines, readScan } from './scan';
 import type { Staleness } from './staleness';
 

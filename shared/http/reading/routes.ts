@@ -22,6 +22,7 @@ import { Slices } from './filters/slices';
 import { isLookup, sendPage, viewOf } from './finite-read';
 import { positionHeaders, setFilterCount, setHeaders } from './headers';
 import { type Pin, pinHistory } from './history-check';
+import { Reads } from './limits/reads';
 import { addListRoutes, type ListParts } from './lists/routes';
 import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { trimmed } from './page';
@@ -34,7 +35,6 @@ import {
   STREAM_PATH,
   STREAM_QUERY,
 } from './query';
-import { Reads } from './reads';
 import { staleNode } from './staleness';
 import { checkedStart, type ReadRequest, withStart, withTimeStart } from './start';
 import { type EntryFormat, JSON_ARRAY, JSON_LINES } from './stream';

@@ -3,8 +3,9 @@
  * an append costs the tails of other streams no index lookup. When that read would cost more than
  * the lookups, or is incomplete, it wakes every tail: a needless wake is harmless.
  */
+
+import { CHUNK_BYTES } from './limits/chunks';
 import type { LogReader } from './log-reader';
-import { CHUNK_BYTES } from './reads';
 import { readScan } from './scan';
 
 /** New entries that are worth reading to save one stream its lookups. */

@@ -8,8 +8,9 @@ import { Readable } from 'node:stream';
 import { escapeLineBreaks } from '../line-breaks';
 import { JSON_CONTENT_TYPE } from '../text-answer';
 import { type Pin, pinHistory } from './history-check';
+import { CHUNK_BYTES } from './limits/chunks';
+import type { Read } from './limits/reads';
 import type { LogReader } from './log-reader';
-import { CHUNK_BYTES, type Read } from './reads';
 import { type Chunk, type EntryScan, readChunk } from './scan';
 
 /** A format of an answer with several entries. */

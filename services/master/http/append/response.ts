@@ -11,7 +11,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Context } from 'koa';
 import { escapeLineBreaks } from '#http/line-breaks';
 import { type Problem, problemBody, sendProblem } from '#http/problem';
-import { CHUNK_BYTES } from '#http/reading/reads';
+import { CHUNK_BYTES } from '#http/reading/limits/chunks';
 import { answerText, type TextAnswer } from '#http/text-answer';
 import { committedAt, problemOfOutcome } from '#master/appends/answer';
 import { isSuccess, receiptOf } from '#master/appends/receipt';

@@ -6,8 +6,8 @@
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { type EntryFields, scanFields } from '#protocol/line/scanner';
 import { entryWithoutHeadersOf } from '#protocol/record';
+import { CHUNK_BYTES } from '../limits/chunks';
 import type { LogReader } from '../log-reader';
-import { CHUNK_BYTES } from '../reads';
 import { type EntryScan, readChunk } from '../scan';
 
 const LINE_FEED = 0x0a;

@@ -12,8 +12,8 @@ import { scanFields } from '#protocol/line/scanner';
 import { entryOf, entryWithoutHeadersOf } from '#protocol/record';
 import { POSITION_BYTES_MAX } from '#protocol/stream';
 import type { ReadWindow, StreamSummary } from '#protocol/stream-lookup';
+import { CHUNK_BYTES } from '../limits/chunks';
 import type { LogReader } from '../log-reader';
-import { CHUNK_BYTES } from '../reads';
 import { readScan } from '../scan';
 
 /** Fences and foreign entries that may follow the last position entry. */

@@ -2,8 +2,8 @@
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
+import { CHUNK_BYTES } from '../limits/chunks';
 import type { LogReader } from '../log-reader';
-import { CHUNK_BYTES } from '../reads';
 import { type Backlog, backlogOf, readOn } from './backlog';
 import { lookUpEach } from './look-up-each';
 

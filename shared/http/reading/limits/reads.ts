@@ -4,17 +4,10 @@
  * cut off by the app (`stalledMs`), and what it held is given back with its connection.
  */
 import type { ServerResponse } from 'node:http';
-import { onClose } from '../on-close';
-import { overloaded, Places } from '../places';
-import { ProblemError } from '../problem';
-
-/**
- * Bytes of entries read at a time: large enough that reads cost little, small enough for many slow
- * readers at once.
- */
-export const CHUNK_BYTES = 256 * 1024;
-/** Chunks where half of the bytes are taken: slower to send, and room for eight times the readers. */
-const SMALL_CHUNK_BYTES = CHUNK_BYTES / 8;
+import { onClose } from '#http/on-close';
+import { overloaded, Places } from '#http/places';
+import { ProblemError } from '#http/problem';
+import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
 
 /** One answer that is being sent. */
 export interface Read {
