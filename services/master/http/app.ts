@@ -68,7 +68,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addAppendRoute(router, { master, defaultWriteConcern, ...limits, hasGrants: http.grants !== undefined, busy });
   const linearize = (ctx: Context) => confirmRead(master, ctx);
   const isActive = (name: string): boolean | null => isConsumerActive(master, name);
-  addReadingRoutes(router, {
+  const reads = addReadingRoutes(router, {
     role: 'master',
     reader: master.reader,
     stopping,
@@ -80,6 +80,7 @@ export function createMasterApp({ master, logger, stopping, metrics, settings }:
   addBackupRoute(router, {
     backups: master.backups,
     reader: master.reader,
+    reads,
     linearize: (ctx) => waits.within(() => linearize(ctx)),
     stopping,
   });

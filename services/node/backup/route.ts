@@ -14,6 +14,7 @@ import { onClose } from '#http/on-close';
 import { Places } from '#http/places';
 import { invalidRequest, PROBLEM_KINDS, type Problem, ProblemError } from '#http/problem';
 import { once, parseQuery, readsQuery } from '#http/query';
+import type { Read, Reads } from '#http/reading/limits/reads';
 import type { LogReader } from '#http/reading/log-reader';
 import { LOG_QUERY, READING_QUERY } from '#http/reading/query';
 import { checkLog, setPosition } from '#http/reading/routes';
@@ -49,6 +50,8 @@ export const BACKUP_QUERY = z.strictObject({
 interface BackupParts {
   readonly backups: BackupSource;
   readonly reader: LogReader;
+  /** The limits that backups share with the tails. */
+  readonly reads: Reads;
   /** Confirms that this node leads the log, or resolves with the reason why it cannot. */
   readonly linearize: (ctx: Context) => Promise<{ readonly head: number } | Problem>;
   /** Whether this node's log differs from its master's. Left out: it is the master's. */
@@ -88,7 +91,26 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   setPosition(ctx, reader.position());
   ctx.set({ 'Content-Type': BACKUP_MEDIA_TYPE, 'Cache-Control': 'no-store', [SIZE_HEADER]: String(backup.bytes) });
   ctx.status = 200;
-  ctx.body = Readable.from(backup.chunks, { objectMode: false, highWaterMark: CHUNK_BYTES });
+  ctx.body = Readable.from(inSteps(backup.chunks, parts.reads.open(ctx.res)), {
+    objectMode: false,
+    highWaterMark: CHUNK_BYTES,
+  });
+}
+
+/** Reads each chunk in a step. `BACKUPS_MAX` bounds the chunks that wait for their clients. */
+async function* inSteps(chunks: AsyncGenerator<Buffer>, read: Read): AsyncGenerator<Buffer> {
+  try {
+    for (;;) {
+      const next = await read.step(
+        () => chunks.next(),
+        ({ done, value }) => (done ? 0 : value.length),
+      );
+      if (next.done) return;
+      yield next.value;
+    }
+  } finally {
+    await chunks.return(undefined);
+  }
 }
 
 function checkRunning(stopping: AbortSignal): void {

@@ -42,9 +42,10 @@ export function createSecondaryApp({ secondary, logger, stopping, metrics, setti
   const router = new Router();
   const { stalledMs } = { ...CLIENT_LIMITS, ...http.limits };
   const linearize = async (ctx: Context) => masterOrNone(secondary.masterUrl(), ctx);
-  addReadingRoutes(router, { role: 'secondary', reader: secondary.reader, stopping, linearize, ...http.limits });
+  const { backups, reader } = secondary;
+  const reads = addReadingRoutes(router, { role: 'secondary', reader, stopping, linearize, ...http.limits });
   const differs = () => secondary.health().status === 'differs';
-  addBackupRoute(router, { backups: secondary.backups, reader: secondary.reader, linearize, differs, stopping });
+  addBackupRoute(router, { backups, reader, reads, linearize, differs, stopping });
   addConsoleRoutes(router, { self: secondary.node, report: () => secondary.report(), stopping, ...settings });
   addIndexRoute(router, 'secondary', operationsOfSecondary);
   addProblemRoutes(router);

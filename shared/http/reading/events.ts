@@ -29,15 +29,20 @@ export interface EventChunk {
   readonly scanned?: Progress;
 }
 
-const NOTHING: EventChunk = { bytes: Buffer.alloc(0), count: 0, last: 0 };
+export const NOTHING: EventChunk = { bytes: Buffer.alloc(0), count: 0, last: 0 };
 
 /**
  * Reads a chunk of events for entries `from`…`to` (seqs), at least the first one and at most about
- * `CHUNK_BYTES`. If the log is truncated during the read the result is meaningless, and the caller
+ * `maxBytes`. If the log is truncated during the read the result is meaningless, and the caller
  * must drop it. Rejects like `LogReader.read`.
  */
-export async function readEvents(reader: LogReader, from: number, to: number): Promise<EventChunk> {
-  const { bytes, count } = await reader.readJoined({ from, to, maxBytes: CHUNK_BYTES, separator: LINE_FEED });
+export async function readEvents(
+  reader: LogReader,
+  from: number,
+  to: number,
+  maxBytes = CHUNK_BYTES,
+): Promise<EventChunk> {
+  const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator: LINE_FEED });
   const position = reader.position();
   const heads: string[] = [];
   for (let next = from; next < from + count; ) {
@@ -52,8 +57,8 @@ export async function readEvents(reader: LogReader, from: number, to: number): P
 }
 
 /** Like `readEvents`, for an ascending scan of one stream. */
-export async function readStreamEvents(reader: LogReader, scan: EntryScan): Promise<EventChunk> {
-  return eventsOf(reader, await readScan(reader, scan, CHUNK_BYTES));
+export async function readStreamEvents(reader: LogReader, scan: EntryScan, maxBytes: number): Promise<EventChunk> {
+  return eventsOf(reader, await readScan(reader, scan, maxBytes));
 }
 
 /** The events for the first `limit` matches in an ascending slice. */

@@ -11,8 +11,9 @@ import { findMatches, matchesOf } from './filters/matches';
 import type { Slices } from './filters/slices';
 import { positionHeaders, setHeaders } from './headers';
 import { highestSeq, type Pin, pinHistory } from './history-check';
+import { queuedLookups } from './limits/queued-lookups';
 import type { Read, Reads } from './limits/reads';
-import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
+import { type EntryLookups, entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { pageOf, trimmed, trimmedStream } from './page';
 import type { ReadingQuery } from './query';
 import type { EntryScan } from './scan';
@@ -47,17 +48,14 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   const { reader, reads } = reading;
   const { query, window, filter, isIntact } = view;
   const { stream, order } = query;
-  const page = view.page ?? (await pageOf(filter === null ? query : { ...query, limit: null }, window, reader));
-  if (page.count > 0 && isRestricted(ctx) && isLookup(query)) {
-    const entry = await entryAt(reader, page.from);
-    if (!isIntact() || page.from < reader.position().first) return false;
-    if (entry === undefined) throw new ProblemError(staleNode('catching-up'));
-    permitEntry(ctx, entry);
-  }
+  const read = reads.of(ctx);
+  const lookups = queuedLookups(reader, read);
+  const page = view.page ?? (await pageOf(filter === null ? query : { ...query, limit: null }, window, lookups));
+  const needsPermit = page.count > 0 && isRestricted(ctx) && isLookup(query);
+  if (needsPermit && !(await permitLookup(ctx, page.from, isIntact, lookups))) return false;
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
-  const read = reads.begin(ctx.res);
+  read.admit();
   const selected = filter === null ? { page, scan } : await filtered(ctx, { page, scan }, { ...view, filter }, reading);
-  if (filter !== null && ctx.res.closed) return true;
   const body = selected && (await bodyOf(selected.scan, format, read, reader));
   if (!isIntact()) return false;
   if (selected === null || body === null) {
@@ -76,6 +74,15 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   ];
   if (reading.role !== undefined) headers.push('Rlog-Role', reading.role);
   sendBody(ctx, headers, body);
+  return true;
+}
+
+/** Throws a `ProblemError` unless the grant covers the entry. Resolves with false if the log has changed. */
+async function permitLookup(ctx: Context, seq: number, isIntact: Pin, lookups: EntryLookups): Promise<boolean> {
+  const entry = await entryAt(lookups, seq);
+  if (!isIntact() || seq < lookups.position().first) return false;
+  if (entry === undefined) throw new ProblemError(staleNode('catching-up'));
+  permitEntry(ctx, entry);
   return true;
 }
 
@@ -117,14 +124,14 @@ interface Selection {
   readonly scan: EntryScan;
 }
 
-/** The matches among the candidates. Null when the scan lost its entries, its history or its client. */
+/** The matches among the candidates. Null when the scan lost its entries or its history. */
 async function filtered(
   ctx: Context,
   candidates: Selection,
   { query, filter, position, window, isIntact }: View & { readonly filter: EntryFilter },
-  { reader, slices, stopping }: PageParts,
+  { reader, reads, slices, stopping }: PageParts,
 ): Promise<Selection | null> {
-  const search = { slices, filter, mayContinue: () => isIntact() && !ctx.res.closed };
+  const search = { slices, filter, read: reads.of(ctx), mayContinue: isIntact };
   const counting = { ...search, mayContinue: () => search.mayContinue() && !stopping.aborted };
   const limit = query.limit ?? Number.POSITIVE_INFINITY;
   const found = await findMatches(candidates.scan, counting, { limit, isPartial: query.partial });

@@ -6,13 +6,13 @@ import { type Position, presenceOf } from '#protocol/position';
 import { entryOf } from '#protocol/record';
 import { type Presence, tokenAt } from '#protocol/resume-token';
 import { PROBLEM_KINDS, type Problem } from '../problem';
-import type { LogReader, ReaderPosition } from './log-reader';
+import type { EntryLookups, ReaderPosition } from './log-reader';
 
 /** Whether the log still has the entries that it had when the pin was made. */
 export type Pin = () => boolean;
 
 /** Pins the visible entries up to `seq`. */
-export function pinHistory(reader: LogReader, seq: number): Pin {
+export function pinHistory(reader: EntryLookups, seq: number): Pin {
   const place = reader.position();
   const token = tokenAt(Math.min(seq, place.head), place, reader.outline);
   return () => token === null || presenceOf(token, reader.position(), reader.outline, null) === 'held';
@@ -24,7 +24,7 @@ type PositionCheck =
   | { readonly presence: Exclude<Presence, 'held'>; readonly seq: number };
 
 /** Checks that the log holds all positions. Rejects with a `StorageError`. */
-export async function checkPositions(reader: LogReader, positions: readonly Position[]): Promise<PositionCheck> {
+export async function checkPositions(reader: EntryLookups, positions: readonly Position[]): Promise<PositionCheck> {
   const place = reader.position();
   const isStillHeld = pinHistory(reader, highestSeq(positions));
   let check: PositionCheck = { presence: 'held', isStillHeld };
@@ -40,7 +40,11 @@ export async function checkPositions(reader: LogReader, positions: readonly Posi
 }
 
 /** The id to compare with that of the position; null: none is needed or known. */
-async function idAt({ seq, id }: Position, { first, head }: ReaderPosition, reader: LogReader): Promise<string | null> {
+async function idAt(
+  { seq, id }: Position,
+  { first, head }: ReaderPosition,
+  reader: EntryLookups,
+): Promise<string | null> {
   if (id === undefined || seq > head) return null;
   // The epoch identifies a trimmed entry, unless an erasure has changed it.
   if (seq < first) return reader.outline.formerLogs.length > 0 && (await reader.findId(id)) === seq ? id : null;

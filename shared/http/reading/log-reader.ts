@@ -117,8 +117,11 @@ export interface LogReader {
   watch(moved: () => void): void;
 }
 
+/** The part of a reader that looks at single entries. */
+export type EntryLookups = Pick<LogReader, 'position' | 'outline' | 'read' | 'findId'>;
+
 /** The line of a visible entry. Rejects like `read`. */
-export async function entryAt(reader: LogReader, seq: number): Promise<Uint8Array | undefined> {
+export async function entryAt(reader: EntryLookups, seq: number): Promise<Uint8Array | undefined> {
   const { first, head } = reader.position();
   return seq < first || seq > head ? undefined : (await reader.read({ from: seq, to: seq, maxBytes: 1 }))[0];
 }

@@ -2,11 +2,11 @@
 import { type TrimmedRange, trimmedRange } from '#protocol/bookkeeping';
 import { EMPTY_PAGE, type Page, type PageRequest, type ReadWindow } from '#protocol/stream-lookup';
 import { PROBLEM_KINDS, ProblemError } from '../problem';
-import type { LogReader } from './log-reader';
+import type { EntryLookups, LogReader } from './log-reader';
 import type { ReadingQuery } from './query';
 
 /** The page for a query without a stream. Rejects with a `ProblemError` (410) or a `StorageError`. */
-export async function pageOf(query: ReadingQuery, window: ReadWindow, reader: LogReader): Promise<Page> {
+export async function pageOf(query: ReadingQuery, window: ReadWindow, reader: EntryLookups): Promise<Page> {
   const { id, order, limit } = query;
   const { first, end } = window;
   const from = order === 'asc' ? (query.from ?? first) : first;

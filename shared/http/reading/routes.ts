@@ -22,7 +22,9 @@ import { Slices } from './filters/slices';
 import { isLookup, sendPage, viewOf } from './finite-read';
 import { positionHeaders, setFilterCount, setHeaders } from './headers';
 import { type Pin, pinHistory } from './history-check';
-import { Reads } from './limits/reads';
+import { Charge } from './limits/held-bytes';
+import { queuedLookups } from './limits/queued-lookups';
+import { createReads, type Reads } from './limits/reads';
 import { addListRoutes, type ListParts } from './lists/routes';
 import { entryAt, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { trimmed } from './page';
@@ -78,20 +80,21 @@ const CONTENT_TYPES = [...FORMATS.map(({ mediaType }) => mediaType), EVENT_STREA
 /** The same without their charset, as most clients ask for them. */
 const MEDIA_TYPES = CONTENT_TYPES.map((type) => type.replace(/;.*/, ''));
 
-/** Adds the routes. */
-export function addReadingRoutes(router: Router, options: ReadingOptions): void {
+/** Adds the routes. Returns the limits of the tails, which backups share. */
+export function addReadingRoutes(router: Router, options: ReadingOptions): Reads {
   const limits = { ...CLIENT_LIMITS, ...options };
   const { waits = waitingPlaces(limits.readersMax), linearize = notHere } = options;
   const slices = new Slices(options.reader);
-  const tails = new EntryTails({ ...limits, slices });
-  const reading = { ...limits, waits, linearize, slices, tails, reads: new Reads(limits) };
+  const { finite, following } = createReads(limits);
+  const tails = new EntryTails({ ...limits, slices, reads: following });
+  const reading = { ...limits, waits, linearize, slices, tails, reads: finite };
   router.get(
     '/messages',
     readsQuery((ctx) => sendEntries(ctx, reading)),
   );
   router.get(
     '/messages/:seq',
-    readsQuery((ctx) => sendEntry(ctx, options.reader, seqParameter(ctx.params.seq))),
+    readsQuery((ctx) => sendEntry(ctx, reading, seqParameter(ctx.params.seq))),
   );
   router.get(
     '/streams/:name',
@@ -103,6 +106,7 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): void 
     readsQuery((ctx) => sendStreamPages(ctx, parts)),
   );
   addListRoutes(router, parts);
+  return following;
 }
 
 /** The state of the log, once it shows what the query requires. Throws a `ProblemError`. */
@@ -154,7 +158,9 @@ async function sendEntries(ctx: Context, reading: Reading, attempt = 1): Promise
   const isStillHeld = await required(ctx, query, reading);
   const waited = { asked, query, isStillHeld, attempt };
   const isTimed = query.fromTime !== null && (format !== 'events' || resumePoint(ctx) === null);
-  const request = isTimed ? await withTimeStart(waited, format === 'events', reader) : waited;
+  const request = isTimed
+    ? await withTimeStart(waited, format === 'events', queuedLookups(reader, reading.reads.of(ctx)))
+    : waited;
   const isSent =
     format === 'events' ? sendTail(ctx, request, reading) : await sendFinite(ctx, request, format, reading);
   if (!isSent) return sendEntries(ctx, reading, attempt + 1);
@@ -200,7 +206,7 @@ async function sendStream(ctx: Context, reading: Reading): Promise<void> {
 /** Waits for `minSeq` and `holds`, if the query has them. Throws a `ProblemError`. */
 async function required(ctx: Context, query: ReadingQuery, reading: Reading): Promise<Pin> {
   if (query.minSeq === 0 && query.holds.length === 0) return () => true;
-  return reading.waits.within(() => waitUntilShown(ctx.res, query, reading));
+  return reading.waits.within(() => waitUntilShown(ctx, query, reading));
 }
 
 async function notHere(): Promise<Problem> {
@@ -274,13 +280,18 @@ export function checkLog(asked: string | null, reader: LogReader): void {
   throw new ProblemError({ kind: PROBLEM_KINDS.notFound, detail, members: { log } });
 }
 
-async function sendEntry(ctx: Context, reader: LogReader, seq: number): Promise<void> {
+async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<void> {
+  const { reader } = reading;
   checkLog(logOf(ctx), reader);
   setStaleness(ctx, reader);
   const isIntact = pinHistory(reader, seq);
   const position = reader.position();
-  const entry = await entryAt(reader, seq);
-  if (!isIntact()) return sendEntry(ctx, reader, seq);
+  const read = reading.reads.of(ctx);
+  const entry = await read.hold(
+    () => entryAt(queuedLookups(reader, read), seq),
+    (found) => new Charge(found?.length ?? 0),
+  );
+  if (!isIntact()) return sendEntry(ctx, reading, seq);
   setPosition(ctx, position);
   if (entry === undefined) throw noSuchEntry(seq, reader.position());
   permitEntry(ctx, entry);

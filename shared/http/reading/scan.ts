@@ -20,21 +20,30 @@ export interface Chunk {
   readonly rest: EntryScan;
 }
 
+interface ChunkOptions {
+  readonly maxBytes: number;
+  readonly separator: number;
+  /** The result of `selectedOf`, for a scan that has a filter. */
+  readonly selected?: readonly number[] | undefined;
+}
+
 /** About `maxBytes` of entries, each followed by the byte `separator`. Empty and rejecting like `readScan`. */
-export async function readChunk(
-  reader: LogReader,
-  scan: EntryScan,
-  { maxBytes, separator }: { readonly maxBytes: number; readonly separator: number },
-): Promise<Chunk> {
-  const { stream, from, to, order, select } = scan;
-  if (stream === null && order === 'asc' && select === undefined) {
+export async function readChunk(reader: LogReader, scan: EntryScan, options: ChunkOptions): Promise<Chunk> {
+  const { maxBytes, separator, selected } = options;
+  const { stream, from, to, order } = scan;
+  if (stream === null && order === 'asc' && selected === undefined) {
     const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator });
     return { bytes, rest: scanAfter(scan, { count, last: from + count - 1 }) };
   }
-  const seqs = await seqsOf(reader, scan);
+  const seqs = selected ?? (await seqsOf(reader, scan));
   const { bytes, count } = await reader.readJoinedAt(seqs, maxBytes, separator);
   const last = seqs[count - 1];
   return { bytes, rest: last === undefined ? scan : scanAfter(scan, { count, last }) };
+}
+
+/** The seqs of the next matches of a scan; undefined if it has no filter. Empty and rejecting like `readScan`. */
+export async function selectedOf(scan: EntryScan): Promise<readonly number[] | undefined> {
+  return scan.select && (await scan.select(scan)).slice(0, lookupsOf(scan));
 }
 
 /** The rest of a scan after `count` entries, of which the last has the seq `last`. */
@@ -57,10 +66,13 @@ export async function readScan(reader: LogReader, scan: EntryScan, maxBytes: num
 /** The seqs of the first entries of a scan. Empty and rejecting like `readScan`. */
 async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly number[]> {
   const { stream, from, to, order } = scan;
-  const limit = Math.min(scan.limit, to - from + 1, LOOKUPS_MAX);
-  if (scan.select !== undefined) return (await scan.select(scan)).slice(0, limit);
+  const limit = lookupsOf(scan);
   if (stream === null) return Array.from({ length: limit }, (_, at) => (order === 'asc' ? from + at : to - at));
   return reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
+}
+
+function lookupsOf({ from, to, limit }: EntryScan): number {
+  return Math.min(limit, to - from + 1, LOOKUPS_MAX);
 }
 
 /** The lines of the records in one buffer, each followed by the byte `separator`. */

@@ -2,7 +2,7 @@
 import type { Page } from '#protocol/stream-lookup';
 import { filterOf, ignoresTrim } from './filters/filter';
 import type { Pin } from './history-check';
-import { type LogReader, type ReaderPosition, windowOf } from './log-reader';
+import { type EntryLookups, type LogReader, type ReaderPosition, windowOf } from './log-reader';
 import { streamCandidates, streamPage, trimmed, trimmedTime } from './page';
 import type { ReadingQuery } from './query';
 import type { TailQuery } from './tail-connection';
@@ -23,7 +23,7 @@ export interface ReadRequest extends Pick<TailQuery, 'early'> {
  * by later ones. It therefore starts at the commit at the latest, and omits the early entries after that.
  * Rejects like a read.
  */
-export async function withTimeStart(request: ReadRequest, isTail: boolean, reader: LogReader): Promise<ReadRequest> {
+export async function withTimeStart(request: ReadRequest, isTail: boolean, reader: EntryLookups): Promise<ReadRequest> {
   const { asked, query, isStillHeld } = request;
   const { fromTime: ms } = query;
   if (ms === null) return request;

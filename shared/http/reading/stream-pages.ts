@@ -14,6 +14,7 @@ import { parseQuery, queryIn } from '../query';
 import { answerText, JSON_CONTENT_TYPE } from '../text-answer';
 import { positionHeaders } from './headers';
 import { pinHistory } from './history-check';
+import { Charge } from './limits/held-bytes';
 import type { ListParts } from './lists/routes';
 import type { LogReader, ReaderPosition } from './log-reader';
 import { trimmed } from './page';
@@ -46,14 +47,19 @@ interface Page {
   readonly count: number;
   /** The entries, separated by commas. */
   readonly bytes: Uint8Array;
+  /** Includes the entries that were read and did not fit. */
+  readonly readBytes: number;
 }
 
-interface Share {
-  readonly entries: number;
-  readonly bytes: number;
+interface Reading {
+  readonly reader: LogReader;
+  /** The limits of each page. */
+  readonly share: { readonly entries: number; readonly bytes: number };
+  /** The answer is made, so a page that is not ready has been abandoned. */
+  readonly isOver: boolean;
 }
 
-const UNREAD: Page = { version: null, token: null, count: 0, bytes: NOTHING };
+const UNREAD: Page = { version: null, token: null, count: 0, bytes: NOTHING, readBytes: 0 };
 
 export async function sendStreamPages(ctx: Context, { reader, reads, shown, role }: PagesParts): Promise<void> {
   const query = parseQuery(STREAM_PAGES_QUERY, queryIn(ctx));
@@ -64,15 +70,15 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   const current = await shown(ctx, { ...EVERYTHING, ...asked, minSeq: Math.max(asked.minSeq, at ?? 0) });
   const position = at === null ? current : { ...current, commit: at };
   const isIntact = pinHistory(reader, position.commit);
-  const read = reads.begin(ctx.res, starts.length);
-  const share = {
-    entries: Math.floor(ENTRIES_MAX / starts.length),
-    bytes: Math.floor((CHUNKS_MAX * read.chunkBytes) / starts.length),
-  };
-  const pages = await withoutStragglers(starts.map((start) => pageOf(start, position, share, reader)));
+  const read = reads.of(ctx);
+  read.admit(starts.length);
+  // All pages are one step, so that no stream becomes a straggler by waiting in the queue.
+  const work = () => readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
+  const { text } = await read.hold(
+    () => read.step(work, ({ readBytes }) => readBytes),
+    (pages) => new Charge(pages.text.length),
+  );
   if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
-  const text = bodyOf(starts, pages);
-  read.hold(text.length);
   const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', JSON_CONTENT_TYPE];
   const token = tokenAt(position.commit, position, reader.outline);
   if (token !== null) headers.push('Rlog-Position', tokenText(token));
@@ -80,7 +86,25 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   answerText(ctx, { status: 200, headers, text });
 }
 
-async function pageOf(start: StreamStart, position: ReaderPosition, share: Share, reader: LogReader): Promise<Page> {
+/** The body of the answer, and the bytes that were read for it. */
+async function readPages(
+  starts: readonly StreamStart[],
+  position: ReaderPosition,
+  { reader, chunkBytes }: { readonly reader: LogReader; readonly chunkBytes: number },
+): Promise<{ readonly text: Buffer; readonly readBytes: number }> {
+  const share = {
+    entries: Math.floor(ENTRIES_MAX / starts.length),
+    bytes: Math.floor((CHUNKS_MAX * chunkBytes) / starts.length),
+  };
+  const reading = { reader, share, isOver: false };
+  const pages = await withoutStragglers(starts.map((start) => pageOf(start, position, reading))).finally(() => {
+    reading.isOver = true;
+  });
+  return { text: bodyOf(starts, pages), readBytes: pages.reduce((sum, { readBytes }) => sum + readBytes, 0) };
+}
+
+async function pageOf(start: StreamStart, position: ReaderPosition, reading: Reading): Promise<Page> {
+  const { reader, share } = reading;
   const { commit: end } = position;
   try {
     const { head, seqs } = await reader.lookUp(() => {
@@ -89,6 +113,7 @@ async function pageOf(start: StreamStart, position: ReaderPosition, share: Share
       if (end < range.first - 1) throw trimmed(end + 1, range);
       return reader.streams.seqsFrom(start.stream, start.fromVersion, share.entries, { first: range.first, end });
     });
+    if (reading.isOver) return UNREAD;
     const token = tokenAt(head.seq, position, reader.outline);
     const { bytes, count } = await reader.readJoinedAt(seqs, share.bytes, COMMA);
     // The entry that passes the share may have any size.
@@ -98,6 +123,7 @@ async function pageOf(start: StreamStart, position: ReaderPosition, share: Share
       token: token && tokenText(token),
       count: fits ? count : 0,
       bytes: fits ? bytes.subarray(0, -1) : NOTHING,
+      readBytes: bytes.length,
     };
   } catch (error) {
     if (error instanceof StorageError) return UNREAD;

@@ -1,17 +1,19 @@
 /**
  * Streams entries to a client in chunks, as bytes that are not parsed, however long the log is. The
  * next chunk is read when the client has taken the last one, so a slow reader costs two chunks of
- * memory, which reads.ts bounds, and a client that left costs nothing.
+ * memory, which limits/reads.ts bounds, and a client that left costs nothing.
  */
 
 import { Readable } from 'node:stream';
 import { escapeLineBreaks } from '../line-breaks';
 import { JSON_CONTENT_TYPE } from '../text-answer';
 import { type Pin, pinHistory } from './history-check';
-import { CHUNK_BYTES } from './limits/chunks';
+import { Charge } from './limits/held-bytes';
 import type { Read } from './limits/reads';
 import type { LogReader } from './log-reader';
-import { type Chunk, type EntryScan, readChunk } from './scan';
+import { type Chunk, type EntryScan, readChunk, selectedOf } from './scan';
+
+const NOTHING = Buffer.alloc(0);
 
 /** A format of an answer with several entries. */
 export interface EntryFormat {
@@ -60,47 +62,67 @@ export async function entriesBody(
 ): Promise<Buffer | Readable> {
   if (scan.limit === 0) return format.empty;
   const isIntact = pinHistory(reader, scan.to);
-  const { bytes, rest } = await chunkOf(reader, scan, format, read);
-  if (bytes.length === 0) return format.empty;
-  const first = format.open.length === 0 && Buffer.isBuffer(bytes) ? bytes : Buffer.concat([format.open, bytes]);
-  read.hold(first.length);
-  if (rest.limit === 0) return first;
-  const chunks = chunksAfter(first, { reader, scan: rest, format, read, isIntact });
-  return Readable.from(chunks, { objectMode: false, highWaterMark: CHUNK_BYTES });
+  const parts = { reader, format, read };
+  const first = await nextChunk(scan, parts, format.open);
+  if (first.bytes.length === 0) return format.empty;
+  if (first.rest.limit === 0) return first.bytes;
+  const body = streamOf(first.rest, parts, isIntact);
+  body.push(first.bytes);
+  return body;
 }
 
-interface Remainder {
+interface BodyParts {
   readonly reader: LogReader;
-  readonly scan: EntryScan;
   readonly format: EntryFormat;
   readonly read: Read;
-  readonly isIntact: Pin;
 }
 
-async function* chunksAfter(
-  first: Buffer,
-  { reader, scan, format, read, isIntact }: Remainder,
-): AsyncGenerator<Uint8Array> {
-  yield first;
-  let before = first.length;
+/** A chunk as it is sent. */
+interface BodyChunk extends Chunk {
+  readonly bytes: Buffer;
+}
+
+/** Not a generator, which would keep its last chunk in memory while it waits for the next one. */
+function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
   const { from, to } = scan;
-  for (let rest = scan; rest.limit > 0; ) {
-    const chunk = await chunkOf(reader, rest, format, read);
+  let rest = scan;
+  const next = async (): Promise<Buffer | null> => {
+    if (rest.limit === 0) return null;
+    const chunk = await nextChunk(rest, parts, NOTHING);
     if (!isIntact()) throw new Error(`entry ${to} was truncated while the entries up to it were sent`);
     if (chunk.bytes.length === 0) {
       throw new Error(`entry ${rest.order === 'asc' ? rest.from : rest.to} of ${from}…${to} is not visible any more`);
     }
     rest = chunk.rest;
-    read.hold(before + chunk.bytes.length);
-    before = chunk.bytes.length;
-    yield chunk.bytes;
-  }
+    return chunk.bytes;
+  };
+  return new Readable({
+    // It buffers one chunk, however small. The read is charged only for that chunk and the one in the socket.
+    highWaterMark: 1,
+    read() {
+      next().then(
+        (bytes) => this.push(bytes),
+        (error: Error) => this.destroy(error),
+      );
+    },
+  });
 }
 
-async function chunkOf(reader: LogReader, scan: EntryScan, format: EntryFormat, read: Read): Promise<Chunk> {
-  const chunk = await readChunk(reader, scan, { maxBytes: read.chunkBytes, separator: format.separator });
-  if (chunk.rest.limit === 0) chunk.bytes[chunk.bytes.length - 1] = format.close;
-  if (format !== JSON_LINES) return chunk;
-  const { buffer, byteOffset, length } = chunk.bytes;
-  return { ...chunk, bytes: escapeLineBreaks(Buffer.from(buffer, byteOffset, length)) };
+/** The first entries of the scan, behind `prefix`. The chunk is empty if they are gone. */
+async function nextChunk(scan: EntryScan, { reader, format, read }: BodyParts, prefix: Buffer): Promise<BodyChunk> {
+  // A filter may have to scan for its next matches, which takes steps of its own.
+  const selected = scan.select && (await selectedOf(scan));
+  const work = async (): Promise<BodyChunk> => {
+    const options = { maxBytes: read.chunkBytes, separator: format.separator, selected };
+    const { bytes, rest } = await readChunk(reader, scan, options);
+    if (bytes.length === 0) return { bytes: NOTHING, rest };
+    if (rest.limit === 0) bytes[bytes.length - 1] = format.close;
+    const entries = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const text = format === JSON_LINES ? escapeLineBreaks(entries) : entries;
+    return { bytes: prefix.length === 0 ? text : Buffer.concat([prefix, text]), rest };
+  };
+  return read.hold(
+    () => read.step(work, ({ bytes }) => bytes.length),
+    ({ bytes }) => new Charge(bytes.length),
+  );
 }

@@ -30,6 +30,7 @@ import { PROBLEM_KINDS, type Problem } from '../problem';
 import { type EventChunk, errorEvent, type Reset } from './events';
 import type { EntryFilter } from './filters/filter';
 import { type Progress, ProgressReports } from './filters/progress';
+import type { Read } from './limits/reads';
 import type { EntryScan } from './scan';
 
 /** Time for the last event of a reader that was cut off to be sent. */
@@ -60,7 +61,16 @@ export interface TailQuery {
   readonly onStalled?: () => void;
 }
 
+/** What a tail asks of its next chunk. */
+export interface Wanted {
+  readonly query: TailQuery;
+  /** The maximum number of events. */
+  readonly left: number;
+  readonly read: Read;
+}
+
 interface TailParts {
+  readonly read: Read;
   readonly stalledMs: number;
   readonly seqGraceMs: number;
   readonly endOf: (query: TailQuery) => number;
@@ -70,8 +80,7 @@ interface TailParts {
   readonly isTrimmedFrom: (from: number, query: TailQuery) => boolean;
   /** Whether the query would omit all trimmed entries from this seq on. */
   readonly omitsTrimmed: (from: number, query: TailQuery) => boolean;
-  /** `left`: the maximum number of events. */
-  readonly read: (scan: EntryScan, query: TailQuery, left: number) => Promise<EventChunk | null>;
+  readonly nextChunk: (scan: EntryScan, wanted: Wanted) => Promise<EventChunk | null>;
   readonly pause: (sent: number) => Promise<void>;
   readonly judge: (point: ResumePoint, query: TailQuery) => ResumeVerdict;
   readonly resetText: (reset: Reset) => string;
@@ -132,8 +141,12 @@ export class Tail {
     this.owed ??= 'cut';
   }
 
+  /**
+   * A tail that waits for the disk stays silent, so that its client tries another node. One that only waits behind
+   * other readers does not: its client would reconnect, and lose its place in the queue.
+   */
   comment(text: string): void {
-    if (!this.isBusy && !this.isOver) this.response.write(text);
+    if ((!this.isBusy || this.parts.read.isWaiting) && !this.isOver) this.response.write(text);
   }
 
   /**
@@ -156,30 +169,10 @@ export class Tail {
   }
 
   private async send(): Promise<void> {
-    for (;;) {
-      if (this.isOver || this.response.writableNeedDrain || !this.hasResumed()) break;
-      this.sayReset();
-      this.skipTrimmed();
-      this.sayReset();
-      const { stream = null } = this.query;
-      const to = this.parts.endOf(this.query);
-      if (this.left === 0) break;
-      if (to < this.next) {
-        this.reportEnd();
-        break;
-      }
-      const scan = { stream, from: this.next, to, limit: to - this.next + 1, order: 'asc' } as const;
-      const chunk = await this.parts.read(scan, this.query, this.left);
-      if (this.isOver) break;
-      if (chunk === null) continue;
-      if ((chunk.scanned?.seq ?? chunk.last) === 0) {
-        if (this.parts.isTrimmedFrom(this.next, this.query)) continue;
-        break;
-      }
-      this.sendChunk(chunk);
-      if (chunk.scanned === undefined || this.next > to || this.left === 0) continue;
-      this.sayProgress(this.progress?.whileScanning(this.next - 1));
-      await this.parts.pause(chunk.count);
+    while (!this.isOver && !this.response.writableNeedDrain) {
+      this.parts.read.release();
+      const scan = this.nextScan();
+      if (scan === null || !(await this.sendFrom(scan))) break;
     }
     this.isBusy = this.response.writableNeedDrain && !this.isOver;
     if (this.isBusy) this.stalled = setTimeout(() => this.cutOffStalled(), this.parts.stalledMs);
@@ -187,6 +180,35 @@ export class Tail {
       this.close();
       this.response.end();
     }
+  }
+
+  /** Sends the resets and reports that are due. Returns null if there are no entries to send now. */
+  private nextScan(): EntryScan | null {
+    if (!this.hasResumed()) return null;
+    this.sayReset();
+    this.skipTrimmed();
+    this.sayReset();
+    const { stream = null } = this.query;
+    const to = this.parts.endOf(this.query);
+    if (this.left === 0) return null;
+    if (to >= this.next) return { stream, from: this.next, to, limit: to - this.next + 1, order: 'asc' };
+    this.reportEnd();
+    return null;
+  }
+
+  /**
+   * Sends the first chunk of the scan, and resolves with whether the tail should look for more. As a part of the
+   * loop, it would keep each chunk in memory while the next one waits for its step.
+   */
+  private async sendFrom(scan: EntryScan): Promise<boolean> {
+    const { query, left, parts } = this;
+    const chunk = await parts.nextChunk(scan, { query, left, read: parts.read });
+    if (this.isOver || chunk === null) return true;
+    if ((chunk.scanned?.seq ?? chunk.last) === 0) return parts.isTrimmedFrom(this.next, query);
+    this.sendChunk(chunk);
+    if (chunk.scanned === undefined || this.next > scan.to || this.left === 0) return true;
+    this.sayProgress(this.progress?.whileScanning(this.next - 1));
+    return parts.pause(chunk.count).then(() => true);
   }
 
   private sendChunk({ bytes, count, last, scanned }: EventChunk): void {

@@ -20,6 +20,7 @@ import {
   COMMENT,
   type EventChunk,
   matchingEvents,
+  NOTHING,
   progressEvent,
   type Reset,
   readEvents,
@@ -30,11 +31,13 @@ import {
 import { ignoresTrim } from './filters/filter';
 import type { Progress } from './filters/progress';
 import { type Slice, type SliceEntry, Slices } from './filters/slices';
+import { Charge } from './limits/held-bytes';
+import type { Reads } from './limits/reads';
 import { type ForeignLog, type LogReader, windowOf } from './log-reader';
 import type { EntryScan } from './scan';
 import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
 import { StreamWatch } from './stream-watch';
-import { Tail, type TailQuery } from './tail-connection';
+import { Tail, type TailQuery, type Wanted } from './tail-connection';
 
 /** Well below the shortest common read timeout, the 5 s of Python's httpx. */
 const KEEP_ALIVE_MS = 2_000;
@@ -53,16 +56,25 @@ export interface EntryTailsOptions {
   readonly stopping: AbortSignal;
   /** Shared with the finite reads of the node. */
   readonly slices?: Slices;
+  /** The limits of all tails together. */
+  readonly reads: Reads;
   readonly keepAliveMs?: number;
   readonly stalledMs?: number;
   readonly seqGraceMs?: number;
   readonly readersMax?: number;
 }
 
+interface ChargedChunk {
+  readonly chunk: EventChunk;
+  readonly charge: Charge;
+  /** Includes the entries that a filter has omitted. */
+  readonly readBytes: number;
+}
+
 /** All readers of a node that follow its log. */
 export class EntryTails {
   private readonly tails = new Set<Tail>();
-  private readonly chunks = new Map<string, Promise<EventChunk>>();
+  private readonly chunks = new Map<string, Promise<ChargedChunk>>();
   private readonly recentSlices = new Map<string, Promise<Slice>>();
   private readonly slices: Slices;
   private readonly watches: Readonly<Record<'head' | 'commit', StreamWatch>>;
@@ -93,11 +105,13 @@ export class EntryTails {
   follow(response: ServerResponse, query: TailQuery): void {
     const { stalledMs = CLIENT_LIMITS.stalledMs, seqGraceMs = CLIENT_LIMITS.seqGraceMs } = this.options;
     this.noticeCut();
-    const { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, read, pause, judge, resetText, progressText } = this;
+    const { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge, resetText, progressText } =
+      this;
     const { stream = null, committed } = query;
     const from = stream === null && !query.filter ? Math.max(query.from, firstOf()) : query.from;
-    const log = { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, read, pause, judge };
-    const parts = { stalledMs, seqGraceMs, ...log, resetText, progressText };
+    const log = { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge };
+    const read = this.options.reads.open(response);
+    const parts = { stalledMs, seqGraceMs, read, ...log, resetText, progressText };
     const tail = new Tail(response, { ...query, from }, parts);
     this.tails.add(tail);
     this.keepAlive ??= setInterval(() => this.keepAllAlive(), this.options.keepAliveMs ?? KEEP_ALIVE_MS);
@@ -138,25 +152,34 @@ export class EntryTails {
 
   private readonly firstOf = (): number => this.options.reader.position().first;
 
-  /**
-   * The first chunk of a scan, shared by all readers that ask for the same scan;
-   * null when the log was truncated during the read.
-   */
-  private readonly read = async (scan: EntryScan, query: TailQuery, left: number): Promise<EventChunk | null> => {
+  /** The first events of a scan; null when the log was truncated meanwhile. */
+  private readonly nextChunk = async (scan: EntryScan, wanted: Wanted): Promise<EventChunk | null> => {
     const { cuts } = this;
+    const { read } = wanted;
+    // After a truncation the scan is void, and its result must not be shared.
+    const work = async (): Promise<ChargedChunk> =>
+      cuts === this.cuts ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
+    const { chunk } = await read.hold(
+      () => read.step(work, ({ readBytes }) => readBytes),
+      ({ charge }) => charge,
+    );
+    return cuts === this.cuts ? chunk : null;
+  };
+
+  /** All readers that ask for the same scan share what is read. */
+  private async eventsOf(scan: EntryScan, { query, left, read }: Wanted): Promise<ChargedChunk> {
     const { filter = null, fromVersion = null } = query;
     const early = query.early && scan.from < query.early.below ? query.early : null;
-    if (filter === null && fromVersion === null && early === null) {
-      const chunk = await this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) });
-      return cuts === this.cuts ? chunk : null;
-    }
+    if (filter === null && fromVersion === null && early === null)
+      return this.chunkOf({ ...scan, limit: Math.min(scan.limit, left) }, read.chunkBytes);
     const slice = await shared(this.recentSlices, scan, () => this.slices.read(scan));
     const isMatch = (line: SliceEntry): boolean =>
       (line.fields.version ?? 0) >= (fromVersion ?? 0) &&
       (early === null || line.fields.seq >= early.below || timeOf(line, slice) >= early.ms) &&
       (filter === null || filter.matches(line, slice.bytes));
-    return cuts === this.cuts ? matchingEvents(this.options.reader, slice, { isMatch, limit: left }) : null;
-  };
+    const chunk = matchingEvents(this.options.reader, slice, { isMatch, limit: left });
+    return chargedChunk(chunk, slice.bytes.length);
+  }
 
   private readonly judge = (point: ResumePoint, { stream = null, filter }: TailQuery): ResumeVerdict => {
     const { reader } = this.options;
@@ -167,12 +190,16 @@ export class EntryTails {
 
   private readonly resetText = (reset: Reset): string => resetEvent(reset, this.options.reader);
 
-  private chunkOf(scan: EntryScan): Promise<EventChunk> {
+  private chunkOf(scan: EntryScan, maxBytes: number): Promise<ChargedChunk> {
     const { reader } = this.options;
     const { stream, from, limit } = scan;
-    return shared(this.chunks, scan, () =>
-      stream === null ? readEvents(reader, from, from + limit - 1) : readStreamEvents(reader, scan),
-    );
+    return shared(this.chunks, scan, async () => {
+      const to = from + limit - 1;
+      const chunk = await (stream === null
+        ? readEvents(reader, from, to, maxBytes)
+        : readStreamEvents(reader, scan, maxBytes));
+      return chargedChunk(chunk, chunk.bytes.length);
+    });
   }
 
   private moved(): void {
@@ -229,6 +256,10 @@ export class EntryTails {
   private cutOffAll(problem: Problem): void {
     for (const tail of this.tails) tail.cutOff(problem);
   }
+}
+
+function chargedChunk(chunk: EventChunk, readBytes: number): ChargedChunk {
+  return { chunk, charge: new Charge(chunk.bytes.length), readBytes };
 }
 
 function timeOf({ start, end }: SliceEntry, { bytes }: Slice): number {

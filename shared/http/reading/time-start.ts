@@ -2,10 +2,11 @@
  * Finds the seq at which a read with `fromTime` begins, by a bisection of the entries' `ts`. Masters' clocks
  * differ, so times can step back. The result is then one of several seqs at which `ts` crosses the time.
  */
+import type { Entry } from '#protocol/entry';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { ProblemError } from '../problem';
 import { type Pin, pinHistory } from './history-check';
-import { entryAt, type LogReader, windowOf } from './log-reader';
+import { type EntryLookups, entryAt, windowOf } from './log-reader';
 import type { ReadingQuery } from './query';
 import { staleNode } from './staleness';
 
@@ -24,7 +25,7 @@ export interface TimeStart {
  * @param ms the time, since 1970
  */
 export async function startAtTime(
-  reader: LogReader,
+  reader: EntryLookups,
   ms: number,
   query: Pick<ReadingQuery, 'committed'>,
 ): Promise<TimeStart> {
@@ -36,17 +37,25 @@ export async function startAtTime(
   let isAfterEarlier = first > end && ms > Date.now();
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const line = await entryAt(reader, middle);
+    const stamp = await stampAt(reader, middle);
     if (!isIntact()) return startAtTime(reader, ms, query);
-    if (line === undefined) {
+    if (stamp === undefined) {
       if (middle >= reader.position().first) throw new ProblemError(staleNode('catching-up'));
       [low, isAfterEarlier] = [Math.min(reader.position().first, high), false];
       continue;
     }
-    const { ts, part: [at, count] = [1, 1] } = entryWithoutHeadersOf(line);
+    const { ts, part: [at, count] = [1, 1] } = stamp;
     // A whole unit goes to one side.
     if (Date.parse(ts) < ms) [low, isAfterEarlier] = [middle + count - at + 1, true];
     else high = middle - at + 1;
   }
   return { from: isAfterEarlier ? low : 1, isAtEnd: low > end, isIntact };
+}
+
+/** Returns no more than the search needs, so that a search which waits for its next step holds no message. */
+async function stampAt(reader: EntryLookups, seq: number): Promise<Pick<Entry, 'ts' | 'part'> | undefined> {
+  const line = await entryAt(reader, seq);
+  if (line === undefined) return undefined;
+  const { ts, part } = entryWithoutHeadersOf(line);
+  return { ts, ...(part && { part }) };
 }

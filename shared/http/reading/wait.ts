@@ -1,14 +1,17 @@
 /** Delays a read until the node shows what its query requires with `minSeq` and `holds`. */
-import type { ServerResponse } from 'node:http';
+import type { Context } from 'koa';
 import { PROBLEM_KINDS, type Problem, ProblemError } from '../problem';
 import { waitSignal } from '../wait-signal';
 import { checkPositions, highestSeq, otherHistory, type Pin } from './history-check';
+import { queuedLookups } from './limits/queued-lookups';
+import type { Reads } from './limits/reads';
 import type { LogReader } from './log-reader';
 import type { ReadingQuery } from './query';
 import { isDetached, STALE_CHECK_MS, staleNode } from './staleness';
 
 interface WaitParts {
   readonly reader: LogReader;
+  readonly reads: Reads;
   readonly stopping: AbortSignal;
   readonly waitMsMax: number;
 }
@@ -17,15 +20,16 @@ interface WaitParts {
  * Resolves with a pin of the required positions. Throws a `ProblemError`: 409 for a lost position,
  * 503 when another node should be asked, 504 when the time has passed.
  */
-export async function waitUntilShown(response: ServerResponse, query: ReadingQuery, parts: WaitParts): Promise<Pin> {
+export async function waitUntilShown(ctx: Context, query: ReadingQuery, parts: WaitParts): Promise<Pin> {
   const { reader, stopping, waitMsMax } = parts;
   const { holds, committed } = query;
   const minSeq = Math.max(query.minSeq, highestSeq(holds));
-  const signal = waitSignal(response, stopping);
+  const lookups = queuedLookups(reader, parts.reads.of(ctx));
+  const signal = waitSignal(ctx.res, stopping);
   const deadline = performance.now() + Math.min(query.timeoutMs ?? waitMsMax, waitMsMax);
   for (;;) {
     const { head, commit } = reader.position();
-    const check = await checkPositions(reader, holds);
+    const check = await checkPositions(lookups, holds);
     if (check.presence === 'held' && minSeq <= (committed ? commit : head)) return check.isStillHeld;
     refuseIfDetached(reader, query);
     if (check.presence === 'lost') throw new ProblemError(otherHistory(check.seq));

@@ -4,6 +4,7 @@
  * a bounded number of seqs; further matches are found again while the answer is sent.
  */
 import type { Page } from '#protocol/stream-lookup';
+import type { Read } from '../limits/reads';
 import { type EntryScan, scanAfter } from '../scan';
 import type { EntryFilter } from './filter';
 import type { Slices } from './slices';
@@ -17,6 +18,7 @@ const PARTIAL_BYTES_MAX = 1024 * 1024;
 interface Search {
   readonly slices: Slices;
   readonly filter: EntryFilter;
+  readonly read: Read;
   /** Checked after each slice: the history is intact, and the answer is still wanted. */
   readonly mayContinue: () => boolean;
 }
@@ -38,33 +40,50 @@ export interface Found {
   readonly rest: EntryScan;
 }
 
-/** Null when entries of the scan are gone, or it may not continue. Rejects with a `StorageError`. */
+/** `Found` while the scan runs. */
+interface Finding {
+  count: number;
+  readonly known: number[];
+  last: number;
+  /** The size of the matches. */
+  bytes: number;
+  rest: EntryScan;
+}
+
+/** Null when entries of the scan are gone, or it may not continue. Rejects like a read or a step. */
 export async function findMatches(scan: EntryScan, search: Search, bounds: Bounds): Promise<Found | null> {
   const deadlineMs = performance.now() + PARTIAL_MS_MAX;
-  const found = { count: 0, known: [] as number[], last: 0, rest: scan };
-  let bytes = 0;
+  const found: Finding = { count: 0, known: [], last: 0, bytes: 0, rest: scan };
   while (found.rest.limit > 0) {
-    const slice = await search.slices.read(found.rest);
-    const { entries } = slice;
-    if (entries.length === 0 || !search.mayContinue()) return null;
-    const scanned = { count: 0, last: 0 };
-    for (const line of entries) {
-      const { fields, start, end } = line;
-      scanned.count += 1;
-      scanned.last = fields.seq;
-      if (!search.filter.matches(line, slice.bytes)) continue;
-      if (found.count < KNOWN_MAX) found.known.push(fields.seq);
-      found.count += 1;
-      found.last = fields.seq;
-      bytes += end - start;
-      if (found.count === bounds.limit) break;
-    }
-    found.rest = scanAfter(found.rest, scanned);
-    const isSpent = bounds.isPartial && (bytes >= PARTIAL_BYTES_MAX || performance.now() >= deadlineMs);
+    const readBytes = await search.read.step(
+      () => scanSlice(found, search, bounds.limit),
+      (bytes) => bytes,
+    );
+    if (readBytes === 0 || !search.mayContinue()) return null;
+    const isSpent = bounds.isPartial && (found.bytes >= PARTIAL_BYTES_MAX || search.read.isPageOver(deadlineMs));
     if (found.count === bounds.limit || found.rest.limit === 0 || isSpent) break;
     await search.slices.pause();
   }
   return found;
+}
+
+/** Adds the matches in the next slice to `found`. Resolves with the size of that slice, which is 0 if it is gone. */
+async function scanSlice(found: Finding, { slices, filter }: Search, limit: number): Promise<number> {
+  const slice = await slices.read(found.rest);
+  const scanned = { count: 0, last: 0 };
+  for (const line of slice.entries) {
+    const { fields, start, end } = line;
+    scanned.count += 1;
+    scanned.last = fields.seq;
+    if (!filter.matches(line, slice.bytes)) continue;
+    if (found.count < KNOWN_MAX) found.known.push(fields.seq);
+    found.count += 1;
+    found.last = fields.seq;
+    found.bytes += end - start;
+    if (found.count === limit) break;
+  }
+  found.rest = scanAfter(found.rest, scanned);
+  return slice.bytes.length;
 }
 
 /** The page of the matches, and the scan that sends them. */

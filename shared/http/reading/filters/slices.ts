@@ -36,6 +36,16 @@ export interface Slice {
   readonly entries: readonly SliceEntry[];
 }
 
+/** The size of a slice. A scan keeps only this between its steps, because many scans may wait at once. */
+export interface Density {
+  readonly entries: number;
+  readonly bytes: number;
+}
+
+export function densityOf({ entries, bytes }: Slice): Density {
+  return { entries: entries.length, bytes: bytes.length };
+}
+
 /** The scans of one node. */
 export class Slices {
   private head = 0;
@@ -65,9 +75,9 @@ export class Slices {
    * The newest of the entries `from` to `to`, newest first. Reading forwards takes half the time, so it
    * tries a range that should fit into a slice, judging by the entries of the slice before.
    */
-  async readBack({ from, to }: { readonly from: number; readonly to: number }, before?: Slice): Promise<Slice> {
+  async readBack({ from, to }: { readonly from: number; readonly to: number }, before?: Density): Promise<Slice> {
     const all = { stream: null, from, to, limit: to - from + 1 };
-    const fitting = before?.entries.length ? (FILL * CHUNK_BYTES * before.entries.length) / before.bytes.length : 0;
+    const fitting = before?.entries ? (FILL * CHUNK_BYTES * before.entries) / before.bytes : 0;
     const limit = Math.min(all.limit, Math.floor(fitting));
     const range = limit > 1 ? await this.read({ ...all, from: to - limit + 1, limit, order: 'asc' }) : null;
     if (range?.entries.length === limit) return { bytes: range.bytes, entries: range.entries.toReversed() };

@@ -1,51 +1,238 @@
 /**
- * Bounds what the readers of `GET /messages` that do not follow the log hold of a node: how many
- * they are, and the bytes that were read for them and not taken yet. A reader that takes nothing is
- * cut off by the app (`stalledMs`), and what it held is given back with its connection.
+ * Bounds what the readers of a node cost it: their number, the work of reading for them (step-queue.ts), and the
+ * bytes that they have not taken yet (held-bytes.ts). Every route reads entries for a client through a `Read`.
+ *
+ * Only the routes use these limits. Appends, replication and retention use the `LogReader` directly, and so never
+ * wait behind readers. A reader that takes nothing is cut off by the app (`stalledMs`).
  */
 import type { ServerResponse } from 'node:http';
+import type { Context } from 'koa';
 import { onClose } from '#http/on-close';
 import { overloaded, Places } from '#http/places';
-import { ProblemError } from '#http/problem';
+import { PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
+import { Charge, HeldBytes } from './held-bytes';
+import { type Step, StepQueue } from './step-queue';
 
-/** One answer that is being sent. */
-export interface Read {
-  /** Bytes of entries to read at a time. */
-  readonly chunkBytes: number;
-  /** Says how many bytes are held for it now. */
-  hold(bytes: number): void;
+/**
+ * A finite read keeps its ticket for so many steps. Requests are thus served in their order of arrival, and a
+ * client's copy of a request is withdrawn before it has cost anything. A longer read then draws a new ticket, so
+ * that it does not starve later requests.
+ */
+const FINITE_STEPS_PER_TICKET = 16;
+/** If so many hanging steps resume at once, their large chunks take about as much memory as slow readers may. */
+const WRITTEN_OFF_MANY = 32;
+
+interface ReadLimits {
+  readonly readersMax: number;
+  readonly readBytesMax: number;
 }
 
-/** All answers of a node with entries that are being sent. */
-export class Reads {
-  private readonly places: Places;
-  private bytes = 0;
+/**
+ * The limits of a node: one set for `finite` answers, and one for the `following` ones of tails and backups. So a
+ * crowd of queries does not delay a consumer's next event, and slow consumers refuse no query.
+ */
+export function createReads(limits: ReadLimits): { readonly finite: Reads; readonly following: Reads } {
+  const arrivals = { count: 0 };
+  return { finite: new Reads(limits, FINITE_STEPS_PER_TICKET, arrivals), following: new Reads(limits, 1, arrivals) };
+}
 
-  constructor(private readonly limits: { readonly readersMax: number; readonly readBytesMax: number }) {
+/** The reads of one kind. */
+export class Reads {
+  readonly queue: StepQueue;
+  readonly held: HeldBytes;
+  readonly places: Places;
+
+  constructor(
+    readonly limits: ReadLimits,
+    readonly stepsPerTicket: number,
+    private readonly arrivals: { count: number },
+  ) {
+    this.queue = new StepQueue(arrivals);
+    // New reads are refused at `readBytesMax`. The margin lets those that have begun continue meanwhile.
+    this.held = new HeldBytes(2 * limits.readBytesMax);
     this.places = new Places(limits.readersMax, 'reads are being sent');
   }
 
+  open(response: ServerResponse): Read {
+    this.arrivals.count += 1;
+    return new Read(response, this);
+  }
+
+  /** The request's read. A request that has to start again keeps it, and with it its ticket. */
+  of(ctx: Context): Read {
+    ctx.state.read ??= this.open(ctx.res);
+    return ctx.state.read as Read;
+  }
+}
+
+/** The reading for one response. It does one thing at a time, and releases everything when the response closes. */
+export class Read {
+  private ticket: number;
+  /** Steps that have used the ticket. */
+  private steps = 0;
+  private places = 0;
+  /** Oldest first: the chunk that is being sent, and the one that was read ahead. */
+  private readonly charges: Charge[] = [];
+  /** Ends the present wait with a rejection. Null unless the read waits. */
+  private cancel: (() => void) | null = null;
+
+  constructor(
+    private readonly response: ServerResponse,
+    private readonly reads: Reads,
+  ) {
+    this.ticket = reads.queue.drawTicket();
+    onClose(response, () => {
+      this.cancel?.();
+      this.release();
+      reads.places.give(this.places);
+    });
+  }
+
+  /** Whether the read waits behind other readers, rather than for the disk. */
+  get isWaiting(): boolean {
+    return this.cancel !== null;
+  }
+
+  /** Bytes of entries that a step should read now. */
+  get chunkBytes(): number {
+    const { held, queue, limits } = this.reads;
+    const isShort = held.bytes >= limits.readBytesMax / 2 || queue.writtenOff >= WRITTEN_OFF_MANY;
+    return isShort ? SMALL_CHUNK_BYTES : CHUNK_BYTES;
+  }
+
   /**
-   * Counts one more, until `response` closes. Throws a `ProblemError` (503 `overloaded`) when there
-   * is no room for it.
+   * Counts the read among `MAX_READERS`, once. Throws a `ProblemError` (503 `overloaded`) when there is no room.
    * @param count of the reads that share the response
    */
-  begin(response: ServerResponse, count = 1): Read {
-    const { readBytesMax } = this.limits;
-    if (this.bytes >= readBytesMax) throw new ProblemError(overloaded(`${this.bytes} bytes wait for slow readers`));
-    const chunkBytes = this.bytes < readBytesMax / 2 ? CHUNK_BYTES : SMALL_CHUNK_BYTES;
-    this.places.take(count);
-    let held = 0;
-    const hold = (bytes: number) => {
-      if (response.closed) return;
-      this.bytes += bytes - held;
-      held = bytes;
-    };
-    onClose(response, () => {
-      this.bytes -= held;
-      this.places.give(count);
-    });
-    return { chunkBytes, hold };
+  admit(count = 1): void {
+    const { held, places, limits } = this.reads;
+    this.checkWanted();
+    if (this.places > 0) return;
+    if (held.bytes >= limits.readBytesMax)
+      throw new ProblemError(overloaded(`${held.bytes} bytes wait for slow readers`));
+    places.take(count);
+    this.places = count;
   }
+
+  /**
+   * Runs `work` when the queue allows. Rejects with a `ProblemError` if the client leaves first.
+   * @param work reads about one chunk, and takes no other step
+   * @param bytesOf how much it has read
+   */
+  async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
+    const { queue, stepsPerTicket } = this.reads;
+    this.checkWanted();
+    if (this.steps === stepsPerTicket) {
+      this.ticket = queue.drawTicket();
+      this.steps = 0;
+    }
+    this.steps += 1;
+    const step = queue.tryStart() ?? (await this.wait<Step>((wake) => queue.enqueue(this.ticket, wake)));
+    let bytes = 0;
+    try {
+      const result = await work();
+      bytes = bytesOf(result);
+      return result;
+    } finally {
+      queue.end(step, bytes);
+    }
+  }
+
+  /**
+   * Produces the next chunk of the answer, and charges it to this read. Its size is known only afterwards. So a
+   * chunk for which there is no room is dropped, and `produce` is called again when there is. Rejects like `step`.
+   */
+  async hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
+    // The answer to a pipelined request cannot be sent yet. It must not take room that the earlier one needs.
+    if (this.response.socket === null) await this.waitFor('socket');
+    this.release(1);
+    const tried = await this.tryHold(produce, chargeOf);
+    if ('result' in tried) return tried.result;
+    // Readers that held a chunk while they waited could all wait for each other.
+    if (this.response.writableNeedDrain) await this.waitFor('drain');
+    this.release();
+    await this.reserve(tried);
+    const result = await produce();
+    this.checkWanted();
+    // The chunk replaces its reservation, whatever its size is now.
+    this.keep(chargeOf(result));
+    this.release(1);
+    return result;
+  }
+
+  /** Says that the client has taken all chunks, except for the newest `kept`. */
+  release(kept = 0): void {
+    while (this.charges.length > kept) this.reads.held.release(this.charges.shift() as Charge);
+  }
+
+  /**
+   * Whether a page that may end early should end now. While other readers wait, its deadline has mostly passed in
+   * the queue, and the next page would wait again. So it first scans for half of its ticket, and keeps the rest
+   * for sending what it has found.
+   */
+  isPageOver(deadlineMs: number): boolean {
+    const { queue, stepsPerTicket } = this.reads;
+    return performance.now() >= deadlineMs && (!queue.hasWaiters || this.steps >= stepsPerTicket / 2);
+  }
+
+  /** A function of its own, so that a dropped chunk does not stay in memory while `hold` waits. */
+  private async tryHold<Result>(
+    produce: () => Promise<Result>,
+    chargeOf: (result: Result) => Charge,
+  ): Promise<{ readonly result: Result } | Charge> {
+    const result = await produce();
+    this.checkWanted();
+    const charge = chargeOf(result);
+    if (!this.reads.held.fits(charge)) return new Charge(charge.bytes);
+    this.keep(charge);
+    return { result };
+  }
+
+  private async reserve(room: Charge): Promise<void> {
+    const { held } = this.reads;
+    if (held.fits(room)) return this.keep(room);
+    await this.wait<void>((wake) =>
+      held.enqueue(() => {
+        this.keep(room);
+        wake();
+      }),
+    );
+  }
+
+  private keep(charge: Charge): void {
+    this.reads.held.hold(charge);
+    this.charges.push(charge);
+  }
+
+  private waitFor(event: 'socket' | 'drain'): Promise<unknown> {
+    return this.wait((wake) => {
+      this.response.once(event, wake);
+      return () => void this.response.off(event, wake);
+    });
+  }
+
+  /** @param join begins the wait, and returns the function that withdraws from it */
+  private wait<Value>(join: (wake: (value: Value) => void) => () => void): Promise<Value> {
+    this.checkWanted();
+    return new Promise((resolve, reject) => {
+      const withdraw = join((value) => {
+        this.cancel = null;
+        resolve(value);
+      });
+      this.cancel = () => {
+        withdraw();
+        reject(clientLeft());
+      };
+    });
+  }
+
+  private checkWanted(): void {
+    if (this.response.closed) throw clientLeft();
+  }
+}
+
+/** Ends the handler like any refusal. Nobody receives it. */
+function clientLeft(): ProblemError {
+  return new ProblemError({ kind: PROBLEM_KINDS.overloaded, detail: 'the client has left' });
 }

@@ -3,6 +3,7 @@ import { setImmediate as yieldTurn } from 'node:timers/promises';
 import type { ConsumerInput } from '#protocol/consumer-input';
 import type { ReadWindow } from '#protocol/stream-lookup';
 import { CHUNK_BYTES } from '../limits/chunks';
+import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
 import { type Backlog, backlogOf, readOn } from './backlog';
 import { lookUpEach } from './look-up-each';
@@ -39,11 +40,11 @@ export class ConsumerList {
   ) {}
 
   /**
-   * Sorted by name. Lists take turns, so that they share their inputs in memory. Rejects like a lookup or a read.
-   * @param isWanted once it is false, the work ends with an incomplete result
+   * Sorted by name. Lists take turns, so that they share their inputs in memory. Rejects like a lookup, a read
+   * or a step.
    */
-  list(window: ReadWindow, isWanted: () => boolean = () => true): Promise<ConsumerSummary[]> {
-    const listing = this.last.then(() => this.summaries(window, isWanted));
+  list(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
+    const listing = this.last.then(() => this.summaries(window, read));
     this.last = listing.then(
       () => undefined,
       () => undefined,
@@ -51,10 +52,12 @@ export class ConsumerList {
     return listing;
   }
 
-  private async summaries(window: ReadWindow, isWanted: () => boolean): Promise<ConsumerSummary[]> {
-    const backlogs = await this.measured(window, isWanted);
-    if (!isWanted()) return [];
-    await this.readInput(backlogs, window);
+  private async summaries(window: ReadWindow, read: Read): Promise<ConsumerSummary[]> {
+    const backlogs = await this.measured(window, read);
+    await read.step(
+      () => this.readInput(backlogs, window),
+      (bytes) => bytes,
+    );
     this.backlogs = backlogs;
     const listed = [...backlogs].filter(([, { isRetired }]) => !isRetired);
     return listed.map(([name, { input, position, count, unread, oldestMs, isCounted, isTrimmed }]) => ({
@@ -74,29 +77,42 @@ export class ConsumerList {
     }));
   }
 
-  private async measured(window: ReadWindow, isWanted: () => boolean): Promise<Map<string, Backlog>> {
-    const { reader } = this;
-    const names = reader.consumers.names.sort();
+  private async measured(window: ReadWindow, read: Read): Promise<Map<string, Backlog>> {
+    const names = this.reader.consumers.names.sort();
     const backlogs = new Map<string, Backlog>();
-    for (let at = 0; at < names.length && isWanted(); at += AT_ONCE) {
-      const summaries = await lookUpEach(reader, names.slice(at, at + AT_ONCE), (name) => {
-        const { first } = reader.position();
-        return reader.streams.summary(name, { first, end: window.end });
-      });
-      const measuring = summaries
-        .filter(({ position }) => position !== null)
-        .map(async (summary) => {
-          const known = this.backlogs.get(summary.stream);
-          return [summary.stream, await backlogOf(reader, window, { summary, known })] as const;
-        });
-      for (const [name, backlog] of await Promise.all(measuring)) backlogs.set(name, backlog);
+    for (let at = 0; at < names.length; at += AT_ONCE) {
+      const batch = names.slice(at, at + AT_ONCE);
+      const measured = await read.step(
+        () => this.backlogsOf(batch, window),
+        () => batch.length * READ_COST_BYTES,
+      );
+      for (const [name, backlog] of measured) backlogs.set(name, backlog);
       await yieldTurn();
     }
     return backlogs;
   }
 
-  /** The shortest backlogs come first: an upper bound misleads most for a consumer that keeps up. */
-  private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<void> {
+  /** The backlogs of those names that belong to consumers. */
+  private async backlogsOf(names: readonly string[], window: ReadWindow): Promise<(readonly [string, Backlog])[]> {
+    const { reader } = this;
+    const summaries = await lookUpEach(reader, names, (name) => {
+      const { first } = reader.position();
+      return reader.streams.summary(name, { first, end: window.end });
+    });
+    const measuring = summaries
+      .filter(({ position }) => position !== null)
+      .map(async (summary) => {
+        const known = this.backlogs.get(summary.stream);
+        return [summary.stream, await backlogOf(reader, window, { summary, known })] as const;
+      });
+    return Promise.all(measuring);
+  }
+
+  /**
+   * The shortest backlogs come first: an upper bound misleads most for a consumer that keeps up.
+   * @returns the cost in bytes
+   */
+  private async readInput(backlogs: Map<string, Backlog>, window: ReadWindow): Promise<number> {
     let bytesLeft = READ_BYTES_MAX;
     for (let [name, backlog] of [...backlogs].sort(([, a], [, b]) => a.unread - b.unread)) {
       while (
@@ -112,5 +128,6 @@ export class ConsumerList {
         backlogs.set(name, backlog);
       }
     }
+    return READ_BYTES_MAX - bytesLeft;
   }
 }

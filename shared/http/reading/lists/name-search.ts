@@ -3,7 +3,7 @@
  * a lost checkpoint. The first request for the consumers starts it, so that a start reads nothing for it.
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
-import type { Slice, Slices } from '../filters/slices';
+import { densityOf, type Slice, type Slices } from '../filters/slices';
 import type { LogReader } from '../log-reader';
 
 export class NameSearch {
@@ -44,7 +44,10 @@ export class NameSearch {
     const { consumers } = reader;
     let slice: Slice | undefined;
     while (this.left > 0 && !this.stopping.aborted) {
-      slice = await slices.readBack({ from: reader.position().first, to: consumers.unknownTo }, slice);
+      slice = await slices.readBack(
+        { from: reader.position().first, to: consumers.unknownTo },
+        slice && densityOf(slice),
+      );
       const { entries, bytes } = slice;
       const last = entries.at(-1);
       if (last === undefined) return;

@@ -12,6 +12,7 @@ import { tokenAt, tokenText } from '#protocol/resume-token';
 import type { Slices } from '../filters/slices';
 import { positionHeaders, setFilterCount, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';
+import { Charge } from '../limits/held-bytes';
 import type { Reads } from '../limits/reads';
 import { type LogReader, type ReaderPosition, windowOf } from '../log-reader';
 import { trimmed } from '../page';
@@ -70,16 +71,25 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
   const token = tokenAt(at, { ...position, commit: at }, reader.outline);
   const anchor = token === null ? '' : tokenText(token);
   const isIntact = pinHistory(reader, at);
-  const read = parts.reads.begin(ctx.res);
-  const page = await lists.page({
+  const read = parts.reads.of(ctx);
+  read.admit();
+  const request = {
     key: `${anchor} ${prefix.join()}`,
     at,
     from,
     prefix: prefix.length === 0 ? '' : prefix,
     limit: Math.min(limit, STREAMS_LIMIT_MAX),
-    mayContinue: () => isIntact() && !ctx.res.closed && !stopping.aborted,
-  });
-  if (ctx.res.closed) return;
+    mayContinue: () => isIntact() && !stopping.aborted,
+    read,
+  };
+  const produce = async () => {
+    const found = await lists.page(request);
+    return found === null || found === 'overtaken' ? found : { next: found.next, body: jsonOf(found.streams) };
+  };
+  const page = await read.hold(
+    produce,
+    (found) => new Charge(found === null || found === 'overtaken' ? 0 : found.body.length),
+  );
   if (page === null) throw interrupted(stopping);
   if (page === 'overtaken') {
     if (!isContinued && attempt < ATTEMPTS_MAX) return sendStreams(ctx, lists, parts, attempt + 1);
@@ -94,7 +104,7 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     for (const [name, value] of Object.entries({ at, from: page.next, holds: anchor })) query.set(name, String(value));
     ctx.set('Link', `</streams?${query.toString()}>; rel="next"`);
   }
-  read.hold(sendList(ctx, { ...position, commit: at }, page.streams));
+  sendList(ctx, { ...position, commit: at }, page.body);
 }
 
 async function sendConsumers(
@@ -104,19 +114,24 @@ async function sendConsumers(
 ): Promise<void> {
   const { reader, stopping } = parts;
   const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY) };
-  const read = parts.reads.begin(ctx.res);
+  const read = parts.reads.of(ctx);
+  read.admit();
   await search.advance(SEARCH_WAIT_MS);
   const position = await parts.shown(ctx, query);
   const isIntact = pinHistory(reader, position.commit);
   const { left } = search;
-  const list = await consumers.list(windowOf(position, query), () => !ctx.res.closed);
-  if (ctx.res.closed) return;
+  const produce = async () => {
+    const list = await consumers.list(windowOf(position, query), read);
+    return { list, head: jsonOf(list.slice(0, PIECE_ITEMS)) };
+  };
+  const { list, head } = await read.hold(
+    produce,
+    (each) => new Charge(each.head.length + each.list.length * ITEM_BYTES),
+  );
   if (!isIntact()) throw interrupted(stopping);
   if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
-  read.hold(sendList(ctx, position, list.slice(0, PIECE_ITEMS)) + list.length * ITEM_BYTES);
-  if (list.length <= PIECE_ITEMS) return;
-  ctx.body = Readable.from(piecesOf(list), { objectMode: false });
+  sendList(ctx, position, list.length <= PIECE_ITEMS ? head : Readable.from(piecesOf(list), { objectMode: false }));
 }
 
 function* piecesOf(list: readonly object[]): Generator<string> {
@@ -137,11 +152,12 @@ function interrupted(stopping: AbortSignal): ProblemError {
   return new ProblemError(stopping.aborted ? { kind: PROBLEM_KINDS.shuttingDown, detail } : staleNode('catching-up'));
 }
 
-/** @returns the size of the body */
-function sendList(ctx: Context, position: ReaderPosition, list: readonly object[]): number {
-  const body = JSON.stringify(list);
+function jsonOf(list: readonly object[]): Buffer {
+  return Buffer.from(JSON.stringify(list));
+}
+
+function sendList(ctx: Context, position: ReaderPosition, body: Buffer | Readable): void {
   setHeaders(ctx, positionHeaders(position));
   ctx.set({ 'Cache-Control': 'no-cache', 'Content-Type': JSON_CONTENT_TYPE });
   ctx.body = body;
-  return body.length;
 }

@@ -6,7 +6,8 @@
 import type { EntryFields } from '#protocol/line/scanner';
 import { hasPrefixIn } from '#protocol/stream';
 import type { StreamSummary } from '#protocol/stream-lookup';
-import type { Slice, Slices } from '../filters/slices';
+import { type Density, densityOf, type Slices } from '../filters/slices';
+import type { Read } from '../limits/reads';
 import type { LogReader } from '../log-reader';
 import { lookUpEach } from './look-up-each';
 
@@ -16,6 +17,12 @@ const PAGE_MS_MAX = 1_000;
 const NAMES_MAX = 250_000;
 const LISTINGS_MAX = 8;
 const IDLE_MS = 60_000;
+/** Looking a stream up takes about as long as scanning so many bytes. */
+const LOOKUP_COST_BYTES = 1024;
+
+type Pacing = Pick<Read, 'step' | 'isPageOver'>;
+
+const UNPACED: Pacing = { step: (work) => work(), isPageOver: (deadlineMs) => performance.now() >= deadlineMs };
 
 export interface StreamsRequest {
   /** Names the listing: its commit in one history, and its prefixes. */
@@ -29,6 +36,8 @@ export interface StreamsRequest {
   readonly limit: number;
   /** Checked after each read: the history is intact, and the answer is still wanted. */
   readonly mayContinue: () => boolean;
+  /** Paces the scan. Without it, the scan waits for no other reader. */
+  readonly read?: Pacing;
 }
 
 export interface StreamsPage {
@@ -42,6 +51,14 @@ interface Met {
   readonly names: Set<string>;
   /** No stream above the cursor is missing, so a new name is at its last entry. */
   isComplete: boolean;
+}
+
+/** The result of one slice. */
+interface Scanned {
+  readonly streams: readonly StreamSummary[];
+  /** The seq at which the scan continues; undefined if the slice had no entries. */
+  readonly next: number | undefined;
+  readonly density: Density;
 }
 
 type StreamEntry = EntryFields & { readonly stream: string; readonly version: number };
@@ -64,22 +81,21 @@ export class StreamLists {
    */
   async page(request: StreamsRequest): Promise<StreamsPage | 'overtaken' | null> {
     const { reader, slices } = this;
-    const { key, at, from, limit, mayContinue } = request;
+    const { key, at, from, limit, mayContinue, read = UNPACED } = request;
     const met = this.paused.get(`${key} ${from}`) ?? { names: new Set<string>(), isComplete: from === at };
     this.paused.delete(`${key} ${from}`);
     const deadlineMs = performance.now() + PAGE_MS_MAX;
     const streams: StreamSummary[] = [];
     let next = from;
-    let slice: Slice | undefined;
+    let density: Density | undefined;
     let { first } = reader.position();
-    while (next >= first && streams.length < limit && (next === from || performance.now() < deadlineMs)) {
-      slice = await slices.readBack({ from: first, to: next }, slice);
-      const { entries } = slice;
-      if (!mayContinue() || (entries.length === 0 && reader.position().first === first)) return null;
-      const startMs = performance.now();
-      const found = await this.newIn(entries, met, { ...request, limit: limit - streams.length });
+    while (next >= first && streams.length < limit && (next === from || !read.isPageOver(deadlineMs))) {
+      const range = { from: first, to: next };
+      const rest = { ...request, limit: limit - streams.length };
+      const found: Scanned | null = await read.step(() => this.scanSlice(range, density, met, rest), costOf);
+      if (found === null) return null;
+      ({ density } = found);
       streams.push(...found.streams);
-      slices.charge(performance.now() - startMs);
       await slices.pause();
       const after = found.next ?? next;
       const cursor = after < first ? next : after;
@@ -93,12 +109,29 @@ export class StreamLists {
     return { streams, next };
   }
 
+  /** Reads the newest slice of the range, and looks up its new streams. Null as for `page`. */
+  private async scanSlice(
+    range: { readonly from: number; readonly to: number },
+    before: Density | undefined,
+    met: Met,
+    request: StreamsRequest,
+  ): Promise<Scanned | null> {
+    const { reader, slices } = this;
+    const slice = await slices.readBack(range, before);
+    const { entries } = slice;
+    if (!request.mayContinue() || (entries.length === 0 && reader.position().first === range.from)) return null;
+    const startMs = performance.now();
+    const found = await this.newIn(entries, met, request);
+    slices.charge(performance.now() - startMs);
+    return { ...found, density: densityOf(slice) };
+  }
+
   /** The first `limit` streams that end in a slice, and the seq at which the scan continues. */
   private async newIn(
     entries: readonly { readonly fields: EntryFields }[],
     met: Met,
     { at, prefix, limit }: StreamsRequest,
-  ): Promise<{ readonly streams: readonly StreamSummary[]; readonly next: number | undefined }> {
+  ): Promise<Omit<Scanned, 'density'>> {
     if (met.names.size >= this.namesMax) Object.assign(met, { names: new Set(), isComplete: false });
     const prefixes = [prefix].flat();
     const candidates: StreamEntry[] = [];
@@ -133,4 +166,8 @@ export class StreamLists {
     clearTimeout(this.idle);
     this.idle = setTimeout(() => paused.clear(), IDLE_MS).unref();
   }
+}
+
+function costOf(scanned: Scanned | null): number {
+  return scanned === null ? 0 : scanned.density.bytes + scanned.streams.length * LOOKUP_COST_BYTES;
 }

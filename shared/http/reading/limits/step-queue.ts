@@ -1,0 +1,175 @@
+/**
+ * Bounds the work of reading for all readers together, so that it neither fills the memory nor blocks the event
+ * loop. A *step* reads one chunk of the log for one reader.
+ *
+ * The steps share a budget of bytes. A step that is running takes what it is expected to read. A step that has
+ * ended takes what it did read, until the next turn of the event loop: its reader is still working on those bytes,
+ * and a cache hit would otherwise never yield. A step waits while the budget is spent, and the lowest ticket
+ * starts first.
+ *
+ * A step that hangs on a bad sector, or awaits a repair, must not stop the others. So a step that makes no
+ * progress is *written off*: it keeps running, and no longer takes any of the budget.
+ */
+import { CHUNK_BYTES } from './chunks';
+
+/** Reading so many bytes of small entries takes about 50 ms. */
+const BUDGET_BYTES = 16 * CHUNK_BYTES;
+/** A step costs this even if it reads nothing, so that the number of steps in a turn is bounded too. */
+const STEP_BYTES_MIN = 8 * 1024;
+/** However many readers arrive, they delay the waiting steps by no more than this. */
+const REFILL_DELAY_MS_MAX = 50;
+/** While steps wait, their progress is checked this often. */
+const CHECK_MS = 50;
+/** A step is written off at this age, even if other steps end or the event loop is busy. */
+const STEP_MS_MAX = 1_000;
+
+/** A step that has started. */
+export interface Step {
+  readonly expectedBytes: number;
+  readonly startMs: number;
+}
+
+/** Counts the requests that have reached any queue of the node. */
+export interface Arrivals {
+  readonly count: number;
+}
+
+interface Waiter {
+  readonly ticket: number;
+  readonly start: (step: Step) => void;
+}
+
+export class StepQueue {
+  /** Steps that were written off, and have not ended. */
+  writtenOff = 0;
+  /** Ordered by ticket. */
+  private readonly waiting: Waiter[] = [];
+  /** Oldest first, and without the steps that were written off. */
+  private readonly running: Step[] = [];
+  private runningBytes = 0;
+  /** The bytes of the steps that have ended. They are forgotten only when a step has to wait for that. */
+  private spentBytes = 0;
+  /** An entry can be much larger than a chunk, so recent steps set the expectation for the next. */
+  private expectedBytes = CHUNK_BYTES;
+  private tickets = 0;
+  private endedCount = 0;
+  private arrivalsSeen = 0;
+  private isRefillDue = false;
+  private isCheckDue = false;
+
+  constructor(private readonly arrivals: Arrivals) {}
+
+  get hasWaiters(): boolean {
+    return this.waiting.length > 0;
+  }
+
+  drawTicket(): number {
+    this.tickets += 1;
+    return this.tickets;
+  }
+
+  /** Starts a step if it need not wait. Otherwise it returns null. */
+  tryStart(): Step | null {
+    return this.hasWaiters || !this.hasRoom ? null : this.start();
+  }
+
+  /**
+   * Calls `start` when the step may run, and never before this call has returned.
+   * @returns the function that withdraws the step while it waits
+   */
+  enqueue(ticket: number, start: Waiter['start']): () => void {
+    const { waiting } = this;
+    const waiter = { ticket, start };
+    waiting.splice(waiting.findLastIndex((each) => each.ticket < ticket) + 1, 0, waiter);
+    this.planAhead();
+    return () => void waiting.splice(waiting.indexOf(waiter), 1);
+  }
+
+  /** Must be called once for each step that has started, with the bytes that it has read. */
+  end(step: Step, bytes: number): void {
+    if (!this.remove(step)) this.writtenOff -= 1;
+    this.endedCount += 1;
+    this.spentBytes += Math.max(bytes, STEP_BYTES_MIN);
+    this.expectedBytes = Math.max(bytes, this.expectedBytes >>> 1, CHUNK_BYTES);
+    this.startWaiters();
+  }
+
+  private get hasRoom(): boolean {
+    return this.runningBytes + this.spentBytes < BUDGET_BYTES;
+  }
+
+  private start(): Step {
+    const step = { expectedBytes: this.expectedBytes, startMs: performance.now() };
+    this.running.push(step);
+    this.runningBytes += step.expectedBytes;
+    return step;
+  }
+
+  /** Returns false if the step was not among the running ones. */
+  private remove(step: Step): boolean {
+    const at = this.running.indexOf(step);
+    if (at < 0) return false;
+    this.running.splice(at, 1);
+    this.runningBytes -= step.expectedBytes;
+    return true;
+  }
+
+  private startWaiters(): void {
+    while (this.hasWaiters && this.hasRoom) this.waiting.shift()?.start(this.start());
+    this.planAhead();
+  }
+
+  /** Schedules the two events that free the budget without the end of a step. */
+  private planAhead(): void {
+    if (!this.hasWaiters) return;
+    if (this.spentBytes > 0 && !this.isRefillDue) {
+      this.isRefillDue = true;
+      this.refillSoon(performance.now() + REFILL_DELAY_MS_MAX);
+    }
+    if (!this.isCheckDue) this.checkProgressSoon(false);
+  }
+
+  /**
+   * Node accepts only one connection in each turn. If every turn also spent a budget, a probe or an append would
+   * wait for seconds behind a crowd of readers that connect. So the refill waits for a turn without a new reader.
+   */
+  private refillSoon(deadlineMs: number): void {
+    setImmediate(() => {
+      const hasArrivals = this.arrivals.count !== this.arrivalsSeen;
+      this.arrivalsSeen = this.arrivals.count;
+      if (hasArrivals && performance.now() < deadlineMs) return this.refillSoon(deadlineMs);
+      this.isRefillDue = false;
+      this.spentBytes = 0;
+      this.startWaiters();
+    });
+  }
+
+  /**
+   * The running steps hang if none ends while the event loop is mostly idle. A busy loop may be working on them.
+   * @param wasHanging the previous check wrote steps off, so a busy loop is no longer an excuse
+   */
+  private checkProgressSoon(wasHanging: boolean): void {
+    const { endedCount } = this;
+    const { idleTime } = performance.nodeTiming;
+    const check = (): void => {
+      const wasIdle = performance.nodeTiming.idleTime - idleTime >= CHECK_MS / 2;
+      const hangs = this.endedCount === endedCount && (wasIdle || wasHanging);
+      const count = this.writeOff(performance.now() - (hangs ? 0 : STEP_MS_MAX));
+      this.isCheckDue = false;
+      if (this.hasWaiters) this.checkProgressSoon(count > 0);
+      this.startWaiters();
+    };
+    this.isCheckDue = true;
+    setTimeout(check, CHECK_MS).unref();
+  }
+
+  /** Writes off the steps that started up to this time, and returns their number. */
+  private writeOff(startedByMs: number): number {
+    const overdue = this.running.filter(({ startMs }) => startMs <= startedByMs);
+    for (const step of overdue) this.remove(step);
+    this.writtenOff += overdue.length;
+    // With a high expectation, a crowd of hanging steps would be written off only a few at a time.
+    if (overdue.length > 0) this.expectedBytes = CHUNK_BYTES;
+    return overdue.length;
+  }
+}
