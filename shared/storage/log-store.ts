@@ -28,6 +28,8 @@ export interface ReadLimits {
   readonly maxRecords: number;
   /** A read of a damaged record fails at once. Otherwise it first waits briefly for the repair. */
   readonly isImmediate?: boolean;
+  /** Provides the buffer for a read from the disk, of which the result may be a part. By default it is a new one. */
+  readonly allocate?: ((bytes: number) => Buffer) | undefined;
 }
 
 /** With `to`, the limits for a look at one record. */

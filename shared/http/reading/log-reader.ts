@@ -8,7 +8,7 @@ import type { LogRecord } from '#protocol/record';
 import type { LogShape } from '#protocol/resume-token';
 import type { ReadWindow, StreamLookup } from '#protocol/stream-lookup';
 import type { ConsumerNames } from '#storage/consumer-names';
-import type { EntryBytes } from '#storage/log-store';
+import type { EntryBytes, ReadLimits } from '#storage/log-store';
 import type { Staleness } from './staleness';
 
 /** The positions of a log at one moment. */
@@ -47,7 +47,7 @@ export interface ForeignLog {
   readonly lastSeq: number;
 }
 
-export interface ReadRange {
+export interface ReadRange extends Pick<ReadLimits, 'allocate'> {
   readonly from: number;
   readonly to: number;
   readonly maxBytes: number;

@@ -1,7 +1,7 @@
 /** Reads the entries of a scan in chunks: those of the log, of one stream or of a filter, in either order. */
 import type { LogRecord } from '#protocol/record';
 import type { StreamRange } from '#protocol/stream-index';
-import type { LogReader } from './log-reader';
+import type { LogReader, ReadRange } from './log-reader';
 
 /** Entries looked up at a time: about one chunk of small entries. */
 const LOOKUPS_MAX = 1_024;
@@ -20,8 +20,7 @@ export interface Chunk {
   readonly rest: EntryScan;
 }
 
-interface ChunkOptions {
-  readonly maxBytes: number;
+interface ChunkOptions extends Pick<ReadRange, 'maxBytes' | 'allocate'> {
   readonly separator: number;
   /** The result of `selectedOf`, for a scan that has a filter. */
   readonly selected?: readonly number[] | undefined;
@@ -29,10 +28,10 @@ interface ChunkOptions {
 
 /** About `maxBytes` of entries, each followed by the byte `separator`. Empty and rejecting like `readScan`. */
 export async function readChunk(reader: LogReader, scan: EntryScan, options: ChunkOptions): Promise<Chunk> {
-  const { maxBytes, separator, selected } = options;
+  const { maxBytes, separator, selected, allocate } = options;
   const { stream, from, to, order } = scan;
   if (stream === null && order === 'asc' && selected === undefined) {
-    const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator });
+    const { bytes, count } = await reader.readJoined({ from, to, maxBytes, separator, allocate });
     return { bytes, rest: scanAfter(scan, { count, last: from + count - 1 }) };
   }
   const seqs = selected ?? (await seqsOf(reader, scan));

@@ -58,10 +58,11 @@ export class StoreReader implements LogReader {
     return records.filter(({ control }) => control === null).map(({ bytes }) => bytes);
   }
 
-  async readJoined({ from, to, maxBytes, separator }: ReadRange & { readonly separator: number }): Promise<EntryBytes> {
+  async readJoined(asked: ReadRange & { readonly separator: number }): Promise<EntryBytes> {
+    const { from, to, maxBytes, separator, allocate } = asked;
     const range = this.visible(from, to);
     if (range === null) return NO_ENTRIES;
-    const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX };
+    const limits = { to: range.last, maxBytes, maxRecords: RECORDS_MAX, allocate };
     return this.noticing(this.store.readEntries(range.first, limits, separator), NO_ENTRIES);
   }
 

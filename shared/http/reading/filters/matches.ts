@@ -7,7 +7,7 @@ import type { Page } from '#protocol/stream-lookup';
 import type { Read } from '../limits/reads';
 import { type EntryScan, scanAfter } from '../scan';
 import type { EntryFilter } from './filter';
-import type { Slices } from './slices';
+import type { Slice, Slices } from './slices';
 
 /** Seqs that one read remembers: half a chunk of memory. */
 const KNOWN_MAX = 16_384;
@@ -56,7 +56,7 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
   const found: Finding = { count: 0, known: [], last: 0, bytes: 0, rest: scan };
   while (found.rest.limit > 0) {
     const readBytes = await search.read.step(
-      () => scanSlice(found, search, bounds.limit),
+      () => search.slices.look(found.rest, (slice) => addMatches(found, slice, search.filter, bounds.limit)),
       (bytes) => bytes,
     );
     if (readBytes === 0 || !search.mayContinue()) return null;
@@ -67,9 +67,8 @@ export async function findMatches(scan: EntryScan, search: Search, bounds: Bound
   return found;
 }
 
-/** Adds the matches in the next slice to `found`. Resolves with the size of that slice, which is 0 if it is gone. */
-async function scanSlice(found: Finding, { slices, filter }: Search, limit: number): Promise<number> {
-  const slice = await slices.read(found.rest);
+/** Adds the matches in the next slice to `found`. Returns the size of the slice, which is 0 if its entries are gone. */
+function addMatches(found: Finding, slice: Slice, filter: EntryFilter, limit: number): number {
   const scanned = { count: 0, last: 0 };
   for (const line of slice.entries) {
     const { fields, start, end } = line;

@@ -7,8 +7,9 @@ import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/prom
 import { type EntryFields, scanFields } from '#protocol/line/scanner';
 import { entryWithoutHeadersOf } from '#protocol/record';
 import { CHUNK_BYTES } from '../limits/chunks';
-import type { LogReader } from '../log-reader';
+import type { LogReader, ReadRange } from '../log-reader';
 import { type EntryScan, readChunk } from '../scan';
+import { Scratch } from './scratch';
 
 const LINE_FEED = 0x0a;
 /** Pause for each millisecond of decoding. Reading a slice costs about as much as decoding it. */
@@ -48,6 +49,7 @@ export function densityOf({ entries, bytes }: Slice): Density {
 
 /** The scans of one node. */
 export class Slices {
+  private readonly scratch = new Scratch();
   private head = 0;
   private appendedAtMs = Number.NEGATIVE_INFINITY;
   /** The decoding time and size of the last slice, until a pause is booked for it. */
@@ -57,9 +59,14 @@ export class Slices {
 
   constructor(private readonly reader: LogReader) {}
 
+  /** Like `read`, but cheaper: the slice's bytes are valid only during the call of `use`. */
+  look<Result>(scan: EntryScan, use: (slice: Slice) => Result): Promise<Result> {
+    return this.scratch.lend(async (allocate) => use(await this.read(scan, allocate)));
+  }
+
   /** Rejects with a `StorageError`. */
-  async read(scan: EntryScan): Promise<Slice> {
-    const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, separator: LINE_FEED });
+  async read(scan: EntryScan, allocate?: ReadRange['allocate']): Promise<Slice> {
+    const { bytes } = await readChunk(this.reader, scan, { maxBytes: CHUNK_BYTES, separator: LINE_FEED, allocate });
     const startMs = performance.now();
     const entries = entriesIn(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length));
     const nowMs = performance.now();

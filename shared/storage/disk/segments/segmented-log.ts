@@ -496,6 +496,6 @@ export class SegmentedLog {
   }
 }
 
-function rangeOf({ lastIndex }: Segment, from: number, { to, maxBytes, maxRecords }: ReadLimits) {
-  return { from, last: Math.min(to, lastIndex, from + maxRecords - 1), maxBytes };
+function rangeOf({ lastIndex }: Segment, from: number, { to, maxBytes, maxRecords, allocate }: ReadLimits) {
+  return { from, last: Math.min(to, lastIndex, from + maxRecords - 1), maxBytes, allocate };
 }

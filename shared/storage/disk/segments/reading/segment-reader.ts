@@ -10,7 +10,7 @@ import { DamagedFrame, type ScanEnd, type ScanPlace, scanBuffer } from '#storage
 import { framesFrom, searchPoint } from '#storage/disk/format/frame-search';
 import { type PackedRecords, packRecords, separated } from '#storage/disk/format/packed-records';
 import type { Segment } from '#storage/disk/format/segment';
-import type { EntryBytes, FrameBytes } from '#storage/log-store';
+import type { EntryBytes, FrameBytes, ReadLimits } from '#storage/log-store';
 import { damagedFault } from '#storage/storage-fault';
 import type { OpenSegments } from './open-segments';
 
@@ -21,7 +21,7 @@ const SHORT_RECORDS = 1_024;
 const AHEAD_BYTES = 8 * 1024;
 
 /** Records of one segment, which must be durable there: `from` … `last` at most. */
-interface ReadRange {
+interface ReadRange extends Pick<ReadLimits, 'allocate'> {
   readonly from: number;
   readonly last: number;
   /** The read stops after the record that passes this many bytes of records. */
@@ -123,7 +123,7 @@ export class SegmentReader {
    */
   private async readFrames(
     segment: Segment,
-    { from, last, maxBytes }: ReadRange,
+    { from, last, maxBytes, allocate = Buffer.allocUnsafeSlow }: ReadRange,
   ): Promise<{ readonly place: ScanPlace; readonly buffer: Buffer }> {
     if (segment.isFar(from)) await this.approach(segment, from);
     if (last - from < SHORT_RECORDS && segment.isFar(last)) await this.approach(segment, last);
@@ -133,7 +133,7 @@ export class SegmentReader {
     const chunk = Math.min(READ_CHUNK_BYTES, maxBytes);
     // Without read points ahead, the read ends inside a frame, and the next one searches for it.
     const enough = segment.unread === null ? segment.offsetWithin(place, chunk) - place.offset : chunk;
-    const buffer = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(wanted, enough)));
+    const buffer = allocate(Math.max(needed, Math.min(wanted, enough)));
     const count = await this.files.withSegment(segment, (file) => file.read(buffer, place.offset));
     return { place, buffer: buffer.subarray(0, count) };
   }

@@ -1,0 +1,31 @@
+/**
+ * Reuses the buffers of scans. V8 answers every 40 MB of new buffers with a full collection, which cost a scan of
+ * large entries as much CPU as all its other work.
+ */
+
+/** Sizes are rounded up to this, so that one buffer fits slices of similar sizes. */
+const SIZE_STEP_BYTES = 64 * 1024;
+
+export class Scratch {
+  /** The references are weak, so a node that no longer scans keeps no buffer, and no bytes of purged entries. */
+  private readonly spares: WeakRef<Buffer>[] = [];
+
+  /** Runs `work` with a source of buffers. Once it has settled, nothing may refer to them. */
+  async lend<Result>(work: (allocate: (bytes: number) => Buffer) => Promise<Result>): Promise<Result> {
+    const lent: Buffer[] = [];
+    const allocate = (bytes: number): Buffer => {
+      const buffer = this.take(bytes);
+      lent.push(buffer);
+      return buffer.subarray(0, bytes);
+    };
+    const result = await work(allocate);
+    for (const buffer of lent) this.spares.push(new WeakRef(buffer));
+    return result;
+  }
+
+  private take(bytes: number): Buffer {
+    const spare = this.spares.pop()?.deref();
+    if (spare !== undefined && spare.length >= bytes) return spare;
+    return Buffer.allocUnsafeSlow(Math.ceil(bytes / SIZE_STEP_BYTES) * SIZE_STEP_BYTES);
+  }
+}
