@@ -27,7 +27,7 @@ const PURE_SYSTEM = [
   'unit/services/master/requests/append-each',
   'unit/services/node/peers/mutual-tls',
   'unit/shared/http/grants/(isolation|programs|requests)',
-  'unit/shared/http/(limits|reading/stream-pages)\\.test',
+  'unit/shared/http/(limits|on-close|reading/stream-pages|reading/limits/reads)\\.test',
   'unit/shared/storage/inspect',
   'unit/shared/storage/backup/',
   'unit/shared/storage/disk/(disk-crash|disk-damage|salvage-crash|repair/(carry-out|holes|adopt-indexes|read-errors))',

@@ -68,7 +68,7 @@ export interface ClientLimits {
    * that wait for something other than their own append.
    */
   readonly readersMax: number;
-  /** Bytes that were read for readers and not taken by them. */
+  /** New reads are refused while so many bytes were read for readers and not taken by them. */
   readonly readBytesMax: number;
   /** Longest wait for a seq, or for the replication of an entry that is in the log. */
   readonly waitMsMax: number;

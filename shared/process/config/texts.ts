@@ -72,7 +72,10 @@ export const NODE_TEXTS: SettingTexts<ReturnType<typeof nodeFields>> = {
   MAX_READERS: {
     does: 'Maximum number of concurrent event streams, reads and waiting requests, each counted separately. The client holds a copy beside a request that waits, so allow two for each such call.',
   },
-  MAX_READ_BYTES: { does: 'Maximum response data buffered for slow readers.', unit: 'bytes' },
+  MAX_READ_BYTES: {
+    does: 'Response data buffered for [slow readers](../limits.md#many-readers) at which new reads are refused.',
+    unit: 'bytes',
+  },
   MAX_WAIT_MS: { does: 'Longest wait for a seq or for the replication of an entry.', unit: 'ms' },
   STALLED_AFTER_MS: {
     does: 'Disconnects a client whose upload or download shows no progress for this long.',

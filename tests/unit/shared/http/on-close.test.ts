@@ -53,12 +53,14 @@ async function serve(createApp, gate) {
   const server = new HttpServer(logger);
   servers.push(server);
   const { stopping } = server;
-  const node = { stopping, responses: new Map(), closes: [], handlers: [], handle: createApp(stopping).callback() };
+  const closes: Promise<unknown>[] = [];
+  const handlers: Promise<void>[] = [];
+  const node = { stopping, responses: new Map(), closes, handlers, handle: createApp(stopping).callback() };
   gate.wrap(node, 'handle');
   const handle = (incoming, response) => {
     node.responses.set(`${incoming.url} ${node.responses.size}`, new WeakRef(response));
-    node.closes.push(once(response, 'close'));
-    node.handlers.push(node.handle(incoming, response).then(() => undefined));
+    closes.push(once(response, 'close'));
+    handlers.push(node.handle(incoming, response).then(() => undefined));
   };
   const { url } = await server.listen({ callback: () => handle }, { host: '127.0.0.1', port: 0 });
   return Object.assign(node, { url });
@@ -143,7 +145,7 @@ test.each([
       const outcome = await Promise.race([stopped, answered]);
       leave();
       await Promise.all([...master.closes, ...secondary.closes]);
-      gate.stopAt(0);
+      void gate.stopAt(0);
       if (typeof outcome === 'function') outcome();
       else expect([wait, outcome]).toEqual([wait, options.body?.includes('message') ? 201 : 200]);
       isAnswered ||= typeof outcome !== 'function' && stopsAt > 0;

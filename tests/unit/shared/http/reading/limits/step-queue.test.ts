@@ -1,0 +1,143 @@
+import { StepQueue } from '#http/reading/limits/step-queue';
+
+const MIB = 2 ** 20;
+
+let idleMs = 0;
+let arrivals: { count: number };
+let queue: StepQueue;
+/** The steps that have started, by ticket. */
+let started = new Map();
+
+beforeEach(() => {
+  jest.useFakeTimers();
+  idleMs = 0;
+  Object.defineProperty(performance, 'nodeTiming', { configurable: true, get: () => ({ idleTime: idleMs }) });
+  arrivals = { count: 0 };
+  queue = new StepQueue(arrivals);
+  started = new Map();
+});
+afterEach(() => {
+  delete performance.nodeTiming;
+  jest.useRealTimers();
+});
+
+function ask(ticket = queue.drawTicket()) {
+  const step = queue.tryStart();
+  if (step === null) return queue.enqueue(ticket, (later) => started.set(ticket, later));
+  started.set(ticket, step);
+  return null;
+}
+
+const askMany = (count) => Array.from({ length: count }, () => ask());
+
+function endAll(bytes) {
+  const steps = [...started.values()];
+  started.clear();
+  for (const step of steps) queue.end(step, bytes);
+}
+
+const nextTurn = () => jest.advanceTimersByTime(0);
+
+function pass(ms, loop) {
+  for (let passed = 0; passed < ms; passed += 10) {
+    if (loop === 'idle') idleMs += 10;
+    jest.advanceTimersByTime(10);
+  }
+}
+
+test('sixteen steps run at once, and whole chunks count until the next turn', () => {
+  askMany(100);
+  expect(started.size).toBe(16);
+  endAll(MIB / 4);
+  expect(started.size).toBe(0);
+  nextTurn();
+  expect(started.size).toBe(16);
+});
+
+test('small steps follow each other within a turn, up to a bound', () => {
+  askMany(1_000);
+  let count = 0;
+  for (; started.size > 0; endAll(0)) count += started.size;
+  expect(count).toBe(512);
+});
+
+test('fewer steps run at once after large ones, until small ones have followed', () => {
+  askMany(100);
+  endAll(2 * MIB);
+  const counts = Array.from({ length: 3 }, () => {
+    nextTurn();
+    const count = started.size;
+    endAll(MIB);
+    return count;
+  });
+  expect(counts).toEqual([2, 4, 4]);
+  nextTurn();
+  for (let round = 0; round < 2; round += 1) endAll(0);
+  nextTurn();
+  expect(started.size).toBe(16);
+});
+
+test('the lowest ticket starts first, and a withdrawn step never starts', () => {
+  askMany(16);
+  const [, withdraw] = [30, 10, 20, 5].map((ticket) => ask(100 + ticket));
+  withdraw();
+  endAll(0);
+  expect([...started.keys()]).toEqual([105, 120, 130]);
+});
+
+test('the next turn is left to readers that are still connecting', () => {
+  askMany(32);
+  endAll(MIB / 4);
+  arrivals.count += 1;
+  const turns = [];
+  const look = () => turns.push(started.size) < 2 && setImmediate(look);
+  setImmediate(look);
+  pass(10, 'busy');
+  expect(turns).toEqual([0, 16]);
+});
+
+test('readers that never stop arriving delay the steps only briefly', () => {
+  askMany(32);
+  endAll(MIB / 4);
+  jest.spyOn(performance, 'now').mockImplementation(() => arrivals.count);
+  const arrive = () => {
+    arrivals.count += 1;
+    if (started.size === 0 && arrivals.count < 1_000) setImmediate(arrive);
+  };
+  arrive();
+  pass(200, 'busy');
+  expect(arrivals.count).toBeLessThan(60);
+  expect(started.size).toBe(16);
+});
+
+describe('steps that do not end', () => {
+  test('are written off when the event loop is idle', () => {
+    askMany(40);
+    pass(100, 'idle');
+    expect([started.size, queue.writtenOff]).toEqual([40, 32]);
+    endAll(0);
+    expect(queue.writtenOff).toBe(0);
+  });
+
+  test('get a second while the event loop is busy, and the next ones do not', () => {
+    askMany(40);
+    pass(950, 'busy');
+    expect(started.size).toBe(16);
+    pass(100, 'busy');
+    expect(started.size).toBe(40);
+  });
+
+  test('get a second while other steps end', () => {
+    askMany(1_000);
+    const endNewest = () => {
+      const [ticket, step] = [...started].at(-1);
+      started.delete(ticket);
+      queue.end(step, 0);
+      pass(10, 'idle');
+    };
+    for (let count = 0; count < 95; count += 1) endNewest();
+    expect(queue.writtenOff).toBe(0);
+    for (let count = 0; count < 10; count += 1) endNewest();
+    expect(queue.writtenOff).toBe(15);
+  });
+});
