@@ -81,7 +81,11 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   checkRunning(stopping);
   places.take();
   onClose(ctx.res, () => places.give());
-  const backup = await backups.begin(since, new Date());
+  const read = parts.reads.open(ctx.res);
+  const backup = await read.step(
+    () => backups.begin(since, new Date()),
+    () => CHUNK_BYTES,
+  );
   if ('refused' in backup) throw refusalOf(backup.refused, reader);
   // Only now, so that corruption in the snapshot, which ends the role, is still answered with its cause.
   checkRunning(stopping);
@@ -91,7 +95,7 @@ async function sendBackup(ctx: Context, parts: BackupParts, places: Places): Pro
   setPosition(ctx, reader.position());
   ctx.set({ 'Content-Type': BACKUP_MEDIA_TYPE, 'Cache-Control': 'no-store', [SIZE_HEADER]: String(backup.bytes) });
   ctx.status = 200;
-  ctx.body = Readable.from(inSteps(backup.chunks, parts.reads.open(ctx.res)), {
+  ctx.body = Readable.from(inSteps(backup.chunks, read), {
     objectMode: false,
     highWaterMark: CHUNK_BYTES,
   });

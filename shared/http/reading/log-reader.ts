@@ -39,6 +39,11 @@ export function windowOf(
   return { first, end: committed ? commit : head };
 }
 
+/** Whether a trim has passed the commit of an earlier position. The index then has no versions for that commit. */
+export function isOvertaken({ commit }: ReaderPosition, reader: Pick<LogReader, 'position'>): boolean {
+  return commit < reader.position().first - 1;
+}
+
 /** The log of a node whose master has another log. */
 export interface ForeignLog {
   /** The log's id: the first part of its identity. */

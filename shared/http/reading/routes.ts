@@ -282,14 +282,16 @@ export function checkLog(asked: string | null, reader: LogReader): void {
 
 async function sendEntry(ctx: Context, reading: Reading, seq: number): Promise<void> {
   const { reader } = reading;
-  checkLog(logOf(ctx), reader);
-  setStaleness(ctx, reader);
-  const isIntact = pinHistory(reader, seq);
-  const position = reader.position();
+  const log = logOf(ctx);
   const read = reading.reads.of(ctx);
-  const entry = await read.hold(
-    () => entryAt(queuedLookups(reader, read), seq),
-    (found) => new Charge(found?.length ?? 0),
+  const work = async () => {
+    checkLog(log, reader);
+    setStaleness(ctx, reader);
+    return { isIntact: pinHistory(reader, seq), position: reader.position(), entry: await entryAt(reader, seq) };
+  };
+  const { isIntact, position, entry } = await read.hold(
+    () => read.step(work, (found) => found.entry?.length ?? 0),
+    (found) => new Charge(found.entry?.length ?? 0),
   );
   if (!isIntact()) return sendEntry(ctx, reading, seq);
   setPosition(ctx, position);

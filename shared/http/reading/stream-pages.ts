@@ -16,7 +16,7 @@ import { positionHeaders } from './headers';
 import { pinHistory } from './history-check';
 import { Charge } from './limits/held-bytes';
 import type { ListParts } from './lists/routes';
-import type { LogReader, ReaderPosition } from './log-reader';
+import { isOvertaken, type LogReader, type ReaderPosition } from './log-reader';
 import { trimmed } from './page';
 import { EVERYTHING, STREAM_PAGES_QUERY, type StreamStart } from './query';
 import { staleNode } from './staleness';
@@ -61,7 +61,8 @@ interface Reading {
 
 const UNREAD: Page = { version: null, token: null, count: 0, bytes: NOTHING, readBytes: 0 };
 
-export async function sendStreamPages(ctx: Context, { reader, reads, shown, role }: PagesParts): Promise<void> {
+export async function sendStreamPages(ctx: Context, parts: PagesParts): Promise<void> {
+  const { reader, reads, shown, role } = parts;
   const query = parseQuery(STREAM_PAGES_QUERY, queryIn(ctx));
   if ('faults' in query) throw new ProblemError(invalidRequest(query.faults));
   const { stream: starts, at, ...asked } = query.data;
@@ -73,17 +74,21 @@ export async function sendStreamPages(ctx: Context, { reader, reads, shown, role
   const read = reads.of(ctx);
   read.admit(starts.length);
   // All pages are one step, so that no stream becomes a straggler by waiting in the queue.
-  const work = () => readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
-  const { text } = await read.hold(
-    () => read.step(work, ({ readBytes }) => readBytes),
-    (pages) => new Charge(pages.text.length),
+  const work = async () =>
+    at === null && isOvertaken(position, reader)
+      ? null
+      : readPages(starts, position, { reader, chunkBytes: read.chunkBytes });
+  const pages = await read.hold(
+    () => read.step(work, (each) => each?.readBytes ?? 0),
+    (each) => new Charge(each?.text.length ?? 0),
   );
+  if (pages === null) return sendStreamPages(ctx, parts);
   if (!isIntact()) throw new ProblemError(staleNode('catching-up'));
   const headers = [...positionHeaders(position), 'Cache-Control', 'no-cache', 'Content-Type', JSON_CONTENT_TYPE];
   const token = tokenAt(position.commit, position, reader.outline);
   if (token !== null) headers.push('Rlog-Position', tokenText(token));
   if (role !== undefined) headers.push('Rlog-Role', role);
-  answerText(ctx, { status: 200, headers, text });
+  answerText(ctx, { status: 200, headers, text: pages.text });
 }
 
 /** The body of the answer, and the bytes that were read for it. */

@@ -192,6 +192,7 @@ export class Tail {
     const to = this.parts.endOf(this.query);
     if (this.left === 0) return null;
     if (to >= this.next) return { stream, from: this.next, to, limit: to - this.next + 1, order: 'asc' };
+    this.parts.read.hasCaughtUp = true;
     this.reportEnd();
     return null;
   }

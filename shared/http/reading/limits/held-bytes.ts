@@ -6,6 +6,8 @@ import { SMALL_CHUNK_BYTES } from './chunks';
  * its nominal size by its last entry, and by the framing of events.
  */
 const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
+/** Room beyond the limit, so that readers that are stuck in a backlog do not hold up the delivery of new entries. */
+const RESERVE_SHARE = 0.25;
 
 /**
  * The memory of one chunk, which counts once however many readers share it. A Map of the chunks themselves was
@@ -25,9 +27,13 @@ export class HeldBytes {
   /** @param bytesMax the last chunk that is admitted may pass this */
   constructor(private readonly bytesMax: number) {}
 
-  /** Whether the chunk may be held without a wait. Chunks wait only while there is no room, so none is overtaken. */
-  fits({ bytes, holders }: Charge): boolean {
-    return this.bytes < this.bytesMax || bytes <= EXEMPT_BYTES || holders > 0;
+  /**
+   * Whether the chunk may be held without a wait.
+   * @param hasCaughtUp its reader is a tail that has reached the end of the log, and may use the reserve
+   */
+  fits({ bytes, holders }: Charge, hasCaughtUp: boolean): boolean {
+    const bytesMax = this.bytesMax * (hasCaughtUp ? 1 + RESERVE_SHARE : 1);
+    return this.bytes < bytesMax || bytes <= EXEMPT_BYTES || holders > 0;
   }
 
   hold(charge: Charge): void {

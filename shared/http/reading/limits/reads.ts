@@ -55,7 +55,7 @@ export class Reads {
   }
 
   open(response: ServerResponse): Read {
-    this.arrivals.count += 1;
+    if (response.req.socket.bytesWritten === 0) this.arrivals.count += 1;
     return new Read(response, this);
   }
 
@@ -68,6 +68,8 @@ export class Reads {
 
 /** The reading for one response. It does one thing at a time, and releases everything when the response closes. */
 export class Read {
+  /** A tail sets this when it reaches the end of the log. */
+  hasCaughtUp = false;
   private ticket: number;
   /** Steps that have used the ticket. */
   private steps = 0;
@@ -141,7 +143,8 @@ export class Read {
 
   /**
    * Produces the next chunk of the answer, and charges it to this read. Its size is known only afterwards. So a
-   * chunk for which there is no room is dropped, and `produce` is called again when there is. Rejects like `step`.
+   * chunk for which there is no room is dropped, and `produce` is called again when there is. The log may have
+   * changed before either call. Rejects like `step`.
    */
   async hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
     // The answer to a pipelined request cannot be sent yet. It must not take room that the earlier one needs.
@@ -184,14 +187,14 @@ export class Read {
     const result = await produce();
     this.checkWanted();
     const charge = chargeOf(result);
-    if (!this.reads.held.fits(charge)) return new Charge(charge.bytes);
+    if (!this.reads.held.fits(charge, this.hasCaughtUp)) return new Charge(charge.bytes);
     this.keep(charge);
     return { result };
   }
 
   private async reserve(room: Charge): Promise<void> {
     const { held } = this.reads;
-    if (held.fits(room)) return this.keep(room);
+    if (held.fits(room, this.hasCaughtUp)) return this.keep(room);
     await this.wait<void>((wake) =>
       held.enqueue(() => {
         this.keep(room);

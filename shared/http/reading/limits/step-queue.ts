@@ -16,8 +16,8 @@ import { CHUNK_BYTES } from './chunks';
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
 /** A step costs this even if it reads nothing, so that the number of steps in a turn is bounded too. */
 const STEP_BYTES_MIN = 8 * 1024;
-/** However many readers arrive, they delay the waiting steps by no more than this. */
-const REFILL_DELAY_MS_MAX = 50;
+/** However many readers connect, they delay the waiting steps by no more than this. */
+const REFILL_DELAY_MS_MAX = 20;
 /** While steps wait, their progress is checked this often. */
 const CHECK_MS = 50;
 /** A step is written off at this age, even if other steps end or the event loop is busy. */
@@ -29,7 +29,7 @@ export interface Step {
   readonly startMs: number;
 }
 
-/** Counts the requests that have reached any queue of the node. */
+/** Counts the readers that have come to any queue of the node on a new connection. */
 export interface Arrivals {
   readonly count: number;
 }
@@ -40,18 +40,19 @@ interface Waiter {
 }
 
 export class StepQueue {
-  /** Steps that were written off, and have not ended. */
-  writtenOff = 0;
   /** Ordered by ticket. */
   private readonly waiting: Waiter[] = [];
   /** Oldest first, and without the steps that were written off. */
   private readonly running: Step[] = [];
   private runningBytes = 0;
+  /** The steps that were written off and have not ended, oldest first. */
+  private readonly hanging: Step[] = [];
   /** The bytes of the steps that have ended. They are forgotten only when a step has to wait for that. */
   private spentBytes = 0;
   /** An entry can be much larger than a chunk, so recent steps set the expectation for the next. */
   private expectedBytes = CHUNK_BYTES;
   private tickets = 0;
+  /** A step that was written off does not count: its end may be a timeout, and no progress. */
   private endedCount = 0;
   private arrivalsSeen = 0;
   private isRefillDue = false;
@@ -61,6 +62,11 @@ export class StepQueue {
 
   get hasWaiters(): boolean {
     return this.waiting.length > 0;
+  }
+
+  /** The number of steps that were written off, and have not ended. */
+  get writtenOff(): number {
+    return this.hanging.length;
   }
 
   drawTicket(): number {
@@ -87,8 +93,8 @@ export class StepQueue {
 
   /** Must be called once for each step that has started, with the bytes that it has read. */
   end(step: Step, bytes: number): void {
-    if (!this.remove(step)) this.writtenOff -= 1;
-    this.endedCount += 1;
+    if (this.remove(step)) this.endedCount += 1;
+    else this.hanging.splice(this.hanging.indexOf(step), 1);
     this.spentBytes += Math.max(bytes, STEP_BYTES_MIN);
     this.expectedBytes = Math.max(bytes, this.expectedBytes >>> 1, CHUNK_BYTES);
     this.startWaiters();
@@ -126,12 +132,12 @@ export class StepQueue {
       this.isRefillDue = true;
       this.refillSoon(performance.now() + REFILL_DELAY_MS_MAX);
     }
-    if (!this.isCheckDue) this.checkProgressSoon(false);
+    if (!this.isCheckDue) this.checkProgressSoon();
   }
 
   /**
    * Node accepts only one connection in each turn. If every turn also spent a budget, a probe or an append would
-   * wait for seconds behind a crowd of readers that connect. So the refill waits for a turn without a new reader.
+   * wait for seconds behind a crowd of readers that connect. So the refill waits for a turn without such a reader.
    */
   private refillSoon(deadlineMs: number): void {
     setImmediate(() => {
@@ -145,31 +151,34 @@ export class StepQueue {
   }
 
   /**
-   * The running steps hang if none ends while the event loop is mostly idle. A busy loop may be working on them.
-   * @param wasHanging the previous check wrote steps off, so a busy loop is no longer an excuse
+   * A step that outlasts one check hangs if no step has ended while the event loop was mostly idle. A busy loop
+   * may be working on it, so it then gets `STEP_MS_MAX`, unless an earlier step has shown that reads do hang.
    */
-  private checkProgressSoon(wasHanging: boolean): void {
+  private checkProgressSoon(): void {
     const { endedCount } = this;
     const { idleTime } = performance.nodeTiming;
+    const sinceMs = performance.now();
     const check = (): void => {
+      const overdueMs = performance.now() - STEP_MS_MAX;
       const wasIdle = performance.nodeTiming.idleTime - idleTime >= CHECK_MS / 2;
-      const hangs = this.endedCount === endedCount && (wasIdle || wasHanging);
-      const count = this.writeOff(performance.now() - (hangs ? 0 : STEP_MS_MAX));
-      this.isCheckDue = false;
-      if (this.hasWaiters) this.checkProgressSoon(count > 0);
+      const isStill = wasIdle && this.endedCount === endedCount;
+      const hasOverdue = (this.hanging[0]?.startMs ?? Number.POSITIVE_INFINITY) <= overdueMs;
+      this.writeOff(isStill || hasOverdue ? sinceMs : overdueMs);
       this.startWaiters();
+      this.isCheckDue = false;
+      this.planAhead();
     };
     this.isCheckDue = true;
     setTimeout(check, CHECK_MS).unref();
   }
 
-  /** Writes off the steps that started up to this time, and returns their number. */
-  private writeOff(startedByMs: number): number {
-    const overdue = this.running.filter(({ startMs }) => startMs <= startedByMs);
-    for (const step of overdue) this.remove(step);
-    this.writtenOff += overdue.length;
-    // With a high expectation, a crowd of hanging steps would be written off only a few at a time.
-    if (overdue.length > 0) this.expectedBytes = CHUNK_BYTES;
-    return overdue.length;
+  /** Writes off the steps that started up to this time. */
+  private writeOff(startedByMs: number): void {
+    for (const step of this.running.filter(({ startMs }) => startMs <= startedByMs)) {
+      this.remove(step);
+      this.hanging.push(step);
+      // With a high expectation, a crowd of hanging steps would be written off only a few at a time.
+      this.expectedBytes = CHUNK_BYTES;
+    }
   }
 }

@@ -14,7 +14,7 @@ import { positionHeaders, setFilterCount, setHeaders } from '../headers';
 import { pinHistory } from '../history-check';
 import { Charge } from '../limits/held-bytes';
 import type { Reads } from '../limits/reads';
-import { type LogReader, type ReaderPosition, windowOf } from '../log-reader';
+import { isOvertaken, type LogReader, type ReaderPosition, windowOf } from '../log-reader';
 import { trimmed } from '../page';
 import { CONSUMERS_QUERY, EVERYTHING, type ReadingQuery, STREAMS_LIMIT_MAX, STREAMS_QUERY } from '../query';
 import { staleNode } from '../staleness';
@@ -24,7 +24,7 @@ import { StreamLists } from './streams';
 
 /** A request waits so long for a search for names, in which that of a small log ends. */
 const SEARCH_WAIT_MS = 500;
-/** A first page that a trim overtakes starts again. */
+/** A first page, or a list of consumers, that a trim overtakes starts again. */
 const ATTEMPTS_MAX = 3;
 /** With the longest filters, a whole list of consumers is over 40 MB of text. */
 const PIECE_ITEMS = 64;
@@ -83,7 +83,8 @@ async function sendStreams(ctx: Context, lists: StreamLists, parts: ListParts, a
     read,
   };
   const produce = async () => {
-    const found = await lists.page(request);
+    const isTrimmed = from >= position.first && from < reader.position().first;
+    const found = isTrimmed ? 'overtaken' : await lists.page(request);
     return found === null || found === 'overtaken' ? found : { next: found.next, body: jsonOf(found.streams) };
   };
   const page = await read.hold(
@@ -111,6 +112,7 @@ async function sendConsumers(
   ctx: Context,
   { consumers, search }: { readonly consumers: ConsumerList; readonly search: NameSearch },
   parts: ListParts,
+  attempt = 1,
 ): Promise<void> {
   const { reader, stopping } = parts;
   const query = { ...EVERYTHING, ...parsed(ctx, CONSUMERS_QUERY) };
@@ -129,6 +131,8 @@ async function sendConsumers(
     (each) => new Charge(each.head.length + each.list.length * ITEM_BYTES),
   );
   if (!isIntact()) throw interrupted(stopping);
+  if (isOvertaken(position, reader) && attempt < ATTEMPTS_MAX)
+    return sendConsumers(ctx, { consumers, search }, parts, attempt + 1);
   if (left > 0) ctx.set({ 'Rlog-Incomplete': 'rebuilding', 'Rlog-Next': String(position.first + left - 1) });
   else if (reader.consumers.omittedTo >= position.first) ctx.set('Rlog-Incomplete', 'too-many');
   sendList(ctx, position, list.length <= PIECE_ITEMS ? head : Readable.from(piecesOf(list), { objectMode: false }));

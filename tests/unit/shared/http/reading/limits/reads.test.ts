@@ -1,7 +1,7 @@
 /** Crowds of readers at the real routes. The tests count bytes and turns of the event loop, and measure no time. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { HeldBytes } from '#http/reading/limits/held-bytes';
+import { Charge, HeldBytes } from '#http/reading/limits/held-bytes';
 import { StepQueue } from '#http/reading/limits/step-queue';
 import { createMasterApp } from '#master/http/app';
 import { CLIENT_LIMITS } from '#process/node-settings';
@@ -93,6 +93,22 @@ function closeQueues() {
   return {
     open: () => hasRoom.mockRestore(),
     untilWaiting: (count) => eventually(`${count} steps wait`, () => expect(waiting()).toBe(count)),
+  };
+}
+
+/** Stands for slow readers of the kind that next holds a chunk. They take twice a `readBytesMax` of 1 MiB. */
+function takeAllRoom() {
+  const charge = new Charge(2 * MIB);
+  let pool = null;
+  const fits = jest.spyOn(HeldBytes.prototype, 'fits').mockImplementation(function (...args) {
+    fits.mockRestore();
+    pool = this;
+    this.hold(charge);
+    return this.fits(...args);
+  });
+  return {
+    free: () => pool.release(charge),
+    untilAwaited: () => eventually('a reader waits for room', () => expect(pool.waiting.size).toBe(1)),
   };
 }
 
@@ -277,6 +293,37 @@ describe('a reader that waits', () => {
     queues.open();
     for (const socket of sockets) expect((await readToEnd(socket)).match(/id-\d/g)).toEqual(ids);
   });
+
+  test('for room is told if a trim has passed the cursor of its list', async () => {
+    log.append(...Array.from({ length: 1_500 }, (_, at) => `stream-${at}`));
+    await serve({ readBytesMax: MIB });
+    const room = takeAllRoom();
+    const answer = service.ask({ path: '/streams?at=1500&from=1400&limit=2000' });
+    await room.untilAwaited();
+    log.trim(1_450);
+    room.free();
+    expect((await answer).status).toBe(410);
+  });
+
+  test.each([
+    ['/stream-pages?committed=true&stream=a,6', [{ version: 6, entries: [{ seq: 6 }] }]],
+    ['/consumers', []],
+    ['/streams', [{ stream: 'a', version: 6 }]],
+    ['/messages/6', { seq: 6 }],
+  ])('at %s gets the present log if a trim has passed all that it arrived at', async (path, body) => {
+    fill(3, 'a');
+    await serve();
+    const socket = await service.connect();
+    const waits = jest.spyOn(log.reader, 'whenVisible');
+    socket.write(requestOf('/streams/a?minSeq=6', '*/*', 'keep-alive') + requestOf(path));
+    await eventually('the first request waits', () => expect(waits).toHaveBeenCalled());
+    await service.ask({ path: '/livez' });
+    fill(3, 'a');
+    log.trim(6);
+    const [head, text] = (await readToEnd(socket)).split('HTTP/1.1 ').at(-1).split('\r\n\r\n');
+    expect(head).toMatch(/^200 .*Rlog-Commit: 6\r/s);
+    expect(JSON.parse(text)).toMatchObject(body);
+  });
 });
 
 describe('readers that take nothing', () => {
@@ -318,16 +365,23 @@ describe('readers that take nothing', () => {
     await eventually('nothing is held', () => expect([...held.pools].map(({ bytes }) => bytes)).toEqual([0]));
   });
 
-  test('of tails stop neither a query nor a small event', async () => {
-    fill(ENTRIES);
-    await serve({ readBytesMax: MIB });
-    const held = watchHeld();
-    await askAtOnce(20, (at) => `/messages?from=${at + 1}&header=h:0`, EVENTS);
-    await held.untilFull();
-    expect((await service.ask({ path: '/messages?limit=3' })).json()).toHaveLength(3);
-    const [live] = await askAtOnce(1, () => `/messages?from=${ENTRIES + 1}&limit=1`, EVENTS);
+  test('of tails stop no query, no small event, and no tail that has caught up', async () => {
+    fill(2);
     log.append({ message: 'small' });
-    expect(await readToEnd(live)).toContain('"small"');
+    await serve({ readBytesMax: MIB });
+    const room = takeAllRoom();
+    const [behind] = await askAtOnce(1, () => '/messages?limit=1', EVENTS);
+    await room.untilAwaited();
+    expect((await service.ask({ path: '/messages' })).json()).toHaveLength(3);
+    const [live] = await askAtOnce(1, () => '/messages?from=3&limit=2', EVENTS);
+    let text = '';
+    live.on('data', (chunk) => (text += chunk)).resume();
+    await eventually('the small event has come', () => expect(text).toContain('"small"'));
+    fill(1);
+    await once(live, 'end');
+    expect(text).toContain('"seq":4');
+    room.free();
+    expect(await readToEnd(behind)).toContain('"seq":1');
   });
 });
 

@@ -36,6 +36,12 @@ function endAll(bytes) {
   for (const step of steps) queue.end(step, bytes);
 }
 
+function endNewest() {
+  const [ticket, step] = [...started].at(-1);
+  started.delete(ticket);
+  queue.end(step, 0);
+}
+
 const nextTurn = () => jest.advanceTimersByTime(0);
 
 function pass(ms, loop) {
@@ -127,17 +133,37 @@ describe('steps that do not end', () => {
     expect(started.size).toBe(40);
   });
 
-  test('get a second while other steps end', () => {
+  test('are written off quickly on a busy event loop once one hangs, although others end', () => {
     askMany(1_000);
-    const endNewest = () => {
-      const [ticket, step] = [...started].at(-1);
-      started.delete(ticket);
+    pass(1_000, 'busy');
+    for (let count = 0; count < 50; count += 1) {
+      endNewest();
+      pass(10, 'busy');
+    }
+    expect(queue.writtenOff).toBeGreaterThan(100);
+  });
+
+  test('are written off although those that were written off before them time out', () => {
+    askMany(1_000);
+    pass(50, 'idle');
+    for (const step of [...started.values()].slice(0, 10)) {
       queue.end(step, 0);
       pass(10, 'idle');
+    }
+    expect(started.size).toBeGreaterThan(60);
+  });
+
+  test('get a second while other steps end', () => {
+    askMany(1_000);
+    const endMany = (count) => {
+      for (let ended = 0; ended < count; ended += 1) {
+        endNewest();
+        pass(10, 'idle');
+      }
     };
-    for (let count = 0; count < 95; count += 1) endNewest();
+    endMany(95);
     expect(queue.writtenOff).toBe(0);
-    for (let count = 0; count < 10; count += 1) endNewest();
+    endMany(5);
     expect(queue.writtenOff).toBe(15);
   });
 });
