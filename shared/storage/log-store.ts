@@ -157,6 +157,8 @@ export interface LogStore extends StreamLookups {
   readonly syncs: Distribution | null;
   /** Rises with each completed sync, and with each step of the work before one: the store is making progress. */
   readonly syncCount: number;
+  /** Rises with each completed read of records from a file: the reads that are under way are making progress. */
+  readonly readCount: number;
 
   /** Writes and syncs so many bytes beside the log, and keeps nothing. Rejects with a `StorageError`. */
   probe(bytes: number): Promise<void>;

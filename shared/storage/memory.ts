@@ -103,6 +103,10 @@ export class MemoryLogStore implements LogStore {
     this.take(kept.records);
   }
 
+  get readCount(): number {
+    return 0;
+  }
+
   get syncCount(): number {
     return 0;
   }

@@ -96,6 +96,9 @@ export interface LogReader {
   /** Lookups throw a `StorageError`, or a `ProblemError` (503) while a snapshot replaces the log. */
   readonly streams: StreamLookup;
 
+  /** Rises while the disk completes reads. See `LogStore.readCount`. */
+  readonly readCount: number;
+
   /** The names that may be those of consumers. */
   readonly consumers: ConsumerNames;
 

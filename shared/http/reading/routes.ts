@@ -85,7 +85,7 @@ export function addReadingRoutes(router: Router, options: ReadingOptions): Reads
   const limits = { ...CLIENT_LIMITS, ...options };
   const { waits = waitingPlaces(limits.readersMax), linearize = notHere } = options;
   const slices = new Slices(options.reader);
-  const { finite, following } = createReads(limits);
+  const { finite, following } = createReads(limits, options.reader);
   const tails = new EntryTails({ ...limits, slices, reads: following });
   const reading = { ...limits, waits, linearize, slices, tails, reads: finite };
   router.get(

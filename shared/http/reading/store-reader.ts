@@ -46,6 +46,10 @@ export class StoreReader implements LogReader {
     return this.store.consumers;
   }
 
+  get readCount(): number {
+    return this.store.readCount;
+  }
+
   position(): ReaderPosition {
     return this.look();
   }

@@ -239,6 +239,10 @@ export class DiskLogStore implements LogStore {
     return this.parts.log.syncs;
   }
 
+  get readCount(): number {
+    return this.parts.openSegments.readCount;
+  }
+
   get syncCount(): number {
     return this.parts.syncs.count + this.appending.backlog.sliceCount;
   }

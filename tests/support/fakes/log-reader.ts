@@ -35,6 +35,7 @@ export class FakeLogReader implements LogReader {
   readonly messages = new Map<number, string>();
   /** Ids by seq, where they are not `id-<seq>`. */
   readonly ids = new Map<number, string>();
+  readonly readCount = 0;
   readsBegun = 0;
   entriesRead = 0;
   /** Entries from this seq on have been lost. */

@@ -6,8 +6,10 @@ import { SMALL_CHUNK_BYTES } from './chunks';
  * its nominal size by its last entry, and by the framing of events.
  */
 const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
-/** Room beyond the limit, so that readers that are stuck in a backlog do not hold up the delivery of new entries. */
-const RESERVE_SHARE = 0.25;
+/** Chunks wait at this multiple of `MAX_READ_BYTES`. Answers that have begun thus continue while new ones are refused. */
+const ROOM_FACTOR = 1.25;
+/** A tail that has caught up has more room, so that readers that are stuck in a backlog do not hold up new entries. */
+const CAUGHT_UP_ROOM_FACTOR = 1.5;
 
 /**
  * The memory of one chunk, which counts once however many readers share it. A Map of the chunks themselves was
@@ -24,15 +26,14 @@ export class HeldBytes {
   /** The functions to call when there is room, oldest first. */
   private readonly waiting = new Set<() => void>();
 
-  /** @param bytesMax the last chunk that is admitted may pass this */
-  constructor(private readonly bytesMax: number) {}
+  constructor(private readonly readBytesMax: number) {}
 
   /**
-   * Whether the chunk may be held without a wait.
-   * @param hasCaughtUp its reader is a tail that has reached the end of the log, and may use the reserve
+   * Whether the chunk may be held without a wait. The last one that fits may pass the limit.
+   * @param hasCaughtUp its reader is a tail that has reached the end of the log
    */
   fits({ bytes, holders }: Charge, hasCaughtUp: boolean): boolean {
-    const bytesMax = this.bytesMax * (hasCaughtUp ? 1 + RESERVE_SHARE : 1);
+    const bytesMax = this.readBytesMax * (hasCaughtUp ? CAUGHT_UP_ROOM_FACTOR : ROOM_FACTOR);
     return this.bytes < bytesMax || bytes <= EXEMPT_BYTES || holders > 0;
   }
 
@@ -45,7 +46,7 @@ export class HeldBytes {
     charge.holders -= 1;
     if (charge.holders === 0) this.bytes -= charge.bytes;
     for (const onRoom of this.waiting) {
-      if (this.bytes >= this.bytesMax) return;
+      if (this.bytes >= this.readBytesMax * ROOM_FACTOR) return;
       this.waiting.delete(onRoom);
       onRoom();
     }

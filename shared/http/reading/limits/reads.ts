@@ -12,7 +12,7 @@ import { overloaded, Places } from '#http/places';
 import { PROBLEM_KINDS, ProblemError } from '#http/problem';
 import { CHUNK_BYTES, SMALL_CHUNK_BYTES } from './chunks';
 import { Charge, HeldBytes } from './held-bytes';
-import { type Step, StepQueue } from './step-queue';
+import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
  * A finite read keeps its ticket for so many steps. Requests are thus served in their order of arrival, and a
@@ -32,25 +32,25 @@ interface ReadLimits {
  * The limits of a node: one set for `finite` answers, and one for the `following` ones of tails and backups. So a
  * crowd of queries does not delay a consumer's next event, and slow consumers refuse no query.
  */
-export function createReads(limits: ReadLimits): { readonly finite: Reads; readonly following: Reads } {
+export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
-  return { finite: new Reads(limits, FINITE_STEPS_PER_TICKET, arrivals), following: new Reads(limits, 1, arrivals) };
+  const readsOf = (stepsPerTicket: number): Reads =>
+    new Reads(limits, stepsPerTicket, new StepQueue(arrivals, disk), arrivals);
+  return { finite: readsOf(FINITE_STEPS_PER_TICKET), following: readsOf(1) };
 }
 
 /** The reads of one kind. */
 export class Reads {
-  readonly queue: StepQueue;
   readonly held: HeldBytes;
   readonly places: Places;
 
   constructor(
     readonly limits: ReadLimits,
     readonly stepsPerTicket: number,
+    readonly queue: StepQueue,
     private readonly arrivals: { count: number },
   ) {
-    this.queue = new StepQueue(arrivals);
-    // New reads are refused at `readBytesMax`. The margin lets those that have begun continue meanwhile.
-    this.held = new HeldBytes(2 * limits.readBytesMax);
+    this.held = new HeldBytes(limits.readBytesMax);
     this.places = new Places(limits.readersMax, 'reads are being sent');
   }
 

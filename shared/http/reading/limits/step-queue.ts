@@ -18,9 +18,14 @@ const BUDGET_BYTES = 16 * CHUNK_BYTES;
 const STEP_BYTES_MIN = 8 * 1024;
 /** However many readers connect, they delay the waiting steps by no more than this. */
 const REFILL_DELAY_MS_MAX = 20;
-/** While steps wait, their progress is checked this often. */
-const CHECK_MS = 50;
-/** A step is written off at this age, even if other steps end or the event loop is busy. */
+/** While steps wait, the progress of the running ones is checked this often. */
+const CHECK_MS = 10;
+/**
+ * The running steps hang if so many checks in a row find no progress. Each check takes a turn of its own, so one
+ * long turn, in which no read can complete, is no hang.
+ */
+const QUIET_CHECKS_MAX = 5;
+/** A step is written off at this age in any case, because the progress may be that of other reads. */
 const STEP_MS_MAX = 1_000;
 
 /** A step that has started. */
@@ -34,19 +39,24 @@ export interface Arrivals {
   readonly count: number;
 }
 
+export interface Disk {
+  /** Rises with each read that the disk completes. */
+  readonly readCount: number;
+}
+
 interface Waiter {
   readonly ticket: number;
   readonly start: (step: Step) => void;
 }
 
 export class StepQueue {
+  /** The number of steps that were written off, and have not ended. */
+  writtenOff = 0;
   /** Ordered by ticket. */
   private readonly waiting: Waiter[] = [];
   /** Oldest first, and without the steps that were written off. */
   private readonly running: Step[] = [];
   private runningBytes = 0;
-  /** The steps that were written off and have not ended, oldest first. */
-  private readonly hanging: Step[] = [];
   /** The bytes of the steps that have ended. They are forgotten only when a step has to wait for that. */
   private spentBytes = 0;
   /** An entry can be much larger than a chunk, so recent steps set the expectation for the next. */
@@ -58,15 +68,13 @@ export class StepQueue {
   private isRefillDue = false;
   private isCheckDue = false;
 
-  constructor(private readonly arrivals: Arrivals) {}
+  constructor(
+    private readonly arrivals: Arrivals,
+    private readonly disk: Disk,
+  ) {}
 
   get hasWaiters(): boolean {
     return this.waiting.length > 0;
-  }
-
-  /** The number of steps that were written off, and have not ended. */
-  get writtenOff(): number {
-    return this.hanging.length;
   }
 
   drawTicket(): number {
@@ -94,7 +102,7 @@ export class StepQueue {
   /** Must be called once for each step that has started, with the bytes that it has read. */
   end(step: Step, bytes: number): void {
     if (this.remove(step)) this.endedCount += 1;
-    else this.hanging.splice(this.hanging.indexOf(step), 1);
+    else this.writtenOff -= 1;
     this.spentBytes += Math.max(bytes, STEP_BYTES_MIN);
     this.expectedBytes = Math.max(bytes, this.expectedBytes >>> 1, CHUNK_BYTES);
     this.startWaiters();
@@ -132,7 +140,7 @@ export class StepQueue {
       this.isRefillDue = true;
       this.refillSoon(performance.now() + REFILL_DELAY_MS_MAX);
     }
-    if (!this.isCheckDue) this.checkProgressSoon();
+    if (!this.isCheckDue) this.checkProgressSoon(0);
   }
 
   /**
@@ -150,23 +158,21 @@ export class StepQueue {
     });
   }
 
-  /**
-   * A step that outlasts one check hangs if no step has ended while the event loop was mostly idle. A busy loop
-   * may be working on it, so it then gets `STEP_MS_MAX`, unless an earlier step has shown that reads do hang.
-   */
-  private checkProgressSoon(): void {
-    const { endedCount } = this;
-    const { idleTime } = performance.nodeTiming;
-    const sinceMs = performance.now();
+  /** Rises whenever a step ends, or the disk completes one of the many reads of which a step may consist. */
+  private get progress(): number {
+    return this.endedCount + this.disk.readCount;
+  }
+
+  /** @param quietBefore the checks in a row that have found no progress */
+  private checkProgressSoon(quietBefore: number): void {
+    const { progress } = this;
     const check = (): void => {
-      const overdueMs = performance.now() - STEP_MS_MAX;
-      const wasIdle = performance.nodeTiming.idleTime - idleTime >= CHECK_MS / 2;
-      const isStill = wasIdle && this.endedCount === endedCount;
-      const hasOverdue = (this.hanging[0]?.startMs ?? Number.POSITIVE_INFINITY) <= overdueMs;
-      this.writeOff(isStill || hasOverdue ? sinceMs : overdueMs);
+      const quiet = this.progress === progress ? quietBefore + 1 : 0;
+      const hangs = quiet === QUIET_CHECKS_MAX;
+      this.writeOff(performance.now() - (hangs ? 0 : STEP_MS_MAX));
       this.startWaiters();
       this.isCheckDue = false;
-      this.planAhead();
+      if (this.hasWaiters) this.checkProgressSoon(hangs ? 0 : quiet);
     };
     this.isCheckDue = true;
     setTimeout(check, CHECK_MS).unref();
@@ -176,7 +182,7 @@ export class StepQueue {
   private writeOff(startedByMs: number): void {
     for (const step of this.running.filter(({ startMs }) => startMs <= startedByMs)) {
       this.remove(step);
-      this.hanging.push(step);
+      this.writtenOff += 1;
       // With a high expectation, a crowd of hanging steps would be written off only a few at a time.
       this.expectedBytes = CHUNK_BYTES;
     }

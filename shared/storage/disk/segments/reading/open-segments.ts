@@ -22,6 +22,8 @@ export interface Lease {
 }
 
 export class OpenSegments {
+  /** As `LogStore.readCount`. A user of a lease adds its own reads. */
+  readCount = 0;
   private readonly kept = new Map<Segment, Lease>();
   /** A kept descriptor would hold their disk space, and the bytes of purged entries. */
   private readonly removed = new WeakSet<Segment>();
@@ -42,6 +44,7 @@ export class OpenSegments {
     } catch (cause) {
       throw storageFault(`${this.pathOf(segment)} could not be read`, cause);
     } finally {
+      this.readCount += 1;
       this.release(lease);
     }
   }

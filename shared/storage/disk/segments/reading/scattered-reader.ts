@@ -66,6 +66,7 @@ export class ScatteredReader {
       this.plan(indexes, within, sink, pieces);
       for (const piece of pieces) piece.file = piece.lease.file ?? (await piece.lease.opening);
       await gatherer.read(pieces, (piece, buffer, start, end) => {
+        files.readCount += 1;
         this.locate(piece, indexes, buffer, start, end);
         this.pass(piece, indexes, buffer, sink, onRecord);
       });

@@ -96,9 +96,9 @@ function closeQueues() {
   };
 }
 
-/** Stands for slow readers of the kind that next holds a chunk. They take twice a `readBytesMax` of 1 MiB. */
+/** Stands for slow readers of the kind that next holds a chunk. They take its room at a `readBytesMax` of 1 MiB. */
 function takeAllRoom() {
-  const charge = new Charge(2 * MIB);
+  const charge = new Charge(1.25 * MIB);
   let pool = null;
   const fits = jest.spyOn(HeldBytes.prototype, 'fits').mockImplementation(function (...args) {
     fits.mockRestore();
@@ -361,7 +361,7 @@ describe('readers that take nothing', () => {
     for (const socket of others) socket.destroy();
     const seqs = (await readToEnd(kept)).match(/(?<="seq":)\d+/g).map(Number);
     expect(seqs).toEqual(Array.from({ length: accept === EVENTS ? ENTRIES - 20 : ENTRIES - 19 }, (_, at) => 20 + at));
-    expect(held.bytesMax).toBeLessThan(2 * MIB + 2 * LARGE.message.length);
+    expect(held.bytesMax).toBeLessThan(1.25 * MIB + 2 * LARGE.message.length);
     await eventually('nothing is held', () => expect([...held.pools].map(({ bytes }) => bytes)).toEqual([0]));
   });
 

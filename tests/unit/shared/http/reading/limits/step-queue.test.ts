@@ -2,7 +2,7 @@ import { StepQueue } from '#http/reading/limits/step-queue';
 
 const MIB = 2 ** 20;
 
-let idleMs = 0;
+let disk: { readCount: number };
 let arrivals: { count: number };
 let queue: StepQueue;
 /** The steps that have started, by ticket. */
@@ -10,16 +10,12 @@ let started = new Map();
 
 beforeEach(() => {
   jest.useFakeTimers();
-  idleMs = 0;
-  Object.defineProperty(performance, 'nodeTiming', { configurable: true, get: () => ({ idleTime: idleMs }) });
+  disk = { readCount: 0 };
   arrivals = { count: 0 };
-  queue = new StepQueue(arrivals);
+  queue = new StepQueue(arrivals, disk);
   started = new Map();
 });
-afterEach(() => {
-  delete performance.nodeTiming;
-  jest.useRealTimers();
-});
+afterEach(() => jest.useRealTimers());
 
 function ask(ticket = queue.drawTicket()) {
   const step = queue.tryStart();
@@ -44,9 +40,9 @@ function endNewest() {
 
 const nextTurn = () => jest.advanceTimersByTime(0);
 
-function pass(ms, loop) {
+function pass(ms, meanwhile = () => undefined) {
   for (let passed = 0; passed < ms; passed += 10) {
-    if (loop === 'idle') idleMs += 10;
+    meanwhile();
     jest.advanceTimersByTime(10);
   }
 }
@@ -98,7 +94,7 @@ test('the next turn is left to readers that are still connecting', () => {
   const turns = [];
   const look = () => turns.push(started.size) < 2 && setImmediate(look);
   setImmediate(look);
-  pass(10, 'busy');
+  pass(10);
   expect(turns).toEqual([0, 16]);
 });
 
@@ -111,59 +107,43 @@ test('readers that never stop arriving delay the steps only briefly', () => {
     if (started.size === 0 && arrivals.count < 1_000) setImmediate(arrive);
   };
   arrive();
-  pass(200, 'busy');
+  pass(200);
   expect(arrivals.count).toBeLessThan(60);
   expect(started.size).toBe(16);
 });
 
 describe('steps that do not end', () => {
-  test('are written off when the event loop is idle', () => {
+  test('are written off when nothing makes progress', () => {
     askMany(40);
-    pass(100, 'idle');
+    pass(100);
     expect([started.size, queue.writtenOff]).toEqual([40, 32]);
     endAll(0);
     expect(queue.writtenOff).toBe(0);
   });
 
-  test('get a second while the event loop is busy, and the next ones do not', () => {
-    askMany(40);
-    pass(950, 'busy');
-    expect(started.size).toBe(16);
-    pass(100, 'busy');
-    expect(started.size).toBe(40);
+  test.each([
+    ['the disk completes reads', () => (disk.readCount += 1), 16],
+    ['other steps end', endNewest, 15],
+  ])('get a second while %s', (_, progress, writtenOff) => {
+    askMany(1_000);
+    pass(990, progress);
+    expect(queue.writtenOff).toBe(0);
+    pass(100, progress);
+    expect(queue.writtenOff).toBe(writtenOff);
   });
 
-  test('are written off quickly on a busy event loop once one hangs, although others end', () => {
-    askMany(1_000);
-    pass(1_000, 'busy');
-    for (let count = 0; count < 50; count += 1) {
-      endNewest();
-      pass(10, 'busy');
-    }
-    expect(queue.writtenOff).toBeGreaterThan(100);
+  test('are not written off because of one long turn', () => {
+    askMany(40);
+    jest.spyOn(performance, 'now').mockReturnValue(performance.now() + 500);
+    pass(10);
+    expect(queue.writtenOff).toBe(0);
   });
 
   test('are written off although those that were written off before them time out', () => {
     askMany(1_000);
-    pass(50, 'idle');
-    for (const step of [...started.values()].slice(0, 10)) {
-      queue.end(step, 0);
-      pass(10, 'idle');
-    }
+    pass(50);
+    const timedOut = [...started.values()];
+    pass(100, () => queue.end(timedOut.shift(), 0));
     expect(started.size).toBeGreaterThan(60);
-  });
-
-  test('get a second while other steps end', () => {
-    askMany(1_000);
-    const endMany = (count) => {
-      for (let ended = 0; ended < count; ended += 1) {
-        endNewest();
-        pass(10, 'idle');
-      }
-    };
-    endMany(95);
-    expect(queue.writtenOff).toBe(0);
-    endMany(5);
-    expect(queue.writtenOff).toBe(15);
   });
 });
