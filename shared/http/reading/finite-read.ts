@@ -49,10 +49,11 @@ export async function sendPage(ctx: Context, view: View, format: EntryFormat, re
   const { query, window, filter, isIntact } = view;
   const { stream, order } = query;
   const read = reads.of(ctx);
-  const lookups = queuedLookups(reader, read);
-  const page = view.page ?? (await pageOf(filter === null ? query : { ...query, limit: null }, window, lookups));
+  const page =
+    view.page ??
+    (await pageOf(filter === null ? query : { ...query, limit: null }, window, queuedLookups(reader, read)));
   const needsPermit = page.count > 0 && isRestricted(ctx) && isLookup(query);
-  if (needsPermit && !(await permitLookup(ctx, page.from, isIntact, lookups))) return false;
+  if (needsPermit && !(await permitLookup(ctx, page.from, isIntact, queuedLookups(reader, read)))) return false;
   const scan = { stream, order, from: page.from, to: page.to, limit: page.count };
   read.admit();
   const selected = filter === null ? { page, scan } : await filtered(ctx, { page, scan }, { ...view, filter }, reading);

@@ -22,7 +22,7 @@ export interface Chunk {
 
 interface ChunkOptions extends Pick<ReadRange, 'maxBytes' | 'allocate'> {
   readonly separator: number;
-  /** The result of `selectedOf`, for a scan that has a filter. */
+  /** The seqs of the first matches, for a scan that has a filter. */
   readonly selected?: readonly number[] | undefined;
 }
 
@@ -38,11 +38,6 @@ export async function readChunk(reader: LogReader, scan: EntryScan, options: Chu
   const { bytes, count } = await reader.readJoinedAt(seqs, maxBytes, separator);
   const last = seqs[count - 1];
   return { bytes, rest: last === undefined ? scan : scanAfter(scan, { count, last }) };
-}
-
-/** The seqs of the next matches of a scan; undefined if it has no filter. Empty and rejecting like `readScan`. */
-export async function selectedOf(scan: EntryScan): Promise<readonly number[] | undefined> {
-  return scan.select && (await scan.select(scan)).slice(0, lookupsOf(scan));
 }
 
 /** The rest of a scan after `count` entries, of which the last has the seq `last`. */
@@ -70,7 +65,8 @@ async function seqsOf(reader: LogReader, scan: EntryScan): Promise<readonly numb
   return reader.lookUp(() => reader.streams.seqs(stream, { from, to, limit, order }));
 }
 
-function lookupsOf({ from, to, limit }: EntryScan): number {
+/** The number of entries to look up for one chunk. */
+export function lookupsOf({ from, to, limit }: EntryScan): number {
   return Math.min(limit, to - from + 1, LOOKUPS_MAX);
 }
 

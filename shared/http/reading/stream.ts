@@ -11,7 +11,7 @@ import { type Pin, pinHistory } from './history-check';
 import { Charge } from './limits/held-bytes';
 import type { Read } from './limits/reads';
 import type { LogReader } from './log-reader';
-import { type Chunk, type EntryScan, readChunk, selectedOf } from './scan';
+import { type Chunk, type EntryScan, lookupsOf, readChunk } from './scan';
 
 const NOTHING = Buffer.alloc(0);
 
@@ -109,9 +109,16 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
 }
 
 /** The first entries of the scan, behind `prefix`. The chunk is empty if they are gone. */
-async function nextChunk(scan: EntryScan, { reader, format, read }: BodyParts, prefix: Buffer): Promise<BodyChunk> {
+function nextChunk(
+  scan: EntryScan,
+  parts: BodyParts,
+  prefix: Buffer,
+  selected?: readonly number[],
+): Promise<BodyChunk> {
+  const { reader, format, read } = parts;
   // A filter may have to scan for its next matches, which takes steps of its own.
-  const selected = scan.select && (await selectedOf(scan));
+  if (scan.select !== undefined && selected === undefined)
+    return scan.select(scan).then((seqs) => nextChunk(scan, parts, prefix, seqs.slice(0, lookupsOf(scan))));
   const work = async (): Promise<BodyChunk> => {
     const options = { maxBytes: read.chunkBytes, separator: format.separator, selected };
     const { bytes, rest } = await readChunk(reader, scan, options);

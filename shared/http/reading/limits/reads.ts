@@ -146,22 +146,17 @@ export class Read {
    * chunk for which there is no room is dropped, and `produce` is called again when there is. The log may have
    * changed before either call. Rejects like `step`.
    */
-  async hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
+  hold<Result>(produce: () => Promise<Result>, chargeOf: (result: Result) => Charge): Promise<Result> {
     // The answer to a pipelined request cannot be sent yet. It must not take room that the earlier one needs.
-    if (this.response.socket === null) await this.waitFor('socket');
+    if (this.response.socket === null) return this.waitFor('socket').then(() => this.hold(produce, chargeOf));
     this.release(1);
-    const tried = await this.tryHold(produce, chargeOf);
-    if ('result' in tried) return tried.result;
-    // Readers that held a chunk while they waited could all wait for each other.
-    if (this.response.writableNeedDrain) await this.waitFor('drain');
-    this.release();
-    await this.reserve(tried);
-    const result = await produce();
-    this.checkWanted();
-    // The chunk replaces its reservation, whatever its size is now.
-    this.keep(chargeOf(result));
-    this.release(1);
-    return result;
+    return produce().then((result) => {
+      this.checkWanted();
+      const charge = chargeOf(result);
+      if (!this.reads.held.fits(charge, this.hasCaughtUp)) return this.holdLater(charge.bytes, produce, chargeOf);
+      this.keep(charge);
+      return result;
+    });
   }
 
   /** Says that the client has taken all chunks, except for the newest `kept`. */
@@ -179,17 +174,22 @@ export class Read {
     return performance.now() >= deadlineMs && (!queue.hasWaiters || this.steps >= stepsPerTicket / 2);
   }
 
-  /** A function of its own, so that a dropped chunk does not stay in memory while `hold` waits. */
-  private async tryHold<Result>(
+  /** Waits for room for a chunk of this size, and then produces the chunk again. */
+  private async holdLater<Result>(
+    bytes: number,
     produce: () => Promise<Result>,
     chargeOf: (result: Result) => Charge,
-  ): Promise<{ readonly result: Result } | Charge> {
+  ): Promise<Result> {
+    // Readers that held a chunk while they waited could all wait for each other.
+    if (this.response.writableNeedDrain) await this.waitFor('drain');
+    this.release();
+    await this.reserve(new Charge(bytes));
     const result = await produce();
     this.checkWanted();
-    const charge = chargeOf(result);
-    if (!this.reads.held.fits(charge, this.hasCaughtUp)) return new Charge(charge.bytes);
-    this.keep(charge);
-    return { result };
+    // The chunk replaces its reservation, whatever its size is now.
+    this.keep(chargeOf(result));
+    this.release(1);
+    return result;
   }
 
   private async reserve(room: Charge): Promise<void> {
@@ -208,7 +208,7 @@ export class Read {
     this.charges.push(charge);
   }
 
-  private waitFor(event: 'socket' | 'drain'): Promise<unknown> {
+  private async waitFor(event: 'socket' | 'drain'): Promise<unknown> {
     return this.wait((wake) => {
       this.response.once(event, wake);
       return () => void this.response.off(event, wake);
