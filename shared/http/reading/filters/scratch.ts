@@ -1,16 +1,16 @@
 /**
- * Reuses the buffers of scans. V8 answers every 40 MB of new buffers with a full collection, which cost a scan of
- * large entries as much CPU as all its other work.
+ * Reuses the buffers of scans. V8 runs a full collection for about every 40 MB of new buffers, which would cost
+ * a scan of large entries as much CPU as all its other work.
  */
 
 /** Sizes are rounded up to this, so that one buffer fits slices of similar sizes. */
 const SIZE_STEP_BYTES = 64 * 1024;
 
 export class Scratch {
-  /** The references are weak, so a node that no longer scans keeps no buffer, and no bytes of purged entries. */
+  /** The references are weak, so the next full collection frees unused buffers and any purged entries in them. */
   private readonly spares: WeakRef<Buffer>[] = [];
 
-  /** Runs `work` with a source of buffers. Once it has settled, nothing may refer to them. */
+  /** Runs `work` with a source of buffers. The buffers must not be used after `work` has settled. */
   async lend<Result>(work: (allocate: (bytes: number) => Buffer) => Promise<Result>): Promise<Result> {
     const lent: Buffer[] = [];
     const allocate = (bytes: number): Buffer => {

@@ -2,18 +2,18 @@
 import { SMALL_CHUNK_BYTES } from './chunks';
 
 /**
- * A chunk up to this size needs no room, so that slow readers never hold up a small answer. A small chunk exceeds
- * its nominal size by its last entry, and by the framing of events.
+ * A chunk up to this size never waits for room. It is twice a small chunk, which exceeds its nominal size by its
+ * last entry and by the framing of events.
  */
 const EXEMPT_BYTES = 2 * SMALL_CHUNK_BYTES;
-/** Chunks wait at this multiple of `MAX_READ_BYTES`. Answers that have begun thus continue while new ones are refused. */
+/** Chunks wait at this multiple of `MAX_READ_BYTES`, so that admitted reads continue while new ones are refused. */
 const ROOM_FACTOR = 1.25;
-/** A tail that has caught up has more room, so that readers that are stuck in a backlog do not hold up new entries. */
+/** A tail that has once caught up has more room, so that tails which never get through a backlog do not stop it. */
 const CAUGHT_UP_ROOM_FACTOR = 1.5;
 
 /**
- * The memory of one chunk, which counts once however many readers share it. A Map of the chunks themselves was
- * measured: it kept them alive until the next full collection, and cost small reads a quarter more CPU.
+ * The memory of one chunk, which counts once however many readers share it. Tracking the chunks themselves in a
+ * Map would keep them alive until the next full collection, which costs small reads a quarter more CPU.
  */
 export class Charge {
   holders = 0;

@@ -1,9 +1,9 @@
 /**
  * Bounds what the readers of a node cost it: their number, the work of reading for them (step-queue.ts), and the
- * bytes that they have not taken yet (held-bytes.ts). Every route reads entries for a client through a `Read`.
+ * bytes that they have not taken yet (held-bytes.ts). Every route that sends or lists entries uses a `Read`.
  *
- * Only the routes use these limits. Appends, replication and retention use the `LogReader` directly, and so never
- * wait behind readers. A reader that takes nothing is cut off by the app (`stalledMs`).
+ * Only those routes use these limits. Appends, their receipts, replication and retention use the `LogReader`
+ * directly, and so never wait behind readers. A reader that takes nothing is cut off by the app (`stalledMs`).
  */
 import type { ServerResponse } from 'node:http';
 import type { Context } from 'koa';
@@ -16,11 +16,11 @@ import { type Disk, type Step, StepQueue } from './step-queue';
 
 /**
  * A finite read keeps its ticket for so many steps. Requests are thus served in their order of arrival, and a
- * client's copy of a request is withdrawn before it has cost anything. A longer read then draws a new ticket, so
- * that it does not starve later requests.
+ * client's hedged copy of a request is usually withdrawn before it has cost anything. A longer read then draws a
+ * new ticket, so that it does not starve later requests.
  */
 const FINITE_STEPS_PER_TICKET = 16;
-/** If so many hanging steps resume at once, their large chunks take about as much memory as slow readers may. */
+/** While this many steps hang, further ones read small chunks, because all of them may resume at once. */
 const WRITTEN_OFF_MANY = 32;
 
 interface ReadLimits {
@@ -30,7 +30,7 @@ interface ReadLimits {
 
 /**
  * The limits of a node: one set for `finite` answers, and one for the `following` ones of tails and backups. So a
- * crowd of queries does not delay a consumer's next event, and slow consumers refuse no query.
+ * consumer's next event does not queue behind a crowd of queries, and slow tails cause no 503 for queries.
  */
 export function createReads(limits: ReadLimits, disk: Disk): { readonly finite: Reads; readonly following: Reads } {
   const arrivals = { count: 0 };
@@ -91,7 +91,7 @@ export class Read {
     });
   }
 
-  /** Whether the read waits behind other readers, rather than for the disk. */
+  /** Whether the read waits for its turn, for room or for its client, rather than for the disk. */
   get isWaiting(): boolean {
     return this.cancel !== null;
   }
@@ -119,7 +119,7 @@ export class Read {
 
   /**
    * Runs `work` when the queue allows. Rejects with a `ProblemError` if the client leaves first.
-   * @param work reads about one chunk, and takes no other step
+   * @param work reads a bounded amount, usually one chunk, and takes no other step
    * @param bytesOf how much it has read
    */
   async step<Result>(work: () => Promise<Result>, bytesOf: (result: Result) => number): Promise<Result> {
@@ -166,8 +166,8 @@ export class Read {
 
   /**
    * Whether a page that may end early should end now. While other readers wait, its deadline has mostly passed in
-   * the queue, and the next page would wait again. So it first scans for half of its ticket, and keeps the rest
-   * for sending what it has found.
+   * the queue, and the next page would wait again. So it first scans for half of its ticket's steps, and keeps
+   * the others for sending what it has found.
    */
   isPageOver(deadlineMs: number): boolean {
     const { queue, stepsPerTicket } = this.reads;

@@ -1,11 +1,11 @@
 /**
  * Bounds the work of reading for all readers together, so that it neither fills the memory nor blocks the event
- * loop. A *step* reads one chunk of the log for one reader.
+ * loop. A *step* reads for one reader: usually one chunk of the log, and up to eight for `/stream-pages`.
  *
- * The steps share a budget of bytes. A step that is running takes what it is expected to read. A step that has
- * ended takes what it did read, until the next turn of the event loop: its reader is still working on those bytes,
- * and a cache hit would otherwise never yield. A step waits while the budget is spent, and the lowest ticket
- * starts first.
+ * The steps share a budget of bytes. A running step reserves the bytes that it is expected to read. An ended step
+ * is charged what it did read, at least until the next turn of the event loop: its reader is still working on
+ * those bytes, and a cache hit would otherwise never yield. A step waits while the budget is spent, and the lowest
+ * ticket starts first.
  *
  * A step that hangs on a bad sector, or awaits a repair, must not stop the others. So a step that makes no
  * progress is *written off*: it keeps running, and no longer takes any of the budget.
@@ -16,7 +16,7 @@ import { CHUNK_BYTES } from './chunks';
 const BUDGET_BYTES = 16 * CHUNK_BYTES;
 /** A step costs this even if it reads nothing, so that the number of steps in a turn is bounded too. */
 const STEP_BYTES_MIN = 8 * 1024;
-/** However many readers connect, they delay the waiting steps by no more than this. */
+/** Readers that keep connecting postpone each refill of the budget for about this long at most. */
 const REFILL_DELAY_MS_MAX = 20;
 /** While steps wait, the progress of the running ones is checked this often. */
 const CHECK_MS = 10;
@@ -25,7 +25,7 @@ const CHECK_MS = 10;
  * long turn, in which no read can complete, is no hang.
  */
 const QUIET_CHECKS_MAX = 5;
-/** A step is written off at this age in any case, because the progress may be that of other reads. */
+/** While others wait, a step is written off at this age despite progress, which may be that of other reads. */
 const STEP_MS_MAX = 1_000;
 
 /** A step that has started. */
