@@ -97,7 +97,7 @@ function streamOf(scan: EntryScan, parts: BodyParts, isIntact: Pin): Readable {
     return chunk.bytes;
   };
   return new Readable({
-    // It buffers one chunk, however small. The read is charged only for that chunk and the one in the socket.
+    // The stream buffers one chunk, however small. The read is charged for that chunk and the one in the socket.
     highWaterMark: 1,
     read() {
       next().then(

@@ -61,7 +61,7 @@ export interface TailQuery {
   readonly onStalled?: () => void;
 }
 
-/** What a tail asks of its next chunk. */
+/** A tail's request for its next chunk. */
 export interface Wanted {
   readonly query: TailQuery;
   /** The maximum number of events. */

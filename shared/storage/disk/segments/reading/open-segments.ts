@@ -22,7 +22,7 @@ export interface Lease {
 }
 
 export class OpenSegments {
-  /** As `LogStore.readCount`. A user of a lease adds its own reads. */
+  /** Counts the completed reads of records. A caller that reads through a lease adds its own. */
   readCount = 0;
   private readonly kept = new Map<Segment, Lease>();
   /** A kept descriptor would hold their disk space, and the bytes of purged entries. */
