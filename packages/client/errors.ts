@@ -141,7 +141,7 @@ export class MovedError extends UnreachableError {
 export class SilenceError extends UnreachableError {
   override name = 'UnreachableError';
 
-  /** @param silentSince by `performance.now()`; the call's retry budget counts from then */
+  /** @param silentSince by the client's clock (clock.ts); the call's retry budget counts from then */
   constructor(
     url: string,
     readonly silentSince: number,

@@ -31,7 +31,6 @@ export interface Producer {
 }
 
 export class AppendRequest {
-  readonly sentAt: number = performance.now();
   /** Of the body, in UTF-16 units. */
   readonly length: number;
   /** Number of appends that have their answer. */
@@ -55,6 +54,8 @@ export class AppendRequest {
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
     readonly form: Form,
     readonly hangUp: Attempt,
+    /** By the client's clock, as its other times are. */
+    readonly sentAt: number,
     private readonly isImport: boolean = false,
   ) {
     this.length = appends.reduce((sum, { length }) => sum + length + 1, 0);
@@ -128,7 +129,7 @@ export class AppendRequest {
   private async copy(ask: Ask, copy: Attempt, nodes: Nodes, producer: Producer): Promise<CopyAnswer<string>> {
     // Only the end of the original's answer is missing.
     if (this.answered === this.appends.length) return { graceMs: GRACE_MS.none, take: () => ask.base ?? '' };
-    const sentAt = performance.now();
+    const sentAt = nodes.clock.now();
     // A line whose condition has failed could meet it now, and be stored behind the lines that follow it.
     const hasSeveral = this.appends.length > 1 || this.first.lineCount > 1;
     const mayAppend = this.linesRead === 0 && !(hasSeveral && this.mayHaveCondition);

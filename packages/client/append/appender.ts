@@ -25,6 +25,7 @@ import {
 } from '../errors';
 import type { Position } from '../position';
 import { Attempt } from '../transport/attempt';
+import type { Timer } from '../transport/clock';
 import { isMasterPrompt, SLOW_TIMES } from '../transport/evidence';
 import { nextTurn } from '../transport/next-turn';
 import type { Nodes } from '../transport/nodes';
@@ -72,7 +73,7 @@ export class Appender {
   /** The request whose oldest call has set the pause. Its other calls would add one after each node. */
   private pausedBy: number | null = null;
   private isDue = false;
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private timer: Timer | undefined;
   /** Fail-stop: the earliest call that failed, and the newest entry that was acknowledged. */
   private stop: { readonly order: number; readonly error: RlogError } | null = null;
   private newest: Position | null = null;
@@ -195,13 +196,13 @@ export class Appender {
 
   /** Sends what is due, and sets the timer for the rest. */
   private advance(): void {
-    clearTimeout(this.timer);
+    this.nodes.clock.clearTimer(this.timer);
     this.timer = undefined;
     this.prune();
     for (let [next] = this.queue; next !== undefined; [next] = this.queue) {
-      const waitMs = this.dueAt(next) - performance.now();
+      const waitMs = this.dueAt(next) - this.nodes.clock.now();
       if (waitMs > 0) {
-        this.timer = setTimeout(() => this.advance(), Math.min(waitMs, HOLD_MS));
+        this.timer = this.nodes.clock.setTimer(() => this.advance(), Math.min(waitMs, HOLD_MS));
         return;
       }
       const { order } = next;
@@ -229,7 +230,7 @@ export class Appender {
     if (last === undefined) return this.pausedUntil;
     if (this.isFailStop) return Number.POSITIVE_INFINITY;
     // A request to a stalled master could overtake the one before it, and would cost the master a refusal.
-    if (this.isMasterSilent) return performance.now() + HOLD_MS;
+    if (this.isMasterSilent) return this.nodes.clock.now() + HOLD_MS;
     // Later requests are about to fail too, and their answers tell more than a recall.
     if (last.first.order > next.order) return Math.max(this.pausedUntil, this.failedAt + HOLD_MS);
     if (this.mayOverlap(last)) return this.pausedUntil;
@@ -243,7 +244,7 @@ export class Appender {
   }
 
   private get isMasterSilent(): boolean {
-    const [{ cluster }, now] = [this.nodes, performance.now()];
+    const [{ cluster }, now] = [this.nodes, this.nodes.clock.now()];
     return cluster.silentMs(cluster.pick('master', now), now) >= PROMPT_MS;
   }
 
@@ -251,7 +252,8 @@ export class Appender {
   private heldUntil(last: AppendRequest, next: PendingAppend): number {
     const [oldest = last] = this.inFlight;
     const mayOvertake = last.sentAt - this.failedAt < HOLD_MS || this.gathering.window <= 1;
-    const since = mayOvertake ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, next.calledAt));
+    const calledAt = this.nodes.clock.readingAt(next.calledAt);
+    const since = mayOvertake ? last.sentAt : Math.min(last.sentAt, Math.max(oldest.sentAt, calledAt));
     return Math.max(since + HOLD_MS, last.sentAt + GAP_MS);
   }
 
@@ -279,6 +281,7 @@ export class Appender {
       appends,
       gathering.formOf(appends, last !== undefined),
       new Attempt(this.counts.overdue, appends[0].call.retries),
+      this.nodes.clock.now(),
       this.isImport,
     );
   }
@@ -300,7 +303,7 @@ export class Appender {
   private retire(request: AppendRequest): void {
     this.inFlight = this.inFlight.filter((other) => other !== request);
     const next = this.oldestLike(request);
-    if (next !== undefined && next.number > request.number) next.excusedUntil = performance.now() + OVERDUE_MS;
+    if (next !== undefined && next.number > request.number) next.excusedUntil = this.nodes.clock.now() + OVERDUE_MS;
     const open = request.appends.filter(({ isSettled }) => !isSettled);
     if (open.length > 0) this.queue = [...open, ...this.queue].sort((a, b) => a.order - b.order);
   }
@@ -325,14 +328,14 @@ export class Appender {
     const failure = await request.send(this.nodes, {
       order: this.orderOf(request.appends, request.number, after?.number),
       tell,
-      mayCopy: () => this.oldestLike(request) === request && performance.now() >= request.excusedUntil,
+      mayCopy: () => this.oldestLike(request) === request && this.nodes.clock.now() >= request.excusedUntil,
       orderOfCopy: (mayAppend) => this.orderOfCopy(request, after, mayAppend),
     });
     for (const { newest } of request.appends) this.follow(newest, request);
     if (!this.inFlight.includes(request)) return;
     const unanswered = request.appends.slice(request.answered);
     if (this.gathering.learnFrom(failure, request)) {
-      this.failedAt = performance.now();
+      this.failedAt = this.nodes.clock.now();
       for (const { call } of unanswered) call.returned(failure);
     } else if (failure !== null) for (const append of unanswered) tell(append, failure);
     this.gathering.recordWay(request.isForwarded, failures.some(isOutOfOrder));
@@ -393,7 +396,7 @@ export class Appender {
   private retryOrFail(append: PendingAppend, error: RlogError, { number }: AppendRequest): void {
     if (append.isSettled) return;
     const pauseMs = append.call.pauseAfter(error);
-    const now = performance.now();
+    const now = this.nodes.clock.now();
     if (pauseMs === null) return this.fail(append, error);
     // A timeout that came too early for this call is no reason to delay the others.
     if (this.pausedUntil > now || error instanceof TimeoutError || this.pausedBy === number) return;
@@ -409,7 +412,7 @@ export class Appender {
 
   private recordFailure(error: RlogError, request: AppendRequest, after: AppendRequest | undefined): void {
     this.lastResult = 'failed';
-    this.failedAt = performance.now();
+    this.failedAt = this.nodes.clock.now();
     if (error instanceof MovedError && error.to === null) this.counts.overdue += 1;
     if (isOutOfOrder(error)) return after && this.recallOverdue(after);
     if (error instanceof UnreachableError && error.stored !== false) this.gathering.size.recordLost(request.length);
@@ -426,7 +429,7 @@ export class Appender {
 
   /** Without evidence, the request is probably queued at an overloaded master, and would be again (evidence.ts). */
   private overdueMs({ sentAt }: AppendRequest): number {
-    return isMasterPrompt(this.nodes.cluster, sentAt, performance.now()) ? OVERDUE_MS : SLOW_TIMES * OVERDUE_MS;
+    return isMasterPrompt(this.nodes.cluster, sentAt, this.nodes.clock.now()) ? OVERDUE_MS : SLOW_TIMES * OVERDUE_MS;
   }
 
   /** The master does not know `request`: it is still on its way, was lost, or waits at a former master. */

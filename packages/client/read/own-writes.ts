@@ -47,12 +47,13 @@ interface Coverage extends NodeState {
 }
 
 export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, ways: Ways): Promise<Reply> {
-  const { cluster } = nodes;
+  const { clock, cluster } = nodes;
   const write = nodes.lastWrite.current;
   if (write === null || ask.isForMaster) return ways.routed(ask, hangUp);
   const { committed, minSeq, timeoutMs = ways.timeoutMs } = ask.query ?? {};
-  const since = performance.now();
+  const since = clock.now();
   const withinMs = Number(timeoutMs) / 2;
+  const deadline = performance.now() + withinMs;
   const base = cluster.pick('any', since);
   // With `w=1` the commit follows the receipt. The master can wait for it, which saves a search.
   const awaitsCommit = write.state === 'new' && committed === true && minSeq === undefined;
@@ -67,7 +68,7 @@ export async function readOwnWrites(nodes: Nodes, ask: Ask, hangUp: Attempt, way
   if (served.commit >= write.seq) write.state = 'committed';
   // A client of one secondary has asked to see its lag.
   if (served.shows || (cluster.urls.length === 1 && !served.leads && reply.base !== write.base)) return reply;
-  const better = await betterNode(nodes, { write, judge, served, since, withinMs }, hangUp.signal);
+  const better = await betterNode(nodes, { write, judge, served, since, deadline }, hangUp.signal);
   if (better === null) return reply;
   await reply.discard();
   cluster.prefer(better);
@@ -88,16 +89,21 @@ interface Miss {
   readonly write: Write;
   readonly judge: (state: NodeState, url: string) => Coverage;
   readonly served: Coverage;
-  /** When the read began to wait, and for how long it may, whatever the nodes say. */
+  /** When the read began to wait, by the client's clock. */
   readonly since: number;
-  readonly withinMs: number;
+  /** The wait ends at this real time, whatever the nodes say. */
+  readonly deadline: number;
 }
 
 /** A node that would answer better than `served` did, if any. Updates the state of the write. */
-async function betterNode({ cluster, liveness }: Nodes, miss: Miss, signal: AbortSignal): Promise<string | null> {
-  const { write, judge, served, since, withinMs } = miss;
+async function betterNode(
+  { clock, cluster, liveness }: Nodes,
+  miss: Miss,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const { write, judge, served, since, deadline } = miss;
   const { urls } = cluster;
-  const beganAt = performance.now();
+  const beganAt = clock.now();
   // A stale node is the last resort: a new master may have dropped what it shows.
   const decides = ({ hasLost, shows, stale }: Coverage): boolean => hasLost || (shows && stale === null);
   const rank: Search['rank'] = (state, url) => {
@@ -114,10 +120,10 @@ async function betterNode({ cluster, liveness }: Nodes, miss: Miss, signal: Abor
     if (write.state === 'overdue') return beganAt + (seen().length === urls.length ? 0 : WAIT_MS.secondaries);
     return Math.max(beganAt + WAIT_MS.secondaries, since + waitMsFor(seen(), urls.length));
   };
-  const endsAt = (): number => Math.min(patientUntil(), since + withinMs);
+  const endsAt = (): number => Math.min(patientUntil(), clock.readingAt(deadline));
   const better = await liveness.seek({ among: urls, since: beganAt, rank, endsAt }, signal);
   if (write.state === 'lost' || seen().some(({ hasLost }) => hasLost)) write.state = 'lost';
-  else if (!seen().some(decides) && performance.now() >= patientUntil()) write.state = 'overdue';
+  else if (!seen().some(decides) && clock.now() >= patientUntil()) write.state = 'overdue';
   return better;
 }
 

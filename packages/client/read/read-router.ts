@@ -73,8 +73,8 @@ export class ReadRouter {
 
   /** Moves reads from a stale node to a better one. Resolves with false when there is none. */
   async leave(base: string, stale: string, { signal, withinMs = PROBE_MS_MAX, served }: Leaving): Promise<boolean> {
-    const { cluster, liveness } = this.nodes;
-    const since = performance.now();
+    const { clock, cluster, liveness } = this.nodes;
+    const since = clock.now();
     const search = currentNode(cluster, { base, stale, served }, since);
     const hasFailed = (url: string): boolean => cluster.stateOf(url, 'positions', since - FAILED_MS) === null;
     const unheard = (): string[] =>
@@ -82,10 +82,9 @@ export class ReadRouter {
     const waitMs = (): number => (unheard().every(hasFailed) ? Math.min(DOUBT_MS, withinMs) : withinMs);
     const endsAt = (): number => (unheard().length === 0 ? since : since + waitMs());
     const better = await liveness.seek({ ...search, endsAt }, signal);
-    if (performance.now() >= endsAt())
-      for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
+    if (clock.now() >= endsAt()) for (const url of unheard()) if (!hasFailed(url)) cluster.record(url, null, since);
     if (better !== null) cluster.prefer(better);
-    if (better !== null || signal?.aborted || performance.now() < this.reconnectsAt) return better !== null;
+    if (better !== null || signal?.aborted || clock.now() < this.reconnectsAt) return better !== null;
     this.reconnecting ??= this.reconnect(base, Math.min(withinMs / 2, RECONNECTS.withinMs)).finally(
       () => (this.reconnecting = null),
     );
@@ -93,13 +92,14 @@ export class ReadRouter {
   }
 
   private async reconnect(base: string, withinMs: number): Promise<boolean> {
-    const endsAt = performance.now() + withinMs;
-    for (let count = 0; count < RECONNECTS.count && performance.now() < endsAt; count += 1) {
-      const state = await this.nodes.reconnect(base, Math.max(1, endsAt - performance.now()));
+    const { clock } = this.nodes;
+    const endsAt = clock.now() + withinMs;
+    for (let count = 0; count < RECONNECTS.count && clock.now() < endsAt; count += 1) {
+      const state = await this.nodes.reconnect(base, Math.max(1, endsAt - clock.now()));
       // Releases up to 0.3.0, and proxies, answer without the state.
       if (state?.stale === null && state.role !== null) return true;
     }
-    this.reconnectsAt = performance.now() + RECONNECTS.pauseMs;
+    this.reconnectsAt = clock.now() + RECONNECTS.pauseMs;
     return false;
   }
 }

@@ -27,7 +27,7 @@ export class TailContact {
    * comment may have waited for a slow handler, so only its repetition counts.
    */
   record(hasEvents: boolean, stale: string | undefined): void {
-    const now = performance.now();
+    const now = this.contact.clock.now();
     if (!hasEvents && stale !== undefined && stale !== 'lagging' && stale !== 'catching-up') {
       this.staleAt = now;
       this.contact.recordFailure(new UnreachableError(`${this.reply.base} receives no entries: ${stale}`, false));

@@ -50,7 +50,7 @@ export class Call {
     readonly retries: Retries,
   ) {
     this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
-    this.contact = contactOf(options.signal);
+    this.contact = contactOf(options.signal, retries.clock);
   }
 
   /** Remaining time in ms, 0 or more; infinite without a deadline. */
@@ -77,7 +77,7 @@ export class Call {
 
   sent(): void {
     this.isInFlight = true;
-    this.sentAt = performance.now();
+    this.sentAt = this.retries.clock.now();
   }
 
   /** The attempt in flight ended with this error; null: it was abandoned without an answer. */

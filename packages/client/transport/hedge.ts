@@ -5,6 +5,7 @@
 import { RefusedError, type RlogError, TimeoutError } from '../errors';
 import type { Ask } from './ask';
 import type { Attempt } from './attempt';
+import type { Clock, Timer } from './clock';
 import { isLocal } from './retries';
 import type { Waiting } from './waiting';
 
@@ -53,7 +54,7 @@ export class Hedge<Result> implements Waiting {
   private isOver = false;
   private readonly original: Attempt;
   private copy: Attempt | null = null;
-  private grace: ReturnType<typeof setTimeout> | undefined;
+  private grace: Timer | undefined;
   private resolve!: (result: Result | Promise<Result>) => void;
   private reject!: (error: unknown) => void;
 
@@ -62,6 +63,7 @@ export class Hedge<Result> implements Waiting {
     private readonly request: { readonly ask: Ask; readonly attempt: Attempt; readonly sender: Sender<Result> },
     readonly needs: Waiting['needs'],
     readonly patienceMs: number,
+    private readonly clock: Clock,
   ) {
     const { ask, attempt, sender } = request;
     this.copies = { count: 0, lastAt: 0, uploadMs: (ask.body?.length ?? 0) / UPLOAD_RATE };
@@ -99,13 +101,13 @@ export class Hedge<Result> implements Waiting {
     const copy = attempt.branch();
     this.copy = copy;
     this.copies.count += 1;
-    this.copies.lastAt = performance.now();
+    this.copies.lastAt = this.clock.now();
     attempt.isHedged = true;
     void sender.copy({ ...ask, base, isFresh: base === this.base }, copy).then((answer) => {
       if (answer === null || copy.signal.aborted) return copy.abort();
       const win = (): unknown => this.wins(copy) && this.resolve(answer.take());
       if (answer.graceMs === GRACE_MS.none) win();
-      else this.grace = setTimeout(win, answer.graceMs);
+      else this.grace = this.clock.setTimer(win, answer.graceMs);
     });
   }
 
@@ -121,7 +123,7 @@ export class Hedge<Result> implements Waiting {
     this.hasCopyWon = winner !== this.original;
     this.request.attempt.route = winner.route;
     this.request.attempt.isShed = winner.isShed;
-    clearTimeout(this.grace);
+    this.clock.clearTimer(this.grace);
     (this.hasCopyWon ? this.original : this.copy)?.abort();
     return true;
   }

@@ -4,7 +4,8 @@
  */
 import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
-import { type Cluster, DOUBT_MS } from './cluster';
+import type { Clock, Timer } from './clock';
+import type { Cluster } from './cluster';
 import { decide, type Seeking } from './failover';
 import { PROMPT_MS, type Prober } from './prober';
 import type { Waiting } from './waiting';
@@ -18,11 +19,12 @@ type Watched = (Waiting | Seeking) & { end(error: RlogError | null): void; hedge
 
 export class Liveness {
   private readonly watched = new Set<Watched>();
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private timer: Timer | undefined;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly prober: Prober,
+    private readonly clock: Clock,
   ) {}
 
   /** Calls `end` at most once. @returns a function that ends the watch */
@@ -48,24 +50,22 @@ export class Liveness {
       if (signal?.aborted) end();
       else this.look();
     });
-    return this.cluster.pick(search, performance.now());
+    return this.cluster.pick(search, this.clock.now());
   }
 
   private forget(watched: Watched): void {
     if (!this.watched.delete(watched) || this.watched.size > 0) return;
-    clearTimeout(this.timer);
+    this.clock.clearTimer(this.timer);
     this.prober.abandon();
   }
 
-  /** A late timer means that this process has stalled. The answers that arrived meanwhile are read first. */
   private schedule(ms: number): void {
-    const lateAt = ms === 0 ? Number.POSITIVE_INFINITY : performance.now() + ms + DOUBT_MS;
-    clearTimeout(this.timer);
-    this.timer = setTimeout(() => (performance.now() > lateAt ? this.schedule(0) : this.look()), Math.ceil(ms));
+    this.clock.clearTimer(this.timer);
+    this.timer = this.clock.setTimer(this.look, ms);
   }
 
   private readonly look = (): void => {
-    const [all, now] = [[...this.watched], performance.now()];
+    const [all, now] = [[...this.watched], this.clock.now()];
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
     let waitMs = PROMPT_MS;
     for (const [at, watched] of all.entries()) {

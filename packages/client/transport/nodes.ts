@@ -18,6 +18,7 @@ import { urlOf } from './address';
 import { type Ask, effectOf, mayWait, queryOf, withTimeout } from './ask';
 import { Attempt } from './attempt';
 import { Call, type CallKind, type CallOptions } from './call';
+import { Clock } from './clock';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
 import { checkFilters } from './filter-count';
 import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, termsOf } from './hedge';
@@ -25,7 +26,7 @@ import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import type { Contact } from './outages';
 import { type Connection, PROMPT_MS, Prober } from './prober';
-import { Reply } from './reply';
+import { Reply, type Watch } from './reply';
 import { isLocal, pause, Retries, type TokenFacts } from './retries';
 import { reauthorizing, type TokenSource, tokenFrom } from './token';
 import type { ResponseHeaders, Transport, TransportRequest, TransportResponse } from './transport';
@@ -64,6 +65,8 @@ export interface RequestOptions extends CallOptions {
 
 export class Nodes {
   readonly lastWrite: LastWrite = new LastWrite();
+  /** Every time in `cluster` and `liveness` is a reading of this clock. */
+  readonly clock: Clock = new Clock();
   readonly cluster: Cluster;
   readonly liveness: Liveness;
   private readonly token: TokenFacts | null;
@@ -72,7 +75,8 @@ export class Nodes {
 
   constructor(private readonly options: NodesOptions) {
     this.cluster = new Cluster(options.urls);
-    this.liveness = new Liveness(this.cluster, new Prober(this.cluster, (...probe) => this.probe(...probe)));
+    const prober = new Prober(this.cluster, (...probe) => this.probe(...probe), this.clock);
+    this.liveness = new Liveness(this.cluster, prober, this.clock);
     this.token = options.token === null ? null : { mayRotate: typeof options.token === 'function', wasAccepted: false };
   }
 
@@ -81,7 +85,7 @@ export class Nodes {
   }
 
   newRetries(): Retries {
-    return new Retries(this.options.retryMs, this.options.urls.length, this.token);
+    return new Retries(this.options.retryMs, this.options.urls.length, this.token, this.clock);
   }
 
   /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
@@ -168,7 +172,7 @@ export class Nodes {
           isSent = true;
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));
-          if (ask.headers?.Accept === 'text/event-stream') tailingSince = performance.now();
+          if (ask.headers?.Accept === 'text/event-stream') tailingSince = this.clock.now();
           call.contact?.recordAnswer();
           for await (const item of read(reply, call.contact)) {
             throwIfInterrupted();
@@ -192,10 +196,10 @@ export class Nodes {
           const pauseMs = triesNext || isWaitCutShort(error, call, options) ? 0 : call.pauseAfter(error);
           if (pauseMs === null) throw call.errorFor(error);
           // A tail that has outlived its patience got keep-alives, which are progress too.
-          if (tailingSince !== null && performance.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
+          if (tailingSince !== null && this.clock.now() - tailingSince > 2 * SILENT_MS * 2 ** moves) moves = 0;
           else moves += Number(error instanceof MovedError);
           hangUp = new Attempt(moves, retries);
-          await pause(pauseMs, hangUp.signal);
+          await pause(pauseMs, hangUp.signal, this.clock);
         }
       }
     } finally {
@@ -221,17 +225,17 @@ export class Nodes {
     const [kind, wasAborted] = [mayWait(ask) ? 'waiting' : 'prompt', hangUp.signal.aborted] as const;
     const leastMs = effectOf(ask) === 'read' ? PROMPT_MS : WRITE_PATIENCE_MS;
     const patienceMs = Math.max(leastMs, USUAL_TIMES * usualMs[kind]) * 2 ** hangUp.moves;
-    const hedge = new Hedge({ ask, attempt: hangUp, sender }, needsOf(ask), patienceMs);
+    const hedge = new Hedge({ ask, attempt: hangUp, sender }, needsOf(ask), patienceMs, this.clock);
     const [sentAt, unwatch] = [hedge.since, this.liveness.watch(hedge)];
     try {
       const result = await hedge.result;
       // Its node had no reason to be silent, so the search for a current node need not wait for it.
       if (hedge.hasCopyWon && kind === 'prompt') cluster.record(hedge.base, null, sentAt);
       if (hedge.hasCopyWon) cluster.recordCopyWon(hangUp.route.at(-1) ?? '');
-      else usualMs[kind] += (Math.min(performance.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
+      else usualMs[kind] += (Math.min(this.clock.now() - sentAt, WRITE_PATIENCE_MS) - usualMs[kind]) / 8;
       return result;
     } catch (error) {
-      const now = performance.now();
+      const now = this.clock.now();
       if (hangUp.signal.aborted && !wasAborted && ask.base === undefined)
         cluster.recordUnanswered(hedge.base, now, kind === 'prompt' && now - sentAt >= DOUBT_MS);
       throw error;
@@ -267,15 +271,16 @@ export class Nodes {
     const { base, response } = await this.follow({ ...ask, path: ask.path + queryOf(ask) }, hangUp);
     // It may have been replaced without knowing, so the next call looks for the master anew.
     if (ask.isForMaster && response.headers.has('Rlog-Stale')) this.recordFailure(hangUp);
-    const reply = new Reply(base, response, (end) => {
-      const since = performance.now();
+    const watch: Watch = (end) => {
+      const since = this.clock.now();
       hangUp.heardAt = since;
       // Answers with entries can be resumed. Those of 0.3.0, whose idle tails are silent, lack the header.
       const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
       const needs = effectOf(ask) === 'read' && ask.base === undefined ? 'any' : null;
       return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: termsOf(ask, hangUp), end });
-    });
+    };
+    const reply = new Reply(base, response, watch, this.clock);
     const isExpected = response.ok || response.status === ask.expectedStatus;
     // A proxy's sign-in page comes with 200.
     if (!isExpected || response.headers.get('Content-Type')?.startsWith('text/html')) {
@@ -288,12 +293,12 @@ export class Nodes {
   }
 
   private async follow(ask: Ask, hangUp: Attempt): Promise<{ base: string; response: TransportResponse }> {
-    const askedAt = performance.now();
+    const askedAt = this.clock.now();
     let base = ask.base ?? this.cluster.pick(ask.isForMaster ? 'master' : 'any', askedAt);
     hangUp.route = [];
     for (let hops = 0; hops <= REDIRECTS_MAX; hops += 1) {
       hangUp.route.push(base);
-      hangUp.heardAt = performance.now();
+      hangUp.heardAt = this.clock.now();
       let response = await this.fetchFrom(base, ask, 'manual', hangUp);
       let next = baseOf(response.headers.get('Location'), ask.path);
       // A browser hides where a redirection leads until it has followed it, without the token.
@@ -324,9 +329,9 @@ export class Nodes {
   private async askLife(base: string, request: TransportRequest): Promise<ResponseHeaders> {
     // Browsers refuse `fetch` as a method of another object.
     const { fetch } = this.options;
-    const askedAt = performance.now();
+    const askedAt = this.clock.now();
     const { status, headers, body } = await fetch(`${base}/livez`, request);
-    const [{ cluster }, now, state] = [this, performance.now(), stateIn(headers)];
+    const [{ cluster }, now, state] = [this, this.clock.now(), stateIn(headers)];
     // With 5xx, a proxy answers for a node that it cannot reach.
     const isAnswered = status < 500;
     if (isAnswered) {
@@ -341,7 +346,7 @@ export class Nodes {
 
   /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
   private record(base: string, { method }: Ask, { headers, ok }: TransportResponse, askedAt: number): void {
-    const [{ cluster }, now] = [this, performance.now()];
+    const [{ cluster }, now] = [this, this.clock.now()];
     cluster.recordDelay(base, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
     if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(base, master ? 'secondary' : 'master');

@@ -3,6 +3,7 @@
  * by its signal, so that reads, tails, appends and leases need no option for it.
  */
 import { MovedError, RefusedError, type RlogError, UnreachableError } from '../errors';
+import type { Clock, Timer } from './clock';
 import { isLocal } from './retries';
 
 /** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
@@ -11,9 +12,9 @@ const UNANSWERED_MS = 5_000;
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
 
 /** Undefined unless the signal is observed. */
-export function contactOf(signal: AbortSignal | undefined): Contact | undefined {
+export function contactOf(signal: AbortSignal | undefined, clock: Clock): Contact | undefined {
   const outages = signal && BY_SIGNAL.get(signal);
-  return outages && new Contact(outages);
+  return outages && new Contact(outages, clock);
 }
 
 /** The failures of the calls of one consumer or subscription. */
@@ -54,17 +55,20 @@ export class Outages {
 
 /** Reports on one call, over all its attempts. */
 export class Contact {
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private timer: Timer | undefined;
   private hasEnded = false;
 
-  constructor(private readonly outages: Outages) {}
+  constructor(
+    private readonly outages: Outages,
+    readonly clock: Clock,
+  ) {}
 
   /** The call waits for an answer, or for the next bytes of one. */
   expectAnswer(): void {
-    clearTimeout(this.timer);
+    this.clock.clearTimer(this.timer);
     if (this.hasEnded || this.outages.isFailing(this)) return;
     const silence = (): RlogError => new UnreachableError(`no answer has come for ${UNANSWERED_MS} ms`, false);
-    this.timer = setTimeout(() => this.recordFailure(silence()), UNANSWERED_MS);
+    this.timer = this.clock.setTimer(() => this.recordFailure(silence()), UNANSWERED_MS);
   }
 
   recordAnswer(): void {
@@ -78,14 +82,14 @@ export class Contact {
   }
 
   end(hasSucceeded: boolean): void {
-    clearTimeout(this.timer);
+    this.clock.clearTimer(this.timer);
     if (hasSucceeded) this.recordAnswer();
     else this.outages.giveUp(this);
     this.hasEnded = true;
   }
 
   private record(error: RlogError | undefined): void {
-    clearTimeout(this.timer);
+    this.clock.clearTimer(this.timer);
     if (!this.hasEnded) this.outages.record(this, error);
   }
 }

@@ -1,5 +1,6 @@
 /** Sends probes. Concurrent waits share them. */
 import { Attempt } from './attempt';
+import type { Clock } from './clock';
 import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
 import type { TransportRequest } from './transport';
 
@@ -31,13 +32,14 @@ export class Prober {
   constructor(
     private readonly cluster: Cluster,
     private readonly send: SendProbe,
+    private readonly clock: Clock,
   ) {}
 
   ask(
     { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false }: ProbeOrder,
     onEnded?: () => void,
   ): void {
-    const [key, now] = [`${subject} ${url}`, performance.now()];
+    const [key, now] = [`${subject} ${url}`, this.clock.now()];
     const { sentAt = Number.NEGATIVE_INFINITY, endedAt = null } = this.last.get(key) ?? {};
     if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
     const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
@@ -46,19 +48,19 @@ export class Prober {
     // After an unanswered probe, the open connections to the address may all be dead.
     const isFresh = this.cluster.silentMs(url, now) > 0;
     this.cluster.recordProbe(url, now);
-    const timer = setTimeout(() => hangUp.abort(), PROBE_MS_MAX);
-    hangUp.signal.addEventListener('abort', () => clearTimeout(timer));
+    const timer = this.clock.setTimer(() => hangUp.abort(), PROBE_MS_MAX);
+    hangUp.signal.addEventListener('abort', () => this.clock.clearTimer(timer));
     void this.send(url, subject, hangUp, { isFresh, isAlone })
       .catch(() => {
         if (!this.inFlight.has(hangUp)) return;
         this.cluster.record(url, null, now);
         // Neither a refused connection nor one lost probe among answered ones is a sign of load.
         if (hangUp.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
-          this.cluster.recordDelay(url, performance.now());
+          this.cluster.recordDelay(url, this.clock.now());
       })
       .then(() => {
-        clearTimeout(timer);
-        if (!hangUp.signal.aborted) probe.endedAt = performance.now();
+        this.clock.clearTimer(timer);
+        if (!hangUp.signal.aborted) probe.endedAt = this.clock.now();
         if (this.inFlight.delete(hangUp)) onEnded?.();
       });
   }
@@ -68,6 +70,6 @@ export class Prober {
     for (const hangUp of this.inFlight) hangUp.abort();
     this.inFlight.clear();
     this.last.clear();
-    this.cluster.forgetProbes(performance.now());
+    this.cluster.forgetProbes(this.clock.now());
   }
 }

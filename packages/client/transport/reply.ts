@@ -3,10 +3,11 @@
  * connection, a node that hangs in the middle, or a cut that a proxy passes on as the end.
  */
 import { cutOffError, RlogError, refusalIn } from '../errors';
+import { Clock } from './clock';
 import type { ResponseHeaders, TransportResponse } from './transport';
 
 /** Watches the node while bytes are awaited. @returns a function that ends the watch */
-type Watch = (onLost: (error: RlogError) => void) => () => void;
+export type Watch = (onLost: (error: RlogError) => void) => () => void;
 
 /** A node that has begun an answer continues it without waiting for anything but its disk. */
 const SILENT_MS_MAX = 10_000;
@@ -17,6 +18,7 @@ export class Reply {
     readonly base: string,
     private readonly response: TransportResponse,
     private readonly watch: Watch = () => () => undefined,
+    private readonly clock: Clock = new Clock(),
   ) {}
 
   get status(): number {
@@ -112,15 +114,15 @@ export class Reply {
     return new Promise((resolve, reject) => {
       const end = (): void => {
         unwatch();
-        clearTimeout(timer);
+        this.clock.clearTimer(timer);
       };
       const fail = (error: Error): void => {
         end();
         reject(error);
       };
       const unwatch = this.watch(fail);
-      const timer =
-        silentMs === null ? undefined : setTimeout(() => fail(new Error(`no byte for ${silentMs} ms`)), silentMs);
+      const expire = (): void => fail(new Error(`no byte for ${silentMs} ms`));
+      const timer = silentMs === null ? undefined : this.clock.setTimer(expire, silentMs);
       read.then((result) => {
         end();
         resolve(result);

@@ -1,5 +1,6 @@
 /** Decides when a failed call is tried again, and when it is given up. */
 import { MovedError, RefusedError, type RlogError, SilenceError, UnreachableError } from '../errors';
+import { Clock } from './clock';
 import { nextTurn } from './next-turn';
 
 /** A longer timer would fire at once. */
@@ -58,7 +59,7 @@ export class Retries {
   private lateFailures = 0;
   private beganAt = 0;
   private lastAt = Number.NEGATIVE_INFINITY;
-  private calledAt = performance.now();
+  private calledAt: number;
 
   constructor(
     /** How long a series of failures may last. */
@@ -66,7 +67,10 @@ export class Retries {
     /** Number of nodes; each is asked once, whatever the budget. */
     readonly nodes: number,
     private readonly token: TokenFacts | null = null,
-  ) {}
+    readonly clock: Clock = new Clock(),
+  ) {
+    this.calledAt = clock.now();
+  }
 
   /**
    * Notes the failure of an attempt, as it was thrown. Returns the pause before the next attempt, in
@@ -74,7 +78,7 @@ export class Retries {
    */
   afterFailure(error: RlogError): number | null {
     if (error instanceof MovedError) return 0;
-    const now = performance.now();
+    const now = this.clock.now();
     // A token that has never worked is probably wrong, so the call does not wait for a node that is down.
     const isDown = error instanceof UnreachableError || (error instanceof RefusedError && error.kind === '');
     const isUnproven = isDown && !this.token?.wasAccepted;
@@ -137,7 +141,7 @@ export class Retries {
   /** A node has served a tail or a wait since then. One that it drops at once renews nothing, so it cannot loop. */
   recordServed(since: number): void {
     const neededMs = Math.max(SERVED_MS.min, Math.min(SERVED_MS.max, this.budgetMs / 2));
-    if (performance.now() - since >= neededMs) this.reset();
+    if (this.clock.now() - since >= neededMs) this.reset();
   }
 
   /** The call made progress, so its next failure begins a new series. */
@@ -151,17 +155,20 @@ function jittered(ms: number): number {
   return ms * (0.5 + Math.random() / 2);
 }
 
-/** Resolves after `ms`, or as soon as the signal aborts. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+/**
+ * Resolves after `ms`, or as soon as the signal aborts.
+ * @param clock needs the timer between two attempts, or it would miss that the application is paused meanwhile
+ */
+export function pause(ms: number, signal?: AbortSignal, clock: Clock = new Clock()): Promise<void> {
   const turn = ms === 0 ? nextTurn() : null;
   if (turn !== null) return turn;
   return new Promise((resolve) => {
     const end = () => {
-      clearTimeout(timer);
+      clock.clearTimer(timer);
       signal?.removeEventListener('abort', end);
       resolve();
     };
-    const timer = setTimeout(end, Math.min(ms, TIMER_MS_MAX));
+    const timer = clock.setTimer(end, Math.min(ms, TIMER_MS_MAX));
     signal?.addEventListener('abort', end, { once: true });
     if (signal?.aborted) end();
   });
