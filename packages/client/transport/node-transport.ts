@@ -47,7 +47,8 @@ class Endpoint {
   }: TransportRequest): Promise<TransportResponse> {
     const { host, hostname, port, path } = this.parts;
     if (isFresh && !isAlone) this.closeIdle();
-    const agent = isAlone ? false : this.agent;
+    // `agent: false` would construct the class of the program's global agent, which may be that of a proxy.
+    const agent = isAlone ? new this.http.Agent() : this.agent;
     // An object, not a list: instrumentation that wraps `request` spreads the headers.
     const headers = headersOf(given);
     headers.Host = host;

@@ -76,6 +76,24 @@ it('gets the whole body although instrumentation drains the response', async () 
   expect((await reply.json()) === text).toBe(true);
 });
 
+it("ignores the program's global agent for a connection of its own, as it does for the others", async () => {
+  class ProxyAgent extends http.Agent {
+    readonly proxy: URL;
+    constructor(proxy: string) {
+      super();
+      this.proxy = new URL(proxy);
+    }
+  }
+  const { globalAgent } = http;
+  http.globalAgent = new ProxyAgent('http://proxy.invalid');
+  try {
+    for (const isAlone of [false, true, true]) expect(await (await send({ isAlone })).json()).toBe(1);
+    expect(connections).toBe(3);
+  } finally {
+    http.globalAgent = globalAgent;
+  }
+});
+
 it('sends the path, the headers and a UTF-8 body', async () => {
   handle = (request, response) => {
     void request.toArray().then((chunks) => {
