@@ -5,7 +5,7 @@
  */
 import type { ProblemKind } from './problem-kind';
 import { withoutCredentials } from './transport/address';
-import { networkFailureOf } from './transport/network-failure';
+import { type NetworkFailure, networkFailureOf } from './transport/network-failure';
 import type { TransportResponse } from './transport/transport';
 
 /** Whether an entry is in the log. */
@@ -141,17 +141,25 @@ export class MovedError extends UnreachableError {
 export class SilenceError extends UnreachableError {
   override name = 'UnreachableError';
 
-  /** @param silentSince by the client's clock (clock.ts); the call's retry budget counts from then */
+  /**
+   * @param silentSince by the client's clock (clock.ts); the call's retry budget counts from then
+   * @param failure of the last probe; null if that has timed out
+   */
   constructor(
     url: string,
     readonly silentSince: number,
-    now: number,
+    readonly silentMs: number,
+    failure: NetworkFailure | null,
   ) {
-    super(
-      `${url} does not answer: neither a request nor a probe was answered in ${Math.round((now - silentSince) / 1000)} s`,
-      'unknown',
-    );
+    super(silenceText(url, Math.round(silentMs / 1000), failure), 'unknown');
   }
+}
+
+function silenceText(url: string, seconds: number, failure: NetworkFailure | null): string {
+  if (failure?.isLocal)
+    return `a request has waited at ${url}, and for ${seconds} s this client could not send a probe there: ${failure.reason}`;
+  const lastProbe = failure === null ? '' : `; the last probe failed: ${failure.reason}`;
+  return `${url} does not answer: neither a request nor a probe was answered in ${seconds} s${lastProbe}`;
 }
 
 /** The caller's signal aborted; `cause` is its reason. */

@@ -5,6 +5,7 @@
  * The nodes stand in a line, at first in the order of `urls`. Requests go to its front, or to the
  * master if one is known. A node that fails goes to the end, so n failures in a row ask n nodes.
  */
+import { Silence } from './silence';
 import type { ResponseHeaders } from './transport';
 
 /** The `Rlog-*` headers of a response. Numbers that it lacks are infinite. */
@@ -68,8 +69,8 @@ export class Cluster {
   /** `urls`, and at most one other: a master that a node has named. */
   private line: readonly string[];
   private readonly rows = new Map<string, Partial<Record<Subject | 'stale', Answer>>>();
-  /** When the first of the probes was sent that a node has left unanswered. */
-  private readonly silentSince = new Map<string, number>();
+  /** An address has a silence from the moment that a probe is sent to it, until it answers. */
+  private readonly silences = new Map<string, Silence>();
   private readonly roles = new Map<string, string>();
   private readonly probedAt = new Map<string, number>();
   /** The answer to the latest probe of each address, and the latest that the master gave there. */
@@ -121,7 +122,7 @@ export class Cluster {
 
   private recordAlive(url: string, { role, stale, epoch }: NodeState, askedAt: number): void {
     if (role !== null) this.recordRole(url, role);
-    this.silentSince.delete(url);
+    this.silences.delete(url);
     this.owing.delete(url);
     if (stale !== null || epoch === UNTOLD) return;
     if (epoch > this.epoch) this.electedAt = askedAt;
@@ -161,7 +162,9 @@ export class Cluster {
   }
 
   recordProbe(url: string, sentAt: number): void {
-    if (!this.silentSince.has(url)) this.silentSince.set(url, sentAt);
+    const silence = this.silences.get(url);
+    if (silence === undefined) this.silences.set(url, new Silence(sentAt));
+    else silence.recordProbe();
     this.probedAt.set(url, sentAt);
   }
 
@@ -191,8 +194,8 @@ export class Cluster {
 
   /** No answer to an earlier probe is awaited any more. */
   forgetProbes(now: number): void {
-    for (const url of this.silentSince.keys()) this.recordDelay(url, now);
-    this.silentSince.clear();
+    for (const url of this.silences.keys()) this.recordDelay(url, now);
+    this.silences.clear();
   }
 
   /** A node has redirected or forwarded a request to this one. */
@@ -247,7 +250,15 @@ export class Cluster {
 
   /** For how long the node has answered no probe. */
   silentMs(url: string, now: number): number {
-    return now - (this.silentSince.get(url) ?? now);
+    return now - (this.silences.get(url)?.since ?? now);
+  }
+
+  silenceAt(url: string): Silence | undefined {
+    return this.silences.get(url);
+  }
+
+  countSilences(now: number, hasFreeConnection: boolean): void {
+    for (const silence of this.silences.values()) silence.count(now, hasFreeConnection);
   }
 
   /**

@@ -84,7 +84,8 @@ function silenceOf(cluster: Cluster, request: Waiting, now: number): RlogError |
   const mayLeave = needs === 'any' && now - silentSince >= SILENT_MS * 2 ** attempt.moves;
   const other = mayLeave ? cluster.besides(base).find((url) => cluster.stateOf(url, 'life', silentSince)) : undefined;
   if (other !== undefined) return new MovedError(`${base} is silent, and ${other} answers`, other);
-  return now < failsAt(cluster, request, now) ? null : new SilenceError(base, silentSince, now);
+  if (now < failsAt(cluster, request, now)) return null;
+  return new SilenceError(base, silentSince, now - silentSince, cluster.silenceAt(base)?.failure ?? null);
 }
 
 function moveOf(cluster: Cluster, request: Waiting, now: number): RlogError | null {

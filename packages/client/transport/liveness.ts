@@ -66,6 +66,7 @@ export class Liveness {
 
   private readonly look = (): void => {
     const [all, now] = [[...this.watched], this.clock.now()];
+    this.cluster.countSilences(now, all.length < CONNECTIONS_MAX);
     const decisions = decide(this.cluster, all, { now, connectionsMax: CONNECTIONS_MAX });
     let waitMs = PROMPT_MS;
     for (const [at, watched] of all.entries()) {

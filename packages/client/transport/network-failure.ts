@@ -8,6 +8,8 @@ export interface NetworkFailure {
   readonly reason: string;
   /** No byte of the request has left. Browsers do not say. */
   readonly isUnsent: boolean;
+  /** This process could not even try to reach the host, so the failure says nothing about the node. */
+  readonly isLocal: boolean;
   /** Completes "the certificate of URL …"; null for other failures. */
   readonly certificateFault: string | null;
 }
@@ -26,6 +28,9 @@ const CAUSES_MAX = 16;
 
 /** Failures to connect. `fetch` refuses the ports of other protocols as bad. */
 const UNSENT = ['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT', 'bad port'];
+
+/** The process lacks descriptors, ports or memory, cannot resolve the name, or is refused by Node itself. */
+const LOCAL = /^(E[MN]FILE|ENOBUFS|ENOMEM|EADDR\w+|ENOTFOUND|EAI_\w+|ERR_INVALID_\w+|ERR_ACCESS_DENIED)$/;
 
 /** An https:// URL of a plain HTTP port. `node:https` reports it as EPROTO, with this text. */
 const NOT_TLS = /wrong.version.number|packet.length.too.long/i;
@@ -48,10 +53,11 @@ export function networkFailureOf(error: unknown): NetworkFailure {
   const codes = causes.flatMap(({ code }) => (typeof code === 'string' ? [code] : []));
   for (const [pattern, fault, advice] of CERTIFICATE_FAULTS) {
     const reason = codes.find((code) => pattern.test(code));
-    if (reason !== undefined) return { reason, isUnsent: true, certificateFault: `${fault} (${reason}): ${advice}` };
+    if (reason !== undefined)
+      return { reason, isUnsent: true, isLocal: false, certificateFault: `${fault} (${reason}): ${advice}` };
   }
   if (causes.some(({ code, message }) => NOT_TLS.test(`${code} ${message}`)))
-    return { reason: 'the port does not use TLS; try http://', isUnsent: true, certificateFault: null };
+    return { reason: 'the port does not use TLS; try http://', isUnsent: true, isLocal: false, certificateFault: null };
   const reason = codes[0] ?? causes[0]?.message ?? String(error);
   // The same codes can end an open connection, so the failed system call decides where it is known.
   const call = causes.find(({ syscall }) => syscall !== undefined)?.syscall;
@@ -59,7 +65,7 @@ export function networkFailureOf(error: unknown): NetworkFailure {
     call === undefined
       ? [reason, ...codes].some((code) => UNSENT.includes(code))
       : ['connect', 'getaddrinfo'].includes(call);
-  return { reason, isUnsent, certificateFault: null };
+  return { reason, isUnsent, isLocal: call === 'getaddrinfo' || LOCAL.test(reason), certificateFault: null };
 }
 
 /** Innermost first. */

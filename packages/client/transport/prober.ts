@@ -2,6 +2,7 @@
 import { Attempt } from './attempt';
 import type { Clock } from './clock';
 import { type Cluster, PROBE_MS_MAX, type Subject } from './cluster';
+import { networkFailureOf } from './network-failure';
 import type { TransportRequest } from './transport';
 
 /** Most requests are answered sooner, and cost neither a probe nor a copy. */
@@ -51,9 +52,11 @@ export class Prober {
     const timer = this.clock.setTimer(() => hangUp.abort(), PROBE_MS_MAX);
     hangUp.signal.addEventListener('abort', () => this.clock.clearTimer(timer));
     void this.send(url, subject, hangUp, { isFresh, isAlone })
-      .catch(() => {
+      .catch((error: unknown) => {
         if (!this.inFlight.has(hangUp)) return;
         this.cluster.record(url, null, now);
+        const silence = this.cluster.silenceAt(url);
+        if (silence !== undefined) silence.failure = hangUp.signal.aborted ? null : networkFailureOf(error);
         // Neither a refused connection nor one lost probe among answered ones is a sign of load.
         if (hangUp.signal.aborted && this.cluster.stateOf(url, 'life', now) === null)
           this.cluster.recordDelay(url, this.clock.now());

@@ -43,3 +43,18 @@ test.each([
   await jest.advanceTimersByTimeAsync(500);
   expect(requests).toBe(connections);
 });
+
+test('in a page, the time in which requests held all six connections is not the silence of the node', async () => {
+  jest.useFakeTimers();
+  const fetch = (_, { signal }) => new Promise((_, reject) => signal.addEventListener('abort', reject));
+  const log = clientAmong({ fetch });
+  const [sixth, ends] = [new AbortController(), []];
+  for (const seq of [1, 2, 3, 4, 5]) log.waitFor(seq).catch(({ name }) => ends.push(name));
+  log.waitFor(6, { signal: sixth.signal }).catch(String);
+  await jest.advanceTimersByTimeAsync(60_000);
+  sixth.abort();
+  await jest.advanceTimersByTimeAsync(28_000);
+  expect(ends).toEqual([]);
+  await jest.advanceTimersByTimeAsync(3_000);
+  expect(ends).toEqual(Array(5).fill('UnreachableError'));
+});

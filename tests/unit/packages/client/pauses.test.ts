@@ -13,6 +13,8 @@ afterEach(() => jest.useRealTimers());
 const pass = (ms) => jest.advanceTimersByTimeAsync(ms);
 const master = () => new Response(null, { headers: { 'Rlog-Role': 'master', 'Rlog-Epoch': '1' } });
 const settled = (call) => call.catch((error) => error);
+const failing = (code, syscall = 'connect') =>
+  Promise.reject(new TypeError('fetch failed', { cause: { code, syscall } }));
 
 describe('a paused application', () => {
   const PHASES = Array.from({ length: 12 }, (_, at) => 290 + 31 * at);
@@ -101,5 +103,42 @@ describe('a paused application', () => {
     await pass(10);
     await app.pause(5_000);
     expect(await endWithin(0, call)).toMatchObject({ name: 'TimeoutError' });
+  });
+});
+
+describe('a client that cannot send probes', () => {
+  test.each([
+    ['EMFILE', 'connect'],
+    ['EADDRNOTAVAIL', 'connect'],
+    ['EAI_AGAIN', 'getaddrinfo'],
+    ['ERR_INVALID_URL', 'none'],
+  ])('fails after retryMs, and names %s as the cause', async (code, syscall) => {
+    const call = settled(connect(never, { probe: () => failing(code, syscall), retryMs: 10_000 }).log.append('m'));
+    expect(await endWithin(9_800, call)).toBe('open');
+    expect(await endWithin(400, call)).toMatchObject({
+      name: 'UnreachableError',
+      message: `a request has waited at http://a, and for 10 s this client could not send a probe there: ${code}`,
+      stored: 'unknown',
+    });
+  });
+
+  test('gives the node all of retryMs once it can ask', async () => {
+    const probe = (_, { at }) => (at < 8_000 ? failing('EMFILE') : never());
+    const call = settled(connect(never, { probe, retryMs: 10_000 }).log.append('m'));
+    expect(await endWithin(17_000, call)).toBe('open');
+    expect(await endWithin(4_000, call)).toMatchObject({ message: expect.stringContaining('answered in 10 s') });
+  });
+
+  test('fails within twice retryMs if only every other probe leaves for a dead node', async () => {
+    let count = 0;
+    const probe = () => (count++ % 2 === 0 ? failing('EMFILE') : down());
+    const call = connect(never, { probe, retryMs: 10_000 }).log.append('m');
+    expect(await endWithin(20_000, call)).toMatchObject({ name: 'UnreachableError' });
+  });
+
+  test('names a failure of its probes that it cannot classify', async () => {
+    const probe = () => Promise.reject(new Error('blocked by policy'));
+    const call = connect(never, { probe, retryMs: 5_000 }).log.append('m');
+    expect(await endWithin(5_200, call)).toMatchObject({ message: expect.stringContaining('blocked by policy') });
   });
 });
