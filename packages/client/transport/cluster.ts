@@ -86,6 +86,10 @@ export class Cluster {
   private readonly suspect = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
   private readonly owing = new Set<string>();
+  /** The listed addresses that have answered nothing since they were last probed, or since a connection failed. */
+  private readonly unproven = new Set<string>();
+  /** A master that a secondary forwards to, but that this client may be unable to reach. */
+  bypassedMaster: string | null = null;
   private epoch = UNTOLD;
   /** When a current node first showed the latest epoch, if an earlier one was known. */
   electedAt: number = Number.NEGATIVE_INFINITY;
@@ -124,6 +128,8 @@ export class Cluster {
     if (role !== null) this.recordRole(url, role);
     this.silences.delete(url);
     this.owing.delete(url);
+    this.unproven.delete(url);
+    if (url === this.bypassedMaster) this.bypassedMaster = null;
     if (stale !== null || epoch === UNTOLD) return;
     if (epoch > this.epoch) this.electedAt = askedAt;
     if (epoch > this.epoch || this.epoch === UNTOLD) this.epoch = epoch;
@@ -166,6 +172,12 @@ export class Cluster {
     if (silence === undefined) this.silences.set(url, new Silence(sentAt));
     else silence.recordProbe();
     this.probedAt.set(url, sentAt);
+    this.recordUnproven(url);
+  }
+
+  /** Until the address answers, no forwarded answer leads a call to it. */
+  recordUnproven(url: string): void {
+    if (this.urls.includes(url)) this.unproven.add(url);
   }
 
   /** Since the last probe of the address, whichever request it was for. */
@@ -196,6 +208,15 @@ export class Cluster {
   forgetProbes(now: number): void {
     for (const url of this.silences.keys()) this.recordDelay(url, now);
     this.silences.clear();
+  }
+
+  /**
+   * A secondary has forwarded a request to this master. The next request goes there directly, unless that path has
+   * failed or is not listed: the secondary may reach a master that this client cannot.
+   */
+  recordForwarded(master: string, now: number): void {
+    this.bypassedMaster = this.unproven.has(master) ? master : null;
+    if (this.bypassedMaster === null && this.urls.includes(master)) this.recordMaster(master, now);
   }
 
   /** A node has redirected or forwarded a request to this one. */

@@ -8,7 +8,7 @@ import type { Clock, Timer } from './clock';
 import type { Cluster } from './cluster';
 import { decide, type Seeking } from './failover';
 import { PROMPT_MS, type Prober } from './prober';
-import type { Waiting } from './waiting';
+import { CALM_MS, type Waiting } from './waiting';
 
 /** A polyfill can give a page Node's globals, such as `setImmediate`, but not its modules. */
 const IS_SERVER = builtin('timers') !== undefined || 'EdgeRuntime' in globalThis;
@@ -34,6 +34,7 @@ export class Liveness {
     // Callers with deadlines shorter than the policy's patience would otherwise never leave a frozen node.
     if ('base' in watched && this.cluster.owesAnswer(watched.base))
       this.prober.ask({ url: watched.base, subject: 'life', since: watched.since, everyMs: PROMPT_MS });
+    if ('needs' in watched && watched.needs === 'master') this.probeBypassedMaster(watched.since);
     return () => this.forget(watched);
   }
 
@@ -51,6 +52,13 @@ export class Liveness {
       else this.look();
     });
     return this.cluster.pick(search, this.clock.now());
+  }
+
+  /** An answer to this probe leads the next call to the master again, and no call has to try the path. */
+  private probeBypassedMaster(now: number): void {
+    const url = this.cluster.bypassedMaster;
+    if (url !== null && this.cluster.unprobedMs(url, now) >= CALM_MS)
+      this.prober.ask({ url, subject: 'life', since: now, everyMs: CALM_MS });
   }
 
   private forget(watched: Watched): void {

@@ -344,14 +344,14 @@ export class Nodes {
     return headers;
   }
 
-  /** The headers of a forwarded answer are the master's. Only a listed address is known to be reachable. */
+  /** The headers of a forwarded answer are the master's. */
   private record(base: string, { method }: Ask, { headers, ok }: TransportResponse, askedAt: number): void {
     const [{ cluster }, now] = [this, this.clock.now()];
     cluster.recordDelay(base, now, now - askedAt);
     const master = headers.get('Rlog-Master')?.replace(/\/+$/, '');
     if (master !== undefined || (ok && method === 'POST')) cluster.recordRole(base, master ? 'secondary' : 'master');
-    if (master !== undefined && cluster.urls.includes(master)) cluster.recordMaster(master, askedAt);
-    else if (master === undefined && ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);
+    if (master !== undefined) cluster.recordForwarded(master, askedAt);
+    else if (ok && headers.has('Rlog-Epoch')) cluster.record(base, stateIn(headers), askedAt);
   }
 
   /** No token goes from an encrypted connection to one that is not. */
@@ -382,6 +382,7 @@ export class Nodes {
         isFresh: this.cluster.takeSuspicion(base) || ask.isFresh === true,
       });
     } catch (error) {
+      if (!signal.aborted) this.cluster.recordUnproven(base);
       throw signal.reason instanceof RlogError ? signal.reason : lostError(base, error);
     }
   }
