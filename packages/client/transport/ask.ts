@@ -34,6 +34,20 @@ export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, h
   return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
+/** The rank of a request that needs a majority. A master that leads answers such a request at once. */
+export const MAJORITY_RANK = 2;
+
+/**
+ * Ranks a request for the master by how likely it is to wait for a member that is away. The rank is its `w`, as
+ * far as the client knows it. An append without `w` gets the master's default, which may be a majority or all.
+ */
+export function waitRankOf({ query = {} }: Ask): number {
+  if (!('w' in query)) return 1;
+  if (query.w === undefined) return MAJORITY_RANK + 0.5;
+  if (query.w === 'all') return Number.POSITIVE_INFINITY;
+  return query.w === 'majority' ? MAJORITY_RANK : Number(query.w);
+}
+
 export function queryOf({ query = {} }: Ask): string {
   let text = '';
   for (const name in query) {

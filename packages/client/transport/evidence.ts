@@ -5,6 +5,7 @@
  * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
  * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
  */
+import { MAJORITY_RANK } from './ask';
 import type { Cluster, Service } from './cluster';
 import { PROMPT_MS } from './prober';
 import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
@@ -53,15 +54,28 @@ export function lastSentAt({ since, copies }: Waiting): number {
 
 /**
  * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
- * budget of one copy without evidence in `GUESS_EVERY_MS`, for the request that was silent longest. A copy that
- * wins refunds it.
+ * budget of one copy without evidence in `GUESS_EVERY_MS`. A copy that wins refunds it.
+ *
+ * The copy goes to the request that has the least reason to wait, and is kept for it until it is due. Otherwise each
+ * call that waits for an absent member would delay a lost append by another round. Of equal requests, the one that
+ * has been silent longest gets it.
  */
 export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
   if (now - cluster.guessedAt < GUESS_EVERY_MS) return null;
-  let longest: Waiting | null = null;
-  for (const each of forMaster) {
-    if (now - lastSentAt(each) < GUESS_MS) continue;
-    if (each.remedy === 'hedge' && lastSentAt(each) < (longest === null ? now : lastSentAt(longest))) longest = each;
-  }
-  return longest;
+  let next: Waiting | null = null;
+  for (const each of forMaster)
+    if (now - lastSentAt(each) >= CALM_MS && (next === null || goesBefore(each, next)) && each.remedy === 'hedge')
+      next = each;
+  return next !== null && now - lastSentAt(next) >= GUESS_MS ? next : null;
+}
+
+function goesBefore(request: Waiting, other: Waiting): boolean {
+  const rank = guessRankOf(request);
+  const otherRank = guessRankOf(other);
+  return rank === otherRank ? lastSentAt(request) < lastSentAt(other) : rank < otherRank;
+}
+
+/** A request that may need more than a majority is taken to wait once its copy has not helped. */
+function guessRankOf({ waitRank = 1, copies }: Waiting): number {
+  return waitRank > MAJORITY_RANK && (copies?.count ?? 0) > 0 ? Number.POSITIVE_INFINITY : waitRank;
 }

@@ -3,7 +3,7 @@
  * and the first final answer wins. A copy that fails changes nothing.
  */
 import { RefusedError, type RlogError, TimeoutError } from '../errors';
-import type { Ask } from './ask';
+import { type Ask, waitRankOf } from './ask';
 import type { Attempt } from './attempt';
 import type { Clock, Timer } from './clock';
 import { isLocal } from './retries';
@@ -88,6 +88,10 @@ export class Hedge<Result> implements Waiting {
 
   get attempt(): Waiting['attempt'] {
     return termsOf(this.request.ask, this.request.attempt);
+  }
+
+  get waitRank(): number {
+    return waitRankOf(this.request.ask);
   }
 
   get remedy(): Waiting['remedy'] {

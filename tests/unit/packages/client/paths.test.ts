@@ -57,3 +57,39 @@ describe('if only the path to the master is broken, and the secondaries forward'
     expect(sent.slice(-3).map(({ host }) => host === 'a')).toEqual([false, false, true]);
   });
 });
+
+describe('if a NAT has forgotten the connection of an append to a forwarding secondary', () => {
+  const WAITS = {
+    waitFor: (log, seq) => log.waitFor(seq, { w: 'all' }),
+    'waitFor with a number': (log, seq) => log.waitFor(seq, { w: 3 }),
+    'appends of writers': (log) => log.writer().append('waits', { w: 'all' }),
+  };
+  const OFFSETS = Array.from({ length: 30 }, (_, at) => -3_000 + 1_450 * at);
+
+  /** The waits begin `offsetMs` before the append. Only a copy of the append is answered. */
+  async function appendBeside(wait, offsetMs, options) {
+    const isLost = ({ body }) => body?.includes('"lost"');
+    const answer = () => (isLost(sent.at(-1)) && sent.filter(isLost).length > 1 ? forwarded() : never());
+    const { log, sent } = connect(answer, { urls: ['b'], probe: () => as('secondary'), retryMs: 30_000 });
+    const waits = new AbortController();
+    setTimeout(() => [1, 2, 3, 4].map((seq) => waits.signal.aborted || wait(log, seq).catch(String)), -offsetMs);
+    await pass(Math.max(0, offsetMs));
+    const ms = await timed(log.append('lost', options));
+    waits.abort();
+    jest.clearAllTimers();
+    return ms;
+  }
+
+  test.each(Object.entries(WAITS))('the append takes at most 20 s beside %s', async (_, wait) => {
+    const durations = [];
+    for (const [at, offsetMs] of OFFSETS.entries())
+      durations.push(await appendBeside(wait, offsetMs, [{}, { w: 1 }, { w: 'majority' }][at % 3]));
+    expect(Math.max(...durations)).toBeLessThanOrEqual(20_000);
+  });
+
+  test('an append that turns out to wait leaves the next copy to another call', async () => {
+    const { log, sent } = connect(never, { probe: () => as('secondary'), retryMs: 30_000 });
+    await endWithin(25_000, Promise.all([log.waitFor(1, { w: 'all' }), log.append('waits')]));
+    expect(sent.slice(2).map(({ method }) => method)).toEqual(['POST', 'GET']);
+  });
+});
