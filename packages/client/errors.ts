@@ -42,17 +42,15 @@ export class RlogError extends Error {
   /** The same failure, where more is known of the entry than the last attempt tells. */
   withStored(stored: Stored, ids: readonly string[] | undefined = this.ids): this {
     if (stored === this.stored && ids === this.ids) return this;
-    // One failure may end many calls, so it is copied.
-    const copy = new Error(this.message, 'cause' in this ? { cause: this.cause } : {});
-    Object.setPrototypeOf(copy, Object.getPrototypeOf(this) as object);
-    return Object.assign(
-      copy,
-      this,
-      { stack: this.stack, stored },
-      ids && { ids },
-      ids?.length === 1 && { id: ids[0] },
-    );
+    return Object.assign(copyOf(this, this.message), { stored }, ids && { ids }, ids?.length === 1 && { id: ids[0] });
   }
+}
+
+/** One failure may end many calls, so an error is copied before it is changed for one of them. */
+export function copyOf<Failure extends RlogError>(error: Failure, message: string): Failure {
+  const copy = new Error(message, 'cause' in error ? { cause: error.cause } : {});
+  Object.setPrototypeOf(copy, Object.getPrototypeOf(error) as object);
+  return Object.assign(copy, error, { stack: error.stack?.replace(error.message, () => message) });
 }
 
 /** A node answered, and did not do it. */

@@ -80,7 +80,7 @@ export class AppendRequest {
   /** @returns the failure of the request, which applies to the unanswered appends; null: there are none */
   async send(nodes: Nodes, producer: Producer): Promise<RlogError | null> {
     const { order, tell, mayCopy } = producer;
-    for (const append of this.appends) append.sent();
+    for (const append of this.appends) append.sent(this.hangUp);
     try {
       const base = await nodes.hedged(this.ask(order), this.hangUp, {
         mayCopy,

@@ -421,9 +421,8 @@ export class Appender {
     this.counts.atFailure = this.counts.requests;
     this.nodes.recordFailure(request.hangUp);
     // Queued calls share the outage; otherwise each request's worth would wait out a budget of its own.
-    const unsent = new UnreachableError(`not sent, as the appends before it fail: ${error.message}`, false, {
-      cause: error,
-    });
+    const cause = request.first.call.causeOf(error);
+    const unsent = new UnreachableError(`not sent, as the appends before it fail: ${cause.message}`, false, { cause });
     for (const append of this.queue) if (append.call.retries.isSpentAfter(error)) this.fail(append, unsent);
   }
 

@@ -5,6 +5,7 @@
  */
 import type { BulkReceipt, Receipt, WriteConcern } from '../answers';
 import { RlogError } from '../errors';
+import type { Attempt } from '../transport/attempt';
 import type { Call, CallOptions } from '../transport/call';
 import type { Held } from './holds';
 
@@ -156,9 +157,9 @@ export class PendingAppend {
     return false;
   }
 
-  sent(): void {
+  sent(attempt: Attempt): void {
     this.attempt = { answers: 0, acknowledgedBefore: this.acknowledged, error: null };
-    this.call.sent();
+    this.call.sent(attempt);
   }
 
   /**

@@ -23,6 +23,11 @@ export class Attempt extends AbortController {
     super();
   }
 
+  /** The node that has its request now. While that is open, the first branch is the original. */
+  get address(): string | undefined {
+    return (this.branches.find(({ signal }) => !signal.aborted) ?? this).route.at(-1);
+  }
+
   /** An attempt that is aborted with this one, or alone. */
   branch(): Attempt {
     const branch = new Attempt(this.moves, this.retries);

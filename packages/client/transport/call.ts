@@ -2,7 +2,16 @@
  * One call of the client over all its attempts: its deadline, its signal, its retry budget, and what
  * is known about whether it stored anything. Appends, reads and all other requests share these rules.
  */
-import { abortedError, RefusedError, type RlogError, type Stored, TimeoutError, UnreachableError } from '../errors';
+import {
+  abortedError,
+  copyOf,
+  RefusedError,
+  type RlogError,
+  type Stored,
+  TimeoutError,
+  UnreachableError,
+} from '../errors';
+import type { Attempt } from './attempt';
 import { type Contact, contactOf } from './outages';
 import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
@@ -36,6 +45,7 @@ export class Call {
   private hasFailed = false;
   private isInFlight = false;
   private sentAt = 0;
+  private attempt: Attempt | null = null;
   /** An attempt of this call may have stored the entry. */
   private mayBeStored = false;
   /** The last refusal by a node, and the number of attempts that have failed since. */
@@ -50,7 +60,7 @@ export class Call {
     readonly retries: Retries,
   ) {
     this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
-    this.contact = contactOf(options.signal, retries.clock);
+    this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.address);
   }
 
   /** Remaining time in ms, 0 or more; infinite without a deadline. */
@@ -62,20 +72,22 @@ export class Call {
   watch(interrupt: (error: RlogError) => void): void {
     const { signal, timeoutMs } = this.options;
     const fate = (): Stored => (this.isInFlight ? 'unknown' : false);
-    const expire = (): void => interrupt(new TimeoutError('no answer came in time', fate(), null));
+    const end = (error: RlogError): void => interrupt(error instanceof TimeoutError ? this.located(error) : error);
+    const expire = (): void => end(new TimeoutError('no answer came in time', fate(), null));
     const onDeadline = (): void => {
       if (this.isInFlight && this.kind.isTimedByNode) this.timer = setTimeout(expire, GRACE_MS);
       else expire();
     };
     if (signal?.aborted) return interrupt(abortedError(signal, false));
     this.contact?.expectAnswer();
-    this.unwatch = signal && whenAborted(signal, () => interrupt(abortedError(signal, fate())));
+    this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, fate())));
     // A very short timeout asks the node not to wait; the request still needs time to leave.
     if (timeoutMs !== undefined && timeoutMs < TIMER_MS_MAX)
       this.timer = setTimeout(onDeadline, this.kind.isTimedByNode ? Math.max(timeoutMs, GRACE_MS / 4) : timeoutMs);
   }
 
-  sent(): void {
+  sent(attempt: Attempt): void {
+    this.attempt = attempt;
     this.isInFlight = true;
     this.sentAt = this.retries.clock.now();
   }
@@ -126,6 +138,20 @@ export class Call {
     return this.causeOf(error).withStored(this.storedAfter(error), this.kind.ids);
   }
 
+  /**
+   * Returns the failure that best explains why the call ends with `error`. A round over the nodes may end at one
+   * that is down, while another has said why the log is unavailable, or has kept the call waiting.
+   */
+  causeOf(error: RlogError): RlogError {
+    const { refusal } = this;
+    const { denial, silence, nodes } = this.retries;
+    if (denial !== null && isPassing(error)) return denial.error;
+    const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < nodes;
+    const cause = isOfThisRound && error instanceof UnreachableError ? refusal.error : error;
+    if (silence === null || !(isPassing(cause) || cause instanceof TimeoutError)) return cause;
+    return cause instanceof UnreachableError ? silence : copyOf(cause, `${cause.message}; ${silence.message}`);
+  }
+
   end(): void {
     clearTimeout(this.timer);
     this.unwatch?.();
@@ -140,12 +166,12 @@ export class Call {
     return error instanceof TimeoutError && (this.kind.effect === 'read' || Number.isFinite(this.deadline));
   }
 
-  /** A round over the nodes may end at one that is down, while another has said why the log is unavailable. */
-  private causeOf(error: RlogError): RlogError {
-    const { refusal } = this;
-    const isOfThisRound = refusal !== null && refusal.later > 0 && refusal.later < this.retries.nodes;
-    const denied = isPassing(error) ? this.retries.denial?.error : undefined;
-    return denied ?? (isOfThisRound && error instanceof UnreachableError ? refusal.error : error);
+  /** Adds to a timeout where the request in flight has waited, and for how long the client has listened. */
+  private located(timeout: TimeoutError): TimeoutError {
+    const address = this.isInFlight ? this.attempt?.address : undefined;
+    if (address === undefined) return timeout;
+    const seconds = Math.round((this.retries.clock.now() - this.sentAt) / 100) / 10;
+    return copyOf(timeout, `${timeout.message}; the request has waited at ${address} for ${seconds} s`);
   }
 
   private storedAfter(error: RlogError): Stored {

@@ -168,7 +168,7 @@ export class Nodes {
             // The probe passes over a master without a quorum, which may be the only node left.
             if (isRetry) ask = { ...ask, base: probed.base };
           }
-          call.sent();
+          call.sent(hangUp);
           isSent = true;
           const timed = options.wait === undefined ? ask : withTimeout(ask, call.leftMs);
           const reply = await (options.exchange?.(timed, hangUp) ?? this.exchange(timed, hangUp));

@@ -11,10 +11,13 @@ const UNANSWERED_MS = 5_000;
 
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
 
+/** Returns the node that has the request of a call; undefined if none was sent. */
+type AddressOf = () => string | undefined;
+
 /** Undefined unless the signal is observed. */
-export function contactOf(signal: AbortSignal | undefined, clock: Clock): Contact | undefined {
+export function contactOf(signal: AbortSignal | undefined, clock: Clock, addressOf: AddressOf): Contact | undefined {
   const outages = signal && BY_SIGNAL.get(signal);
-  return outages && new Contact(outages, clock);
+  return outages && new Contact(outages, clock, addressOf);
 }
 
 /** The failures of the calls of one consumer or subscription. */
@@ -61,14 +64,14 @@ export class Contact {
   constructor(
     private readonly outages: Outages,
     readonly clock: Clock,
+    private readonly addressOf: AddressOf,
   ) {}
 
   /** The call waits for an answer, or for the next bytes of one. */
   expectAnswer(): void {
     this.clock.clearTimer(this.timer);
     if (this.hasEnded || this.outages.isFailing(this)) return;
-    const silence = (): RlogError => new UnreachableError(`no answer has come for ${UNANSWERED_MS} ms`, false);
-    this.timer = this.clock.setTimer(() => this.recordFailure(silence()), UNANSWERED_MS);
+    this.timer = this.clock.setTimer(() => this.recordSilence(), UNANSWERED_MS);
   }
 
   recordAnswer(): void {
@@ -86,6 +89,11 @@ export class Contact {
     if (hasSucceeded) this.recordAnswer();
     else this.outages.giveUp(this);
     this.hasEnded = true;
+  }
+
+  private recordSilence(): void {
+    const address = this.addressOf() ?? 'the log';
+    this.record(new UnreachableError(`no answer has come from ${address} for ${UNANSWERED_MS / 1_000} s`, false));
   }
 
   private record(error: RlogError | undefined): void {

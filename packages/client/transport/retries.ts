@@ -54,6 +54,8 @@ function isProxyTimeout(error: RlogError): boolean {
 export class Retries {
   /** The last 401, unless a node has accepted the token since, and the attempts from the first one on. */
   denial: { readonly error: RlogError; readonly tries: number; readonly since: number } | null = null;
+  /** The longest silence in the current series of failures. */
+  silence: SilenceError | null = null;
   private failures = 0;
   /** Those of the failures that came after a failover would have ended. */
   private lateFailures = 0;
@@ -91,7 +93,9 @@ export class Retries {
       this.failures = 0;
       this.lateFailures = 0;
       this.beganAt = failedAt;
+      this.silence = null;
     }
+    if (error instanceof SilenceError && error.silentMs > (this.silence?.silentMs ?? 0)) this.silence = error;
     this.lastAt = now;
     this.failures += 1;
     const asked = error instanceof RefusedError ? error.retryAfterMs : null;
@@ -147,6 +151,7 @@ export class Retries {
   /** The call made progress, so its next failure begins a new series. */
   reset(): void {
     this.denial = null;
+    this.silence = null;
     this.lastAt = Number.NEGATIVE_INFINITY;
   }
 }

@@ -1,5 +1,5 @@
 /** Which path a call takes after another one has failed, and which node its error names, in simulated time. */
-import { connect, delayed, down, endWithin, never, receipt } from './scripted-nodes';
+import { connect, delayed, down, endWithin, never, receipt, refusal } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
@@ -91,5 +91,59 @@ describe('if a NAT has forgotten the connection of an append to a forwarding sec
     const { log, sent } = connect(never, { probe: () => as('secondary'), retryMs: 30_000 });
     await endWithin(25_000, Promise.all([log.waitFor(1, { w: 'all' }), log.append('waits')]));
     expect(sent.slice(2).map(({ method }) => method)).toEqual(['POST', 'GET']);
+  });
+});
+
+describe('the error after the master has been silent for retryMs', () => {
+  const SILENCE = 'http://a does not answer: neither a request nor a probe was answered in 10 s';
+  const redirect = (url) => new Response(null, { status: 307, headers: { Location: url.replace('//b', '//a') } });
+
+  function connectBeside(secondary) {
+    const answer = (_, host) => (host === 'a' ? never() : secondary(sent.at(-1).url));
+    const probe = (host) => (host === 'a' ? never() : down());
+    const { log, sent } = connect(answer, { urls: ['a', 'b'], probe, retryMs: 10_000 });
+    return log;
+  }
+
+  describe.each([
+    ['an append', (log) => log.append('m')],
+    ['a wait', (log) => log.waitFor(1)],
+  ])('of %s', (_, run) => {
+    test.each([
+      ['is stopped', down],
+      ['is silent too', never],
+      ['redirects to the master', redirect],
+    ])('names the master and the wait if the secondary %s', async (_, secondary) => {
+      const error = await endWithin(14_000, run(connectBeside(secondary)));
+      expect(error).toMatchObject({ name: 'UnreachableError', message: SILENCE });
+    });
+
+    test('is the refusal of a secondary, and names the wait too', async () => {
+      const error = await endWithin(14_000, run(connectBeside(() => refusal('no-master', 503))));
+      expect(error).toMatchObject({ kind: 'no-master', message: expect.stringContaining(SILENCE) });
+    });
+  });
+
+  test('is also that of gathered reads', async () => {
+    const log = connectBeside(down);
+    const reads = ['x', 'y'].map((stream) => log.read({ stream }).next());
+    expect(await endWithin(14_000, Promise.all(reads))).toMatchObject({ message: SILENCE });
+  });
+
+  test('is also that of the appends that are queued behind the silent one', async () => {
+    const log = connectBeside(down);
+    const ends = await endWithin(25_000, Promise.allSettled(Array.from({ length: 6_000 }, () => log.append('m'))));
+    expect(ends.filter(({ reason }) => !reason.message.includes(SILENCE))).toEqual([]);
+  });
+});
+
+test.each([
+  ['a read', (log) => log.health({ timeoutMs: 2_500 }), '2.5 s'],
+  ['an append', (log) => log.append('m', { timeoutMs: 2_000 }), '3 s'],
+])('the timeout of %s names the node and the wait', async (_, run, wait) => {
+  const { log } = connect(never, { probe: never, retryMs: 30_000 });
+  expect(await endWithin(3_000, run(log))).toMatchObject({
+    name: 'TimeoutError',
+    message: `no answer came in time; the request has waited at http://a for ${wait}`,
   });
 });
