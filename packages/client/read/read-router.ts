@@ -91,6 +91,16 @@ export class ReadRouter {
     return this.reconnecting;
   }
 
+  /** Asks one node for its head. Resolves with undefined if it does not tell in time. */
+  async headOf(base: string, signal: AbortSignal | undefined): Promise<number | undefined> {
+    const { clock, cluster, liveness } = this.nodes;
+    const since = clock.now();
+    const state = (): NodeState | null | undefined => cluster.stateOf(base, 'positions', since);
+    const endsAt = (): number => (state() === undefined ? since + PROBE_MS_MAX : since);
+    await liveness.seek({ among: [base], since, rank: () => null, endsAt }, signal);
+    return state()?.head;
+  }
+
   private async reconnect(base: string, withinMs: number): Promise<boolean> {
     const { clock } = this.nodes;
     const endsAt = clock.now() + withinMs;

@@ -151,7 +151,9 @@ async function* follow(
     token = start ?? token;
     if (base !== '') onResume?.();
     base = reply.base;
-    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }), contact);
+    const headOf = stream === undefined ? null : () => router.headOf(reply.base, signal);
+    const report = contact && new TailContact(reply, contact, headOf);
+    return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }), report);
   };
   const call = { signal, iteration, exchange, wait: anchor ? 'unbounded' : undefined } as const;
   try {
@@ -180,12 +182,11 @@ function isBefore(event: TailEvent | TailProgress, seq: number): boolean {
 async function* eventsOf(
   reply: Reply,
   leave: (stale: string) => Promise<boolean>,
-  contact: Contact | undefined,
+  report: TailContact | undefined,
 ): AsyncGenerator<TailEvent | TailProgress, void> {
   const events: EventSourceMessage[] = [];
   const comments: string[] = [];
   const parser = createParser({ onEvent: (event) => events.push(event), onComment: (text) => comments.push(text) });
-  const report = contact && new TailContact(reply, contact);
   report?.expectBytes();
   for await (const text of reply.texts(SILENT_MS_MAX)) {
     parser.feed(text);
@@ -196,6 +197,7 @@ async function* eventsOf(
     report?.record(events.length > 0, stale);
     for (const event of events.splice(0)) yield tailEventOf(event);
     if (stale !== undefined && (await leave(stale))) return;
+    if (stale === 'lagging') await report?.checkHead();
     report?.expectBytes();
   }
   throw cutOffError(reply.base, new Error('the stream ended'));

@@ -7,7 +7,7 @@ import type { Clock, Timer } from './clock';
 import { isLocal } from './retries';
 
 /** More than two keep-alives of a tail. A frozen node causes no error until the retry budget is spent. */
-const UNANSWERED_MS = 5_000;
+export const UNANSWERED_MS = 5_000;
 
 const BY_SIGNAL = new WeakMap<AbortSignal, Outages>();
 
