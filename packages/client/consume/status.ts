@@ -2,7 +2,7 @@
 import { Outages } from '../transport/outages';
 
 /**
- *     starting       reads its position
+ *     starting       reads its position, or no node has answered yet
  *     standby        another instance is active
  *     idle           waits for input
  *     handling       a batch is with the handler, or being committed
@@ -99,9 +99,11 @@ export class StatusTracker {
   private get condition(): Condition {
     const { outcome, phase } = this;
     if (outcome !== null) return outcome;
-    const { cause } = this.outages;
+    const { cause, hasAnswer } = this.outages;
     if (cause !== undefined) return { state: 'disconnected', error: cause };
-    return typeof phase === 'string' ? { state: phase } : phase.condition;
+    if (typeof phase === 'string') return { state: phase };
+    // A subscription that was given its position begins to work without having asked any node.
+    return hasAnswer ? phase.condition : { state: 'starting' };
   }
 
   private update(): void {

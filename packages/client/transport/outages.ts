@@ -22,6 +22,8 @@ export function contactOf(signal: AbortSignal | undefined, clock: Clock, address
 
 /** The failures of the calls of one consumer or subscription. */
 export class Outages {
+  /** A node has answered one of the calls. */
+  hasAnswer = false;
   private readonly failing = new Map<Contact, RlogError>();
   /** Of a call that has given up. The outage lasts until another one is answered. */
   private last: RlogError | undefined;
@@ -39,7 +41,8 @@ export class Outages {
 
   /** @param error undefined: the call was answered */
   record(contact: Contact, error: RlogError | undefined): void {
-    if (error === undefined && this.cause === undefined) return;
+    if (error === undefined && this.cause === undefined && this.hasAnswer) return;
+    this.hasAnswer ||= error === undefined;
     if (error === undefined) this.failing.delete(contact);
     else this.failing.set(contact, error);
     this.last = undefined;

@@ -1,5 +1,6 @@
 /** The status of a subscription whose node is silent or stale, which causes no error. */
 import { RlogClient } from '#client/index';
+import { connect, never } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
@@ -7,10 +8,12 @@ afterEach(() => jest.useRealTimers());
 const eventOf = (seq) => `id: ${seq}\ndata: ${JSON.stringify({ seq, message: '' })}\n\n`;
 const pass = (ms) => jest.advanceTimersByTimeAsync(ms);
 
-async function subscribed({ handler = () => undefined, probed = () => new Promise(() => undefined) } = {}) {
-  const node = {};
-  const fetch = async (url, { signal }) => {
+async function subscribed({ handler = () => undefined, probed = () => new Promise(() => undefined), ...input } = {}) {
+  const node = { head: 0 };
+  const fetch = async (url, { signal, headers }) => {
     if (url.endsWith('/livez')) return probed();
+    const positions = { 'Rlog-Epoch': '1', 'Rlog-Head': `${node.head}`, 'Rlog-Commit': `${node.head}` };
+    if (headers.Accept !== 'text/event-stream') return Response.json([], { headers: positions });
     const start = (body) => {
       node.send = (text) => body.enqueue(Buffer.from(text));
       signal.addEventListener('abort', () => body.error(signal.reason));
@@ -18,7 +21,7 @@ async function subscribed({ handler = () => undefined, probed = () => new Promis
     return new Response(new ReadableStream({ start }), { headers: { 'Rlog-First': '1' } });
   };
   const log = new RlogClient({ urls: ['http://node'], fetch, retryMs: 600_000 });
-  node.subscription = log.subscribe({ batchSize: 1, handlerTimeoutMs: Number.POSITIVE_INFINITY }, handler);
+  node.subscription = log.subscribe({ ...input, batchSize: 1, handlerTimeoutMs: Number.POSITIVE_INFINITY }, handler);
   await pass(1);
   return node;
 }
@@ -80,4 +83,68 @@ test('a tail that waits for a slow handler is no outage, even behind an old stal
   await pass(19_000);
   expect(subscription.status.state).toBe('handling');
   await Promise.all([subscription.stop(), pass(2_000)]);
+});
+
+test('a subscription is starting until a node answers, and then names the silent address', async () => {
+  const subscription = connect(never, { probe: never, retryMs: 30_000 }).log.subscribe(() => undefined);
+  await pass(4_900);
+  expect(subscription.status.state).toBe('starting');
+  await pass(200);
+  expect(subscription.status).toMatchObject({
+    state: 'disconnected',
+    error: { message: 'no answer has come from http://a for 5 s' },
+  });
+  await subscription.stop();
+});
+
+describe('at a node that says that it is lagging', () => {
+  const probed = () => new Response('', { headers: { 'Rlog-Stale': 'lagging' } });
+  const INPUTS = [{}, { stream: 'quiet' }];
+
+  /** Returns the status after each second. The node sends a keep-alive every other second. */
+  async function watch({ subscription, send }, seconds, eachSecond) {
+    const seen = [];
+    for (let second = 1; second <= seconds; second += 1) {
+      eachSecond(second);
+      await pass(500);
+      if (second % 2 === 0) send(':\n\n');
+      await pass(500);
+      seen.push(subscription.status);
+    }
+    return seen;
+  }
+
+  test.each(INPUTS)('a subscription of %j has one outage while no entry arrives', async (input) => {
+    const node = await subscribed({ probed, ...input });
+    const seen = await watch(node, 20, () => node.send(': stale lagging\n\n'));
+    expect(seen[3].state).toBe('idle');
+    expect(seen[6]).toMatchObject({
+      state: 'disconnected',
+      error: { message: 'http://node receives no entries: lagging' },
+    });
+    expect(seen.slice(6).map(({ since }) => since)).toEqual(Array(14).fill(seen[6].since));
+    expect((await watch(node, 4, () => undefined)).at(-1).state).toBe('idle');
+    await node.subscription.stop();
+  });
+
+  test('a subscription has no outage while entries arrive every few seconds', async () => {
+    const node = await subscribed({ probed });
+    const seen = await watch(node, 20, (second) => {
+      if (second % 4 === 0) node.send(eventOf(second));
+      setTimeout(() => node.send(': stale lagging\n\n'), 100);
+    });
+    expect(new Set(seen.map(({ state }) => state))).toEqual(new Set(['idle']));
+    await node.subscription.stop();
+  });
+
+  test('a subscription of a quiet stream has no outage while the node receives other entries', async () => {
+    const node = await subscribed({ probed, stream: 'quiet' });
+    const idle = node.subscription.status;
+    const seen = await watch(node, 20, (second) => {
+      node.head = Math.floor(second / 3);
+      node.send(': stale lagging\n\n');
+    });
+    expect([idle.state, seen.at(-1)]).toEqual(['idle', idle]);
+    await node.subscription.stop();
+  });
 });
