@@ -79,7 +79,10 @@ export interface ClientOptions {
   readonly urls: readonly string[];
   /** A bearer token, or a function that returns the current one before every request. */
   readonly token?: string | TokenSource | undefined;
-  /** How long failures in a row are tried again, in ms; 30,000 when left out. */
+  /**
+   * How long a call retries failures in a row, or waits at a node that answers nothing, in ms. The default is
+   * 30,000. Time in which this process is stopped or blocked does not count.
+   */
   readonly retryMs?: number | undefined;
   /** Left out: the global `fetch`, or node:http where that would do the same. */
   readonly fetch?: typeof fetch | undefined;
