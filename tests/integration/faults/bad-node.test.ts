@@ -246,6 +246,50 @@ const FOLLOWERS: Record<
   );
 
   test(
+    'a subscription is disconnected at a secondary with a full disk, but not at one that receives its entries late',
+    onShared(
+      () => cluster,
+      async () => {
+        const { bad, urls, stop } = await behindBalancer('secondary');
+        await stop();
+        const [writer, reader] = [new RlogClient({ urls }), new RlogClient({ urls: [bad.url] })];
+        const subscriptions = [{}, { prefix: 'quiet' }, { stream: 'quiet' }].map((input) =>
+          reader.subscribe(input, () => undefined),
+        );
+        const states = () => subscriptions.map(({ status }) => status.state);
+        const allAre = (state) =>
+          eventually(`all are ${state}`, () => expect(states()).toEqual([state, state, state]), LONG);
+        let heal = (): unknown => bad.setFaults({ delayMs: 0 });
+        try {
+          await allAre('idle');
+          await bad.setFaults({ delayMs: 4_000 });
+          const seen = [];
+          while (seen.length < 100) {
+            await writer.append('m', MAJORITY);
+            const { headers } = await fetch(`${bad.url}/livez`);
+            if (headers.get('Rlog-Stale') === 'lagging') seen.push(states());
+            await pause(100);
+          }
+          expect(seen.flat()).not.toContain('disconnected');
+          await heal();
+
+          heal = FAULTS.full(bad);
+          await eventually('it is full', async () => expect(await bad.health()).toHaveProperty('storage'));
+          await writer.append('m', MAJORITY);
+          await allAre('disconnected');
+          expect(subscriptions[0].status.error).toMatchObject({ message: `${bad.url} receives no entries: lagging` });
+          await heal();
+          heal = () => undefined;
+          await allAre('idle');
+        } finally {
+          await heal();
+          await Promise.all(subscriptions.map((each) => each.stop()));
+        }
+      },
+    ),
+  );
+
+  test(
     'an append that waits for a slow member is hedged, and its receipt is that of a new entry',
     onShared(
       () => cluster,

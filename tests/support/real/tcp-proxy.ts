@@ -137,7 +137,9 @@ class Pair {
     this.isFrozen = false;
     if (this.node.destroyed) return this.destroy();
     if (this.broker === null) {
-      const broker = connect({ host: target.hostname, port: Number(target.port), noDelay: true });
+      // Otherwise the close of a server that has answered would discard the bytes that are still delayed.
+      const allowHalfOpen = slowness.delayMs !== undefined;
+      const broker = connect({ host: target.hostname, port: Number(target.port), noDelay: true, allowHalfOpen });
       this.broker = broker;
       this.watch(broker);
       this.pipes = [new Pipe(this.node, broker, slowness), new Pipe(broker, this.node, slowness)];
