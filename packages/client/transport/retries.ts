@@ -162,19 +162,29 @@ function jittered(ms: number): number {
 
 /**
  * Resolves after `ms`, or as soon as the signal aborts.
- * @param clock needs the timer between two attempts, or it would miss that the application is paused meanwhile
+ * @param clock measures the pause between two attempts. Without a clock, the pause counts real time.
  */
-export function pause(ms: number, signal?: AbortSignal, clock: Clock = new Clock()): Promise<void> {
+export function pause(ms: number, signal?: AbortSignal, clock?: Clock): Promise<void> {
   const turn = ms === 0 ? nextTurn() : null;
   if (turn !== null) return turn;
   return new Promise((resolve) => {
     const end = () => {
-      clock.clearTimer(timer);
+      cancel();
       signal?.removeEventListener('abort', end);
       resolve();
     };
-    const timer = clock.setTimer(end, Math.min(ms, TIMER_MS_MAX));
+    const cancel = startTimer(end, Math.min(ms, TIMER_MS_MAX), clock);
     signal?.addEventListener('abort', end, { once: true });
     if (signal?.aborted) end();
   });
+}
+
+/** Returns a function that cancels the timer. */
+function startTimer(action: () => void, ms: number, clock: Clock | undefined): () => void {
+  if (clock === undefined) {
+    const handle = setTimeout(action, ms);
+    return () => clearTimeout(handle);
+  }
+  const timer = clock.setTimer(action, ms);
+  return () => clock.clearTimer(timer);
 }

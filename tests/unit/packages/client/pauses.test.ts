@@ -1,4 +1,5 @@
 /** A node is not blamed for the time in which the client could not listen or ask, in simulated time. */
+import { Lease } from '#client/consume/lease';
 import { pausableProcess } from './pausable-process';
 import { connect, down, endWithin, never, receipt, refusal } from './scripted-nodes';
 
@@ -96,6 +97,14 @@ describe('a paused application', () => {
     const call = settled(connect(never, { probe: never, retryMs: 3_000 }).log.append('m'));
     for (let turn = 0; turn < 70; turn += 1) await app.pause(1_000);
     expect(await endWithin(0, call)).toMatchObject({ message: expect.stringContaining('in 3 s') });
+  });
+
+  test('renews an overdue lease in its first turn', async () => {
+    const json = jest.fn(never);
+    void new Lease({ json }, 'worker').keep(new AbortController().signal);
+    await app.pause(3_000);
+    await Promise.resolve();
+    expect(json).toHaveBeenCalledTimes(1);
   });
 
   test('counts timeoutMs in real time', async () => {
