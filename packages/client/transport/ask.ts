@@ -34,18 +34,26 @@ export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, h
   return Boolean(isForMaster || minSeq || at || String(holds) || headers?.['Last-Event-ID']);
 }
 
-/** The rank of a request that needs a majority. A master that leads answers such a request at once. */
-export const MAJORITY_RANK = 2;
+/** The higher its rank, the likelier a silent request waits for a member that is away, and is not lost. */
+export const WAIT_RANK = {
+  /** A healthy master answers it at once. */
+  none: 0,
+  /** An append without `w` gets the master's default, which may be `all`. */
+  unknown: 1,
+  /** An append needs three nodes or more, or the caller has asked to wait for an entry. */
+  likely: 2,
+  /** It needs all nodes, or the caller has asked to wait for three or more. */
+  usual: 3,
+} as const;
 
-/**
- * Ranks a request for the master by how likely it is to wait for a member that is away. The rank is its `w`, as
- * far as the client knows it. An append without `w` gets the master's default, which may be a majority or all.
- */
-export function waitRankOf({ query = {} }: Ask): number {
-  if (!('w' in query)) return 1;
-  if (query.w === undefined) return MAJORITY_RANK + 0.5;
-  if (query.w === 'all') return Number.POSITIVE_INFINITY;
-  return query.w === 'majority' ? MAJORITY_RANK : Number(query.w);
+/** Ranks a request for the master. */
+export function waitRankOf({ method, query = {} }: Ask): number {
+  const { w, minSeq } = query;
+  const needsThree = Number(w) >= 3;
+  const isWait = method !== 'POST' && (w !== undefined || Boolean(minSeq));
+  if (w === 'all' || (isWait && needsThree)) return WAIT_RANK.usual;
+  if (isWait || needsThree) return WAIT_RANK.likely;
+  return 'w' in query && w === undefined ? WAIT_RANK.unknown : WAIT_RANK.none;
 }
 
 export function queryOf({ query = {} }: Ask): string {

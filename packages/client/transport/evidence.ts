@@ -5,7 +5,7 @@
  * gets a copy only with *evidence* that the copy will be served sooner: a node that would do the work has promptly
  * answered a probe that was sent later. An overloaded node answers probes late too, and gives no evidence.
  */
-import { MAJORITY_RANK } from './ask';
+import { WAIT_RANK } from './ask';
 import type { Cluster, Service } from './cluster';
 import { PROMPT_MS } from './prober';
 import { CALM_MS, SILENT_MS, type Waiting } from './waiting';
@@ -64,7 +64,7 @@ export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[
   if (now - cluster.guessedAt < GUESS_EVERY_MS) return null;
   let next: Waiting | null = null;
   for (const each of forMaster)
-    if (now - lastSentAt(each) >= CALM_MS && (next === null || goesBefore(each, next)) && each.remedy === 'hedge')
+    if (now - lastSentAt(each) >= PROMPT_MS && (next === null || goesBefore(each, next)) && each.remedy === 'hedge')
       next = each;
   return next !== null && now - lastSentAt(next) >= GUESS_MS ? next : null;
 }
@@ -75,7 +75,7 @@ function goesBefore(request: Waiting, other: Waiting): boolean {
   return rank === otherRank ? lastSentAt(request) < lastSentAt(other) : rank < otherRank;
 }
 
-/** A request that may need more than a majority is taken to wait once its copy has not helped. */
-function guessRankOf({ waitRank = 1, copies }: Waiting): number {
-  return waitRank > MAJORITY_RANK && (copies?.count ?? 0) > 0 ? Number.POSITIVE_INFINITY : waitRank;
+/** A request whose copy has not helped is taken to wait. Otherwise it would get all further copies too. */
+function guessRankOf({ waitRank = WAIT_RANK.none, copies }: Waiting): number {
+  return (copies?.count ?? 0) > 0 ? WAIT_RANK.usual : waitRank;
 }

@@ -14,7 +14,7 @@ export interface Waiting {
   readonly remedy: 'hedge' | 'resume' | null;
   readonly patienceMs: number;
   readonly attempt: Pick<Attempt, 'moves' | 'retries'>;
-  /** The higher the rank, the likelier the request waits for a member, and is not lost (`waitRankOf`). */
+  /** How likely the request is to wait for a member, as one of `WAIT_RANK`. */
   readonly waitRank?: number;
   /** The copies so far, and the time that each needs to arrive. */
   readonly copies?: { readonly count: number; readonly lastAt: number; readonly uploadMs: number };

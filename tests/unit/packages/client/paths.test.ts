@@ -62,6 +62,8 @@ describe('if a NAT has forgotten the connection of an append to a forwarding sec
   const WAITS = {
     waitFor: (log, seq) => log.waitFor(seq, { w: 'all' }),
     'waitFor with a number': (log, seq) => log.waitFor(seq, { w: 3 }),
+    'waitFor with a majority': (log, seq) => log.waitFor(seq),
+    'reads of a future entry': (log, seq) => log.streamInfo('s', { linearizable: true, minSeq: seq }),
     'appends of writers': (log) => log.writer().append('waits', { w: 'all' }),
   };
   const OFFSETS = Array.from({ length: 30 }, (_, at) => -3_000 + 1_450 * at);
@@ -87,11 +89,14 @@ describe('if a NAT has forgotten the connection of an append to a forwarding sec
     expect(Math.max(...durations)).toBeLessThanOrEqual(20_000);
   });
 
-  test('an append that turns out to wait leaves the next copy to another call', async () => {
-    const { log, sent } = connect(never, { probe: () => as('secondary'), retryMs: 30_000 });
-    await endWithin(25_000, Promise.all([log.waitFor(1, { w: 'all' }), log.append('waits')]));
-    expect(sent.slice(2).map(({ method }) => method)).toEqual(['POST', 'GET']);
-  });
+  test.each([{}, { w: 'majority' }])(
+    'an append with %j that waits leaves the next copy to another call',
+    async (options) => {
+      const { log, sent } = connect(never, { probe: () => as('secondary'), retryMs: 30_000 });
+      await endWithin(25_000, Promise.all([log.waitFor(1, { w: 'all' }), log.append('waits', options)]));
+      expect(sent.slice(2).map(({ method }) => method)).toEqual(['POST', 'GET']);
+    },
+  );
 });
 
 describe('the error after the master has been silent for retryMs', () => {
