@@ -1,6 +1,6 @@
 /**
  * Applies the failover policy to everything that waits. No timer runs and no probe is in flight while nothing
- * waits, so an idle client lets its process exit.
+ * waits, so an idle client lets its process exit. Only the probe of a bypassed master may delay that by 2 s.
  */
 import { MovedError, type RlogError } from '../errors';
 import { builtin } from './builtin';
@@ -54,11 +54,14 @@ export class Liveness {
     return this.cluster.pick(search, this.clock.now());
   }
 
-  /** An answer to this probe leads the next call to the master again, and no call has to try the path. */
+  /**
+   * An answer to this probe leads later calls to the master again, so no call has to try the path. The probe needs
+   * a new connection, so it usually takes longer than the forwarded call beside it.
+   */
   private probeBypassedMaster(now: number): void {
     const url = this.cluster.bypassedMaster;
     if (url !== null && this.cluster.unprobedMs(url, now) >= CALM_MS)
-      this.prober.ask({ url, subject: 'life', since: now, everyMs: CALM_MS });
+      this.prober.ask({ url, subject: 'life', since: now, everyMs: CALM_MS, outlivesCalls: true });
   }
 
   private forget(watched: Watched): void {

@@ -23,12 +23,14 @@ export interface ProbeOrder {
   readonly repeatMs?: number;
   /** As `TransportRequest.isAlone`. */
   readonly isAlone?: boolean;
+  /** The probe runs to its end, even if no call waits any more. */
+  readonly outlivesCalls?: boolean;
 }
 
 export class Prober {
   /** The last probe for each node and subject. One that has timed out counts as still unanswered. */
   private readonly last = new Map<string, { readonly sentAt: number; endedAt: number | null }>();
-  private readonly inFlight = new Set<Attempt>();
+  private readonly inFlight = new Map<Attempt, { readonly outlivesCalls: boolean }>();
 
   constructor(
     private readonly cluster: Cluster,
@@ -37,7 +39,7 @@ export class Prober {
   ) {}
 
   ask(
-    { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false }: ProbeOrder,
+    { url, subject, since, everyMs, repeatMs = PROBE_MS_MAX, isAlone = false, outlivesCalls = false }: ProbeOrder,
     onEnded?: () => void,
   ): void {
     const [key, now] = [`${subject} ${url}`, this.clock.now()];
@@ -45,7 +47,7 @@ export class Prober {
     if (endedAt === null ? now - sentAt < repeatMs : sentAt >= since && now - endedAt < everyMs) return;
     const [probe, hangUp] = [{ sentAt: now, endedAt: null as number | null }, new Attempt()];
     this.last.set(key, probe);
-    this.inFlight.add(hangUp);
+    this.inFlight.set(hangUp, { outlivesCalls });
     // After an unanswered probe, the open connections to the address may all be dead.
     const isFresh = this.cluster.silentMs(url, now) > 0;
     this.cluster.recordProbe(url, now);
@@ -70,8 +72,11 @@ export class Prober {
 
   abandon(): void {
     if (this.last.size === 0) return;
-    for (const hangUp of this.inFlight) hangUp.abort();
-    this.inFlight.clear();
+    for (const [hangUp, { outlivesCalls }] of this.inFlight) {
+      if (outlivesCalls) continue;
+      hangUp.abort();
+      this.inFlight.delete(hangUp);
+    }
     this.last.clear();
     this.cluster.forgetProbes(this.clock.now());
   }

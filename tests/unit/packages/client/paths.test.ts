@@ -23,7 +23,7 @@ describe('if only the path to the master is broken, and the secondaries forward'
     const path = { fault };
     const direct = () => receipt(201, { 'Rlog-Role': 'master', 'Rlog-Epoch': '1' });
     const answer = (_, host) => (host === 'a' ? (path.fault?.() ?? direct()) : delayed(5, forwarded()));
-    const probe = (host) => (host === 'a' ? (path.fault?.() ?? as('master')) : as('secondary'));
+    const probe = (host) => (host === 'a' ? (path.fault?.() ?? delayed(20, as('master'))) : as('secondary'));
     return { path, ...connect(answer, { urls: ['a', 'b', 'c'], probe, retryMs: 30_000 }) };
   }
 
@@ -46,7 +46,7 @@ describe('if only the path to the master is broken, and the secondaries forward'
     expect(sent.slice(before).map(({ host }) => host)).not.toContain('a');
   });
 
-  test('appends return to the master once it answers again', async () => {
+  test('appends return to the master once it answers again, even if a probe takes longer than an append', async () => {
     const { log, sent, path } = connectPast(never);
     await timed(log.append('first'));
     await timed(log.append('forwarded'));
