@@ -10,6 +10,8 @@ export class Attempt extends AbortController {
   isShed = false;
   /** A copy was sent, which may take effect whatever the answer says. */
   isHedged = false;
+  /** The branch that carries its latest request: the original, or a copy that has won. */
+  current: Attempt | null = null;
   private branches: readonly Attempt[] = [];
 
   /**
@@ -21,11 +23,6 @@ export class Attempt extends AbortController {
     readonly retries: Pick<Retries, 'spentAt'> | null = null,
   ) {
     super();
-  }
-
-  /** The node that has its request now. While that is open, the first branch is the original. */
-  get address(): string | undefined {
-    return (this.branches.find(({ signal }) => !signal.aborted) ?? this).route.at(-1);
   }
 
   /** An attempt that is aborted with this one, or alone. */

@@ -60,7 +60,7 @@ export class Call {
     readonly retries: Retries,
   ) {
     this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
-    this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.address);
+    this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.current?.route.at(-1));
   }
 
   /** Remaining time in ms, 0 or more; infinite without a deadline. */
@@ -168,9 +168,10 @@ export class Call {
 
   /** Adds to a timeout where the request in flight has waited, and for how long the client has listened. */
   private located(timeout: TimeoutError): TimeoutError {
-    const address = this.isInFlight ? this.attempt?.address : undefined;
-    if (address === undefined) return timeout;
-    const seconds = Math.round((this.retries.clock.now() - this.sentAt) / 100) / 10;
+    const { route = [], heardAt = 0 } = this.attempt?.current ?? {};
+    const address = route.at(-1);
+    if (!this.isInFlight || address === undefined) return timeout;
+    const seconds = Math.round((this.retries.clock.now() - heardAt) / 100) / 10;
     return copyOf(timeout, `${timeout.message}; the request has waited at ${address} for ${seconds} s`);
   }
 

@@ -68,6 +68,7 @@ export class Hedge<Result> implements Waiting {
     const { ask, attempt, sender } = request;
     this.copies = { count: 0, lastAt: 0, uploadMs: (ask.body?.length ?? 0) / UPLOAD_RATE };
     this.original = attempt.branch();
+    attempt.current = this.original;
     this.result = new Promise((resolve, reject) => {
       this.resolve = resolve;
       this.reject = reject;
@@ -125,6 +126,7 @@ export class Hedge<Result> implements Waiting {
     if (this.isOver) return false;
     this.isOver = true;
     this.hasCopyWon = winner !== this.original;
+    this.request.attempt.current = winner;
     this.request.attempt.route = winner.route;
     this.request.attempt.isShed = winner.isShed;
     this.clock.clearTimer(this.grace);

@@ -152,3 +152,14 @@ test.each([
     message: `no answer came in time; the request has waited at http://a for ${wait}`,
   });
 });
+
+test('the timeout of a read that has left a stale node names the node at which it waited', async () => {
+  const positions = { 'Rlog-Epoch': '1', 'Rlog-Head': '1', 'Rlog-Commit': '1' };
+  const stale = () => Response.json({}, { headers: { ...positions, 'Rlog-Stale': 'lagging' } });
+  const current = (url) => (url.includes('/streams/') ? never() : Response.json([], { headers: positions }));
+  const answer = (_, host) => (host === 'a' ? delayed(200, stale()) : current(sent.at(-1).url));
+  const { log, sent } = connect(answer, { urls: ['a', 'b'], probe: never, retryMs: 30_000 });
+  expect(await endWithin(2_100, log.streamInfo('s', { timeoutMs: 1_000 }))).toMatchObject({
+    message: 'no answer came in time; the request has waited at http://b for 1.8 s',
+  });
+});
