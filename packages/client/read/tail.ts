@@ -11,6 +11,7 @@ import type { Entry } from '../answers';
 import { cutOffError, errorOf, type Problem, RlogError } from '../errors';
 import { checked, type Names } from '../options';
 import type { Ask } from '../transport/ask';
+import { stateIn } from '../transport/cluster';
 import type { Contact } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 import { Iteration } from './abandon';
@@ -146,12 +147,14 @@ async function* follow(
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, names);
     // Without the token, a reconnect would resolve the time again. Only a blank node has none.
     if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
+    // The tail of a stream omits other entries, and one that starts beyond the node's head omits those before.
+    const omitsEntries = stream !== undefined || stateIn(reply.headers).head < Number.parseInt(token ?? '0', 10);
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);
     token = start ?? token;
     if (base !== '') onResume?.();
     base = reply.base;
-    const headOf = stream === undefined ? null : () => router.headOf(reply.base, signal);
+    const headOf = omitsEntries ? () => router.headOf(reply.base, signal) : null;
     const report = contact && new TailContact(reply, contact, headOf);
     return eventsOf(reply, (stale) => router.leave(reply.base, stale, { signal }), report);
   };

@@ -18,7 +18,7 @@ async function subscribed({ handler = () => undefined, probed = () => new Promis
       node.send = (text) => body.enqueue(Buffer.from(text));
       signal.addEventListener('abort', () => body.error(signal.reason));
     };
-    return new Response(new ReadableStream({ start }), { headers: { 'Rlog-First': '1' } });
+    return new Response(new ReadableStream({ start }), { headers: { ...positions, 'Rlog-First': '1' } });
   };
   const log = new RlogClient({ urls: ['http://node'], fetch, retryMs: 600_000 });
   node.subscription = log.subscribe({ ...input, batchSize: 1, handlerTimeoutMs: Number.POSITIVE_INFINITY }, handler);
@@ -137,14 +137,17 @@ describe('at a node that says that it is lagging', () => {
     await node.subscription.stop();
   });
 
-  test('a subscription of a quiet stream has no outage while the node receives other entries', async () => {
-    const node = await subscribed({ probed, stream: 'quiet' });
-    const idle = node.subscription.status;
-    const seen = await watch(node, 20, (second) => {
-      node.head = Math.floor(second / 3);
-      node.send(': stale lagging\n\n');
-    });
-    expect([idle.state, seen.at(-1)]).toEqual(['idle', idle]);
-    await node.subscription.stop();
-  });
+  test.each([{ stream: 'quiet' }, { after: 100 }])(
+    'a subscription of %j has no outage while the node receives other entries',
+    async (input) => {
+      const node = await subscribed({ probed, ...input });
+      const idle = node.subscription.status;
+      const seen = await watch(node, 20, (second) => {
+        node.head = Math.floor(second / 3);
+        node.send(': stale lagging\n\n');
+      });
+      expect([idle.state, seen.at(-1)]).toEqual(['idle', idle]);
+      await node.subscription.stop();
+    },
+  );
 });
