@@ -188,7 +188,7 @@ export class Appender {
     if (this.isDue) return;
     this.isDue = true;
     // Callers who continue together are gathered.
-    void (nextTurn() ?? Promise.resolve()).then(() => {
+    void this.nodes.clock.during(nextTurn() ?? Promise.resolve()).then(() => {
       this.isDue = false;
       this.advance();
     });

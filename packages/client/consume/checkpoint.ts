@@ -8,7 +8,7 @@ import type { BulkLine } from '../append/check-lines';
 import { ConflictError, ConsumerError, isRefusal, RefusedError } from '../errors';
 import { type Position, positionText } from '../position';
 import { ATTEMPTS, backOff, type StreamLog } from '../streams/stream-log';
-import type { CallOptions } from '../transport/call';
+import type { CallOptions, OwnCallOptions } from '../transport/call';
 import { FENCE_TYPE, type Input, inputJson } from './input';
 import { warn } from './run-options';
 import { inspect, readEntry, type StartOptions, type Stored, startOf } from './start';
@@ -118,8 +118,8 @@ export class Checkpoint {
     return (info.position ?? 0) < position;
   }
 
-  private durably(signal: AbortSignal): CallOptions & { readonly w: 'majority' } {
-    return { w: 'majority', signal, timeoutMs: this.log.patienceMs };
+  private durably(signal: AbortSignal): OwnCallOptions & { readonly w: 'majority' } {
+    return { w: 'majority', signal, timeoutMs: this.log.patienceMs, skipsPauses: true };
   }
 
   /** The appender resends the same ids while the outcome is unknown. */

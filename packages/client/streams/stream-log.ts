@@ -7,12 +7,12 @@ import type { GatheredReads } from '../read/gathered-reads';
 import type { RangeOptions, RangeRead } from '../read/read';
 import type { StreamInfoOptions } from '../read/stream-info';
 import type { FilteredTailOptions, TailEvent, TailProgress, TailStart } from '../read/tail';
-import type { CallOptions } from '../transport/call';
+import type { CallOptions, OwnCallOptions } from '../transport/call';
 import { pause } from '../transport/retries';
 
 export interface StreamLog {
   /** Appends only to a log that holds the resume token `holds`, if it is given. */
-  appendMany(lines: readonly BulkLine[], options: BulkOptions, holds?: string): Promise<BulkReceipt>;
+  appendMany(lines: readonly BulkLine[], options: BulkOptions & OwnCallOptions, holds?: string): Promise<BulkReceipt>;
   streamInfo(name: string, options: StreamInfoOptions): Promise<StreamInfo>;
   /** Resolves with `event`. Rejects with an `RlogError` when the deadline passes or the signal aborts. */
   wait(event: Promise<unknown>, options: CallOptions): Promise<void>;

@@ -220,7 +220,7 @@ export class Update<State> {
     try {
       const receipt = await this.log.appendMany(
         lines,
-        { ...bounds.request(), w: 'majority' },
+        { ...bounds.request(), w: 'majority', skipsPauses: this.options.timeoutMs === undefined },
         folds.token ?? undefined,
       );
       const summary = { receipt, repeated: receipt.repeated, conflicts };

@@ -12,6 +12,7 @@ import {
   UnreachableError,
 } from '../errors';
 import type { Attempt } from './attempt';
+import { type Clock, startTimer } from './clock';
 import { type Contact, contactOf } from './outages';
 import { isLocal, isPassing, type Retries, TIMER_MS_MAX } from './retries';
 import { whenAborted } from './shared-aborts';
@@ -21,6 +22,12 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
   /** Ends the call. An entry that was sent may be appended all the same. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** The options of a call that the client makes by itself, for an update or a consumer. */
+export interface OwnCallOptions extends CallOptions {
+  /** `timeoutMs` stands for `retryMs`, and is no deadline of the caller. So it skips pauses, as `retryMs` does. */
+  readonly skipsPauses?: boolean;
 }
 
 export interface CallKind {
@@ -51,21 +58,24 @@ export class Call {
   /** The last refusal by a node, and the number of attempts that have failed since. */
   private refusal: { readonly error: RefusedError; later: number } | null = null;
   private deadline: number;
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  /** Measures the deadline. Without a clock, the deadline is in real time. */
+  private readonly deadlineClock: Clock | undefined;
+  private cancelTimer: (() => void) | undefined;
   private unwatch: (() => void) | undefined;
 
   constructor(
     private readonly kind: CallKind,
-    private readonly options: CallOptions,
+    private readonly options: OwnCallOptions,
     readonly retries: Retries,
   ) {
-    this.deadline = performance.now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    this.deadlineClock = options.skipsPauses ? retries.clock : undefined;
+    this.deadline = (this.deadlineClock ?? performance).now() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
     this.contact = contactOf(options.signal, retries.clock, () => this.attempt?.current?.route.at(-1));
   }
 
   /** Remaining time in ms, 0 or more; infinite without a deadline. */
   get leftMs(): number {
-    return Math.max(0, this.deadline - performance.now());
+    return Math.max(0, this.deadline - (this.deadlineClock ?? performance).now());
   }
 
   /** Calls `interrupt` when the deadline passes or the signal aborts, unless `end` came first. */
@@ -75,15 +85,17 @@ export class Call {
     const end = (error: RlogError): void => interrupt(error instanceof TimeoutError ? this.located(error) : error);
     const expire = (): void => end(new TimeoutError('no answer came in time', fate(), null));
     const onDeadline = (): void => {
-      if (this.isInFlight && this.kind.isTimedByNode) this.timer = setTimeout(expire, GRACE_MS);
+      if (this.isInFlight && this.kind.isTimedByNode)
+        this.cancelTimer = startTimer(expire, GRACE_MS, this.deadlineClock);
       else expire();
     };
     if (signal?.aborted) return interrupt(abortedError(signal, false));
     this.contact?.expectAnswer();
     this.unwatch = signal && whenAborted(signal, () => end(abortedError(signal, fate())));
+    if (timeoutMs === undefined || timeoutMs >= TIMER_MS_MAX) return;
     // A very short timeout asks the node not to wait; the request still needs time to leave.
-    if (timeoutMs !== undefined && timeoutMs < TIMER_MS_MAX)
-      this.timer = setTimeout(onDeadline, this.kind.isTimedByNode ? Math.max(timeoutMs, GRACE_MS / 4) : timeoutMs);
+    const ms = this.kind.isTimedByNode ? Math.max(timeoutMs, GRACE_MS / 4) : timeoutMs;
+    this.cancelTimer = startTimer(onDeadline, ms, this.deadlineClock);
   }
 
   sent(attempt: Attempt): void {
@@ -129,7 +141,7 @@ export class Call {
   /** The caller has begun to receive a stream, and from now on sets the pace. */
   liftDeadline(): void {
     this.deadline = Number.POSITIVE_INFINITY;
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
   }
 
   /** The error for the caller: with `stored` over all attempts, and the ids to retry with. */
@@ -153,7 +165,7 @@ export class Call {
   }
 
   end(): void {
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
     this.unwatch?.();
     this.contact?.end(!this.hasFailed);
   }

@@ -1,35 +1,40 @@
 /**
- * The clock by which a client judges nodes. It stands still while the application is paused, as by SIGSTOP, a
- * debugger or a blocked event loop, because the client can then neither send a probe nor read an answer.
+ * The clock by which a client judges nodes. The clock stands still while the application is paused, as by SIGSTOP,
+ * a debugger or a blocked event loop, because the client can then neither send a probe nor read an answer.
  *
- * A pause shows as a timer that is overdue, so the transport sets its timers here. Each pause still counts until
- * the next timer was due, plus `LATE_MS`. The clock therefore advances however often the application is paused.
+ * The transport sets its timers here, and the clock stops when one of them is overdue by `PAUSE_MS`. The start of
+ * each pause therefore counts, so a call to a dead node fails however often the application is paused.
  *
  * A caller's deadline, such as `timeoutMs`, counts real time and does not use this clock.
  */
 
-/** On a busy machine, a timer may be so late without a pause. */
+/** A timer that is later than this may have overtaken answers, because Node runs timers before it reads sockets. */
 const LATE_MS = 50;
+/** An application whose turns are shorter than this is only busy. A probe still ends within its time limit. */
+const PAUSE_MS = 250;
 
 export interface Timer {
   /** After a pause, the timer gets a new wake-up for the time that it has left. */
   wakeUp: WakeUp;
 }
 
-/** One `setTimeout` of a timer. */
+/** A callback that the event loop owes the client. */
 interface WakeUp {
-  /** The real time at which `setTimeout` should fire. */
+  /** The real time at which the callback should run. */
   readonly dueAt: number;
-  readonly handle: ReturnType<typeof setTimeout>;
+  readonly handle?: ReturnType<typeof setTimeout>;
 }
 
 export class Clock {
-  /** The sum of the pauses that have ended. */
+  /** The sum of the pauses so far, by which this clock is behind real time. */
   private pausedMs = 0;
   private readonly pending = new Set<WakeUp>();
-  /** No pending wake-up is due before this one. It may have ended, because a search at each end would be slow. */
+  /**
+   * No pending wake-up is due before this one. It may have been removed since: the next one is looked up only when
+   * it matters, because a search at each removal would be slow with thousands of calls.
+   */
   private earliest: WakeUp | null = null;
-  /** Up to this real time the clock runs, even if a timer is overdue. */
+  /** Up to this real time the clock runs, even if a wake-up is overdue. */
   private runsUntil = Number.NEGATIVE_INFINITY;
 
   /** Returns the time in milliseconds. Until the first pause, that is `performance.now()`. */
@@ -38,7 +43,7 @@ export class Clock {
     return Math.min(real, this.stopsAt(real)) - this.pausedMs;
   }
 
-  /** Converts a time of `performance.now()`, provided that no pause lies between that time and the present. */
+  /** Converts a value of `performance.now()` to this clock. A pause between then and now makes the result early. */
   readingAt(real: number): number {
     return real - this.pausedMs;
   }
@@ -46,9 +51,9 @@ export class Clock {
   /** Calls `action` when `ms` have passed on this clock. */
   setTimer(action: () => void, ms: number): Timer {
     const endsAt = this.now() + ms;
-    const onWakeUp = (wasPaused: boolean): void => {
-      if (!wasPaused) return action();
-      // After a pause, timers fire before sockets are read. So even a timer that has run out waits one more turn.
+    const onWakeUp = (wasDelayed: boolean): void => {
+      if (!wasDelayed) return action();
+      // Even a timer that has run out waits one more turn, in which the answers that have arrived are read.
       const leftMs = endsAt - this.now();
       timer.wakeUp = leftMs > 0 ? this.wakeUpIn(leftMs, onWakeUp) : this.wakeUpIn(0, () => action());
     };
@@ -59,23 +64,34 @@ export class Clock {
   clearTimer(timer: Timer | undefined): void {
     if (timer === undefined || !this.pending.has(timer.wakeUp)) return;
     clearTimeout(timer.wakeUp.handle);
-    // A promise chain can clear timers while it starves the event loop, so only a timer that fires ends a pause.
+    // A promise chain can clear timers while it starves the event loop, so this does not show that the loop runs.
     this.remove(timer.wakeUp, 0);
   }
 
-  private wakeUpIn(ms: number, onWakeUp: (wasPaused: boolean) => void): WakeUp {
+  /** Notices a pause while the client waits for the end of this turn, for which it has no timer. Returns `turn`. */
+  during(turn: Promise<void>): Promise<void> {
+    const wakeUp = this.add({ dueAt: performance.now() });
+    void turn.then(() => this.remove(wakeUp, 0));
+    return turn;
+  }
+
+  private wakeUpIn(ms: number, onWakeUp: (wasDelayed: boolean) => void): WakeUp {
     const { pausedMs } = this;
     const fire = (): void => {
-      this.remove(wakeUp, LATE_MS);
-      onWakeUp(this.pausedMs > pausedMs);
+      this.remove(wakeUp, PAUSE_MS);
+      onWakeUp(this.pausedMs > pausedMs || performance.now() > wakeUp.dueAt + LATE_MS);
     };
-    const wakeUp: WakeUp = { dueAt: performance.now() + ms, handle: setTimeout(fire, Math.ceil(ms)) };
+    const wakeUp = this.add({ dueAt: performance.now() + ms, handle: setTimeout(fire, Math.ceil(ms)) });
+    return wakeUp;
+  }
+
+  private add(wakeUp: WakeUp): WakeUp {
     this.pending.add(wakeUp);
     if (this.earliest === null || wakeUp.dueAt < this.earliest.dueAt) this.earliest = wakeUp;
     return wakeUp;
   }
 
-  /** Adds the current pause, if there is one, to `pausedMs`. The clock then runs for at least `runsMs`. */
+  /** Adds the time for which the clock has stood still to `pausedMs`. The clock then runs for at least `runsMs`. */
   private remove(wakeUp: WakeUp, runsMs: number): void {
     const real = performance.now();
     this.pausedMs += Math.max(0, real - this.stopsAt(real));
@@ -83,11 +99,11 @@ export class Clock {
     this.pending.delete(wakeUp);
   }
 
-  /** Returns the real time at which the clock has stopped, or a later time than `real` if it runs. */
+  /** Returns the real time at which the clock stops. If that is before `real`, the clock stands still. */
   private stopsAt(real: number): number {
-    if (this.earliest !== null && real > this.earliest.dueAt + LATE_MS && !this.pending.has(this.earliest))
+    if (this.earliest !== null && real > this.earliest.dueAt + PAUSE_MS && !this.pending.has(this.earliest))
       this.earliest = earliestOf(this.pending);
-    return Math.max((this.earliest?.dueAt ?? Number.POSITIVE_INFINITY) + LATE_MS, this.runsUntil);
+    return Math.max((this.earliest?.dueAt ?? Number.POSITIVE_INFINITY) + PAUSE_MS, this.runsUntil);
   }
 }
 
@@ -95,4 +111,14 @@ function earliestOf(wakeUps: Iterable<WakeUp>): WakeUp | null {
   let earliest: WakeUp | null = null;
   for (const each of wakeUps) if (earliest === null || each.dueAt < earliest.dueAt) earliest = each;
   return earliest;
+}
+
+/** Calls `action` after `ms` on the clock, or without a clock in real time. Returns a function that cancels that. */
+export function startTimer(action: () => void, ms: number, clock: Clock | undefined): () => void {
+  if (clock === undefined) {
+    const handle = setTimeout(action, ms);
+    return () => clearTimeout(handle);
+  }
+  const timer = clock.setTimer(action, ms);
+  return () => clock.clearTimer(timer);
 }

@@ -1,6 +1,6 @@
 /** Decides when a failed call is tried again, and when it is given up. */
 import { MovedError, RefusedError, type RlogError, SilenceError, UnreachableError } from '../errors';
-import { Clock } from './clock';
+import { Clock, startTimer } from './clock';
 import { nextTurn } from './next-turn';
 
 /** A longer timer would fire at once. */
@@ -166,7 +166,7 @@ function jittered(ms: number): number {
  */
 export function pause(ms: number, signal?: AbortSignal, clock?: Clock): Promise<void> {
   const turn = ms === 0 ? nextTurn() : null;
-  if (turn !== null) return turn;
+  if (turn !== null) return clock?.during(turn) ?? turn;
   return new Promise((resolve) => {
     const end = () => {
       cancel();
@@ -177,14 +177,4 @@ export function pause(ms: number, signal?: AbortSignal, clock?: Clock): Promise<
     signal?.addEventListener('abort', end, { once: true });
     if (signal?.aborted) end();
   });
-}
-
-/** Returns a function that cancels the timer. */
-function startTimer(action: () => void, ms: number, clock: Clock | undefined): () => void {
-  if (clock === undefined) {
-    const handle = setTimeout(action, ms);
-    return () => clearTimeout(handle);
-  }
-  const timer = clock.setTimer(action, ms);
-  return () => clock.clearTimer(timer);
 }

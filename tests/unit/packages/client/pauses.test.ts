@@ -1,5 +1,7 @@
 /** A node is not blamed for the time in which the client could not listen or ask, in simulated time. */
+import { RlogClient } from '#client/client';
 import { Lease } from '#client/consume/lease';
+import { FiniteNodes } from './finite-nodes';
 import { pausableProcess } from './pausable-process';
 import { connect, down, endWithin, never, receipt, refusal } from './scripted-nodes';
 
@@ -56,6 +58,42 @@ describe('a paused application', () => {
     expect(await endWithin(1_000, call)).toEqual({});
   });
 
+  describe('that blocks in the turn in which', () => {
+    /** The time passes without a turn of the event loop. */
+    function block(ms) {
+      const now = performance.now.bind(performance);
+      performance.now = () => now() + ms;
+    }
+
+    test.each([
+      ['an append', (log) => log.append('m')],
+      ['a read', (log) => log.health()],
+    ])('%s moves to the next node keeps the retries of that call', async (_, run) => {
+      const answer = (n) => {
+        if (n === 1) setImmediate(() => block(32_000));
+        return n <= 3 ? down() : receipt(201);
+      };
+      const { log } = connect(answer, { urls: ['a', 'b'], retryMs: 30_000 });
+      expect(await endWithin(1_000, run(log))).toMatchObject({ seq: 1 });
+    });
+
+    test.each([
+      [{}, '30000'],
+      [{ timeoutMs: 40_000 }, '8000'],
+    ])('an update with %j decides gives the master %s ms for the append', async (options, timeoutMs) => {
+      const { fetch } = new FiniteNodes();
+      const spy = jest.fn(fetch);
+      const decide = () => {
+        setImmediate(() => block(32_000));
+        return [{ message: 'm' }];
+      };
+      const update = { streams: ['s'], initial: () => 0, evolve: () => 0, decide, ...options };
+      await endWithin(1_000, new RlogClient({ urls: ['master'], fetch: spy }).update(update));
+      const [url] = spy.mock.calls.find(([, { method }]) => method === 'POST');
+      expect(Number(new URL(url).searchParams.get('timeoutMs'))).toBeCloseTo(Number(timeoutMs), -3);
+    });
+  });
+
   test('reads the rest of a body that has arrived meanwhile', async () => {
     const start = async (body) => {
       body.enqueue(await app.arrives(100, Buffer.from('{}')));
@@ -95,8 +133,14 @@ describe('a paused application', () => {
 
   test('fails at a silent node even if every turn of its event loop is blocked', async () => {
     const call = settled(connect(never, { probe: never, retryMs: 3_000 }).log.append('m'));
-    for (let turn = 0; turn < 70; turn += 1) await app.pause(1_000);
-    expect(await endWithin(0, call)).toMatchObject({ message: expect.stringContaining('in 3 s') });
+    for (let turn = 0; turn < 20; turn += 1) await app.pause(1_000);
+    expect(await endWithin(0, call)).toMatchObject({ message: expect.stringMatching(/in [34] s/) });
+  });
+
+  test('loses no time if its turns are merely slow', async () => {
+    const call = settled(connect(never, { probe: never, retryMs: 10_000 }).log.append('m'));
+    for (let turn = 0; turn < 55; turn += 1) await app.pause(200);
+    expect(await endWithin(0, call)).toMatchObject({ name: 'UnreachableError' });
   });
 
   test('renews an overdue lease in its first turn', async () => {
