@@ -3,22 +3,22 @@ import { UnreachableError } from '../errors';
 import { type Contact, UNANSWERED_MS } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 
-/** A stale node says so every second, between its keep-alives. */
+/** A stale node sends a `stale` comment every second. A keep-alive ends the outage only this long after the last. */
 const STALE_MS = 1_500;
 
 /** Asks the node of a tail for its head. Resolves with undefined if the node does not tell. */
 export type HeadOf = () => Promise<number | undefined>;
 
 export class TailContact {
-  /** When the tail went on reading after the last `stale` comment. */
+  /** The time at which the tail had dealt with the last `stale` comment, which can take seconds. */
   private staleAt = Number.NEGATIVE_INFINITY;
-  /** The reason in the bytes that have arrived last, if no event came with it. */
+  /** The reason of the `stale` comment in the latest chunk. It is undefined if the chunk had none, or had events. */
   private stale: string | undefined;
-  /** Since when the node has been stale without a sign of a new entry. Null means that it is not. */
+  /** Since when the node has been stale without a sign of a new entry. Null means that the node is well. */
   private stuckSince: number | null = null;
   private head: number | undefined;
 
-  /** @param headOf is needed for the tail of a stream, which does not show the entries of other streams */
+  /** @param headOf is null if the tail itself shows every entry that the node receives */
   constructor(
     private readonly reply: Reply,
     private readonly contact: Contact,
@@ -28,15 +28,16 @@ export class TailContact {
     if (stale !== null && stale !== 'catching-up') this.record(false, stale);
   }
 
-  /** Releases up to 0.3.0 send keep-alives too rarely, and lack this header. */
+  /** Starts the wait for the next chunk. If none comes in time, that is an outage. */
   expectBytes(): void {
     if (this.stale !== undefined) this.staleAt = this.contact.clock.now();
+    // A node of 0.3.0 or earlier lacks this header, and sends keep-alives too rarely to be judged by them.
     if (this.reply.headers.has('Rlog-First')) this.contact.expectAnswer();
   }
 
   /**
-   * Takes what has arrived: events or a keep-alive, and the reason in a `stale` comment. Beside events, that
-   * comment may have waited for a slow handler, so only its repetition counts.
+   * Takes a chunk: events or a keep-alive, and the reason in a `stale` comment. A comment that comes with events is
+   * ignored, because it may be old if a slow handler has held up the tail. A node that is still stale repeats it.
    */
   record(hasEvents: boolean, stale: string | undefined): void {
     const now = this.contact.clock.now();
@@ -56,7 +57,7 @@ export class TailContact {
     this.head = head;
   }
 
-  /** A lagging node may still receive entries, only late. So it gets as much time as a silent one. */
+  /** A lagging node may still receive entries, only late. So it is an outage only after `UNANSWERED_MS` without one. */
   private recordStale(stale: string, now: number): void {
     this.stuckSince ??= now;
     if (stale === 'lagging' && now - this.stuckSince < UNANSWERED_MS) this.contact.recordAnswer();

@@ -1,15 +1,16 @@
 /**
- * The time since an address left its first probe unanswered. The node is to blame only for the part in which the
- * client could ask it. The part in which probes failed in this process is counted apart. A call fails when either
- * part has spent its budget, so a mix of both delays the error by at most another `retryMs`.
+ * Divides the time for which an address has answered no probe. The node is to blame only for the time in which the
+ * client could ask it. The time in which probes failed in this process has a count of its own, and a call fails
+ * when either count reaches `retryMs`. Neither count restarts until the node answers, so every wait ends.
  */
 import type { NetworkFailure } from './network-failure';
 
 export class Silence {
   /** Why the last probe that has ended got no answer. Null means that it timed out, or that none has ended. */
   failure: NetworkFailure | null = null;
+  /** The time in which probes failed in this process, as for lack of a file descriptor. */
   private unsentMs = 0;
-  /** For so long, requests held all connections of a browser, and the probes were queued behind them. */
+  /** The time in which requests held all connections of a browser. Probes were queued, and no call fails for it. */
   private queuedMs = 0;
   private countedAt: number;
 
@@ -17,19 +18,19 @@ export class Silence {
     this.countedAt = since;
   }
 
-  /** The next probe may leave, even if the last one could not. */
+  /** Counts the time from now on against the node, unless the new probe fails in this process too. */
   recordProbe(): void {
     if (this.failure?.isLocal) this.failure = null;
   }
 
-  /** Attributes the time since the last call. */
+  /** Adds the time since the previous count to `queuedMs` or `unsentMs`, if probes could not leave meanwhile. */
   count(now: number, hasFreeConnection: boolean): void {
     if (!hasFreeConnection) this.queuedMs += now - this.countedAt;
     else if (this.failure?.isLocal) this.unsentMs += now - this.countedAt;
     this.countedAt = now;
   }
 
-  /** Returns the part that goes on now: the time without a probe if the last one failed locally, else the node's. */
+  /** Returns the count that is growing: `unsentMs` while probes cannot be sent, and otherwise the node's silence. */
   currentPartMs(now: number): number {
     return this.failure?.isLocal ? this.unsentMs : now - this.since - this.unsentMs - this.queuedMs;
   }
