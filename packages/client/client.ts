@@ -81,7 +81,7 @@ export interface ClientOptions {
   readonly token?: string | TokenSource | undefined;
   /**
    * How long a call retries failures in a row, or waits at a node that answers nothing, in ms. The default is
-   * 30,000. Time in which this process is stopped or blocked does not count.
+   * 30,000. If this process is stopped or blocked, only the start of that pause counts.
    */
   readonly retryMs?: number | undefined;
   /** Left out: the global `fetch`, or node:http where that would do the same. */
