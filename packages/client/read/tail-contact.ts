@@ -3,7 +3,10 @@ import { UnreachableError } from '../errors';
 import { type Contact, UNANSWERED_MS } from '../transport/outages';
 import type { Reply } from '../transport/reply';
 
-/** A stale node sends a `stale` comment every second. A keep-alive ends the outage only this long after the last. */
+/**
+ * A stale node sends a `stale` comment every second. A keep-alive ends the outage only this long after the
+ * last.
+ */
 const STALE_MS = 1_500;
 
 /** Asks the node of a tail for its head. Resolves with undefined if the node does not tell. */
@@ -12,7 +15,10 @@ export type HeadOf = () => Promise<number | undefined>;
 export class TailContact {
   /** The time at which the tail had dealt with the last `stale` comment, which can take seconds. */
   private staleAt = Number.NEGATIVE_INFINITY;
-  /** The reason of the `stale` comment in the latest chunk. It is undefined if the chunk had none, or had events. */
+  /**
+   * The reason of the `stale` comment in the latest chunk. It is undefined if the chunk had none, or had
+   * events.
+   */
   private stale: string | undefined;
   /** Since when the node has been stale without a sign of a new entry. Null means that the node is well. */
   private stuckSince: number | null = null;
@@ -36,8 +42,9 @@ export class TailContact {
   }
 
   /**
-   * Takes a chunk: events or a keep-alive, and the reason in a `stale` comment. A comment that comes with events is
-   * ignored, because it may be old if a slow handler has held up the tail. A node that is still stale repeats it.
+   * Takes a chunk: events or a keep-alive, and the reason in a `stale` comment. A comment that comes with
+   * events is ignored, because it may be old if a slow handler has held up the tail. A node that is still
+   * stale repeats it.
    */
   record(hasEvents: boolean, stale: string | undefined): void {
     const now = this.contact.clock.now();
@@ -57,7 +64,10 @@ export class TailContact {
     this.head = head;
   }
 
-  /** A lagging node may still receive entries, only late. So it is an outage only after `UNANSWERED_MS` without one. */
+  /**
+   * A lagging node may still receive entries, only late. So it is an outage only after `UNANSWERED_MS`
+   * without one.
+   */
   private recordStale(stale: string, now: number): void {
     this.stuckSince ??= now;
     if (stale === 'lagging' && now - this.stuckSince < UNANSWERED_MS) this.contact.recordAnswer();

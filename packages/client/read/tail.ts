@@ -147,7 +147,8 @@ async function* follow(
     if (names.length > 0 && !reply.headers.has('Rlog-First')) throw ignoredError(reply.base, names);
     // Without the token, a reconnect would resolve the time again. Only a blank node has none.
     if (isTimed && reply.headers.get('Rlog-Head') !== '0') headerIn(reply, 'Rlog-Position');
-    // The tail of a stream omits other entries, and one that starts beyond the node's head omits those before.
+    // The tail of a stream omits other entries, and one that starts beyond the node's head omits those
+    // before.
     const omitsEntries = stream !== undefined || stateIn(reply.headers).head < Number.parseInt(token ?? '0', 10);
     const start = isToken(token ?? '') ? null : reply.headers.get('Rlog-Position');
     if (start !== null) onStart?.(start);

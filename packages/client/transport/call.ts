@@ -26,7 +26,10 @@ export interface CallOptions {
 
 /** The options of a call that the client makes by itself, for an update or a consumer. */
 export interface OwnCallOptions extends CallOptions {
-  /** `timeoutMs` stands for `retryMs`, and is no deadline of the caller. So it skips pauses, as `retryMs` does. */
+  /**
+   * `timeoutMs` stands for `retryMs`, and is no deadline of the caller. So it skips pauses, as `retryMs`
+   * does.
+   */
   readonly skipsPauses?: boolean;
 }
 
@@ -151,8 +154,8 @@ export class Call {
   }
 
   /**
-   * Returns the failure that best explains why the call ends with `error`. A round over the nodes may end at one
-   * that is down, while another has said why the log is unavailable, or has kept the call waiting.
+   * Returns the failure that best explains why the call ends with `error`. A round over the nodes may end at
+   * one that is down, while another has said why the log is unavailable, or has kept the call waiting.
    */
   causeOf(error: RlogError): RlogError {
     const { refusal } = this;

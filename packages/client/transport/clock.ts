@@ -1,16 +1,23 @@
 /**
- * The clock by which a client judges nodes. The clock stands still while the application is paused, as by SIGSTOP,
- * a debugger or a blocked event loop, because the client can then neither send a probe nor read an answer.
+ * The clock by which a client judges nodes. The clock stands still while the application is paused, as by
+ * SIGSTOP, a debugger or a blocked event loop, because the client can then neither send a probe nor read an
+ * answer.
  *
- * The transport sets its timers here, and the clock stops when one of them is overdue by `PAUSE_MS`. The start of
- * each pause therefore counts, so a call to a dead node fails however often the application is paused.
+ * The transport sets its timers here, and the clock stops when one of them is overdue by `PAUSE_MS`. The
+ * start of each pause therefore counts, so a call to a dead node fails however often the application is
+ * paused.
  *
  * A caller's deadline, such as `timeoutMs`, counts real time and does not use this clock.
  */
 
-/** A timer that is later than this may have overtaken answers, because Node runs timers before it reads sockets. */
+/**
+ * A timer that is later than this may have overtaken answers, because Node runs timers before it reads
+ * sockets.
+ */
 const LATE_MS = 50;
-/** An application whose turns are shorter than this is only busy. A probe still ends within its time limit. */
+/**
+ * An application whose turns are shorter than this is only busy. A probe still ends within its time limit.
+ */
 const PAUSE_MS = 250;
 
 export interface Timer {
@@ -30,8 +37,8 @@ export class Clock {
   private pausedMs = 0;
   private readonly pending = new Set<WakeUp>();
   /**
-   * No pending wake-up is due before this one. It may have been removed since: the next one is looked up only when
-   * it matters, because a search at each removal would be slow with thousands of calls.
+   * No pending wake-up is due before this one. It may have been removed since: the next one is looked up only
+   * when it matters, because a search at each removal would be slow with thousands of calls.
    */
   private earliest: WakeUp | null = null;
   /** Up to this real time the clock runs, even if a wake-up is overdue. */
@@ -43,7 +50,10 @@ export class Clock {
     return Math.min(real, this.stopsAt(real)) - this.pausedMs;
   }
 
-  /** Converts a value of `performance.now()` to this clock. A pause between then and now makes the result early. */
+  /**
+   * Converts a value of `performance.now()` to this clock. A pause between then and now makes the result
+   * early.
+   */
   readingAt(real: number): number {
     return real - this.pausedMs;
   }
@@ -64,11 +74,15 @@ export class Clock {
   clearTimer(timer: Timer | undefined): void {
     if (timer === undefined || !this.pending.has(timer.wakeUp)) return;
     clearTimeout(timer.wakeUp.handle);
-    // A promise chain can clear timers while it starves the event loop, so this does not show that the loop runs.
+    // A promise chain can clear timers while it starves the event loop, so this does not show that the loop
+    // runs.
     this.remove(timer.wakeUp, 0);
   }
 
-  /** Notices a pause while the client waits for the end of this turn, for which it has no timer. Returns `turn`. */
+  /**
+   * Notices a pause while the client waits for the end of this turn, for which it has no timer. Returns
+   * `turn`.
+   */
   during(turn: Promise<void>): Promise<void> {
     const wakeUp = this.add({ dueAt: performance.now() });
     void turn.then(() => this.remove(wakeUp, 0));
@@ -91,7 +105,10 @@ export class Clock {
     return wakeUp;
   }
 
-  /** Adds the time for which the clock has stood still to `pausedMs`. The clock then runs for at least `runsMs`. */
+  /**
+   * Adds the time for which the clock has stood still to `pausedMs`. The clock then runs for at least
+   * `runsMs`.
+   */
   private remove(wakeUp: WakeUp, runsMs: number): void {
     const real = performance.now();
     this.pausedMs += Math.max(0, real - this.stopsAt(real));
@@ -113,7 +130,10 @@ function earliestOf(wakeUps: Iterable<WakeUp>): WakeUp | null {
   return earliest;
 }
 
-/** Calls `action` after `ms` on the clock, or without a clock in real time. Returns a function that cancels that. */
+/**
+ * Calls `action` after `ms` on the clock, or without a clock in real time. Returns a function that cancels
+ * that.
+ */
 export function startTimer(action: () => void, ms: number, clock: Clock | undefined): () => void {
   if (clock === undefined) {
     const handle = setTimeout(action, ms);

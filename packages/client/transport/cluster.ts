@@ -86,7 +86,10 @@ export class Cluster {
   private readonly suspect = new Set<string>();
   /** The addresses that have answered nothing since a caller gave up on them. */
   private readonly owing = new Set<string>();
-  /** The listed addresses that have answered nothing since they were last probed, or since a connection failed. */
+  /**
+   * The listed addresses that have answered nothing since they were last probed, or since a connection
+   * failed.
+   */
   private readonly unproven = new Set<string>();
   /** A master that a secondary forwards to, but that this client may be unable to reach. */
   bypassedMaster: string | null = null;
@@ -211,8 +214,8 @@ export class Cluster {
   }
 
   /**
-   * A secondary has forwarded a request to this master. The next request goes there directly, unless that path has
-   * failed or is not listed: the secondary may reach a master that this client cannot.
+   * A secondary has forwarded a request to this master. The next request goes there directly, unless that
+   * path has failed or is not listed: the secondary may reach a master that this client cannot.
    */
   recordForwarded(master: string, now: number): void {
     this.bypassedMaster = this.unproven.has(master) ? master : null;

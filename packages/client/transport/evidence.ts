@@ -56,9 +56,9 @@ export function lastSentAt({ since, copies }: Waiting): number {
  * Where only secondaries answer probes, a frozen one looks like an overloaded master. So the client has a retry
  * budget of one copy without evidence in `GUESS_EVERY_MS`. A copy that wins refunds it.
  *
- * The copy goes to the request that has the least reason to wait, and is kept for it until it is due. Otherwise each
- * call that waits for an absent member would delay a lost append by another round. Of equal requests, the one that
- * has been silent longest gets it.
+ * The copy goes to the request that has the least reason to wait, and is kept for it until it is due.
+ * Otherwise each call that waits for an absent member would delay a lost append by another round. Of equal
+ * requests, the one that has been silent longest gets it.
  */
 export function requestToGuessFor(cluster: Cluster, forMaster: readonly Waiting[], now: number): Waiting | null {
   if (now - cluster.guessedAt < GUESS_EVERY_MS) return null;

@@ -55,8 +55,8 @@ export class Liveness {
   }
 
   /**
-   * An answer to this probe leads later calls to the master again, so no call has to try the path. The probe needs
-   * a new connection, so it usually takes longer than the forwarded call beside it.
+   * An answer to this probe leads later calls to the master again, so no call has to try the path. The probe
+   * needs a new connection, so it usually takes longer than the forwarded call beside it.
    */
   private probeBypassedMaster(now: number): void {
     const url = this.cluster.bypassedMaster;

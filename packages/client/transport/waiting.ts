@@ -40,8 +40,8 @@ export function isUnfit(stale: string | null | undefined, needs: Waiting['needs'
 }
 
 /**
- * Returns the time from which the request's budget counts, while neither it nor a probe is answered (silence.ts).
- * That is up to `CALM_MS` before the first probe, which is sent late.
+ * Returns the time from which the request's budget counts, while neither it nor a probe is answered
+ * (silence.ts). That is up to `CALM_MS` before the first probe, which is sent late.
  */
 export function silentSinceOf(cluster: Cluster, { base, since }: Waiting, now: number): number {
   return Math.max(since, now - (cluster.silenceAt(base)?.currentPartMs(now) ?? 0) - CALM_MS);

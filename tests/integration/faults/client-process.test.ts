@@ -27,8 +27,9 @@ beforeAll(async () => {
 afterAll(() => Promise.all([link.close(), cluster.end()]));
 
 /**
- * Starts an application whose appends wait for a frozen secondary, and passes it to `during` when they are stored.
- * `during` also gets a function that thaws the secondary. Resolves with the distinct outcomes of the appends.
+ * Starts an application whose appends wait for a frozen secondary, and passes it to `during` when they are
+ * stored. `during` also gets a function that thaws the secondary. Resolves with the distinct outcomes of the
+ * appends.
  */
 async function outcomesOf(preamble: string, during: (app, thaw: () => void) => Promise<unknown>) {
   const folder = cluster.dataDirOf('application');

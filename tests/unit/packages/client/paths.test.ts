@@ -1,4 +1,6 @@
-/** Which path a call takes after another one has failed, and which node its error names, in simulated time. */
+/**
+ * Which path a call takes after another one has failed, and which node its error names, in simulated time.
+ */
 import { connect, delayed, down, endWithin, never, receipt, refusal } from './scripted-nodes';
 
 beforeEach(() => jest.useFakeTimers());
