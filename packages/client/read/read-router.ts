@@ -6,6 +6,7 @@
 import { isRefusal, RefusedError, TimeoutError } from '../errors';
 import { type Cluster, DOUBT_MS, type NodeState, PROBE_MS_MAX, type Search, stateIn } from '../transport/cluster';
 import type { Exchange, Nodes } from '../transport/nodes';
+import { PROMPT_MS } from '../transport/prober';
 import type { Reply } from '../transport/reply';
 import { pause } from '../transport/retries';
 import { readOwnWrites } from './own-writes';
@@ -91,12 +92,16 @@ export class ReadRouter {
     return this.reconnecting;
   }
 
-  /** Asks one node for its head. Resolves with undefined if it does not tell in time. */
+  /**
+   * Asks one node for its head, and resolves with undefined if the node does not tell in time. A recent
+   * answer is reused, because the node may be overloaded, and each of its tails asks once a second.
+   */
   async headOf(base: string, signal: AbortSignal | undefined): Promise<number | undefined> {
     const { clock, cluster, liveness } = this.nodes;
-    const since = clock.now();
+    const now = clock.now();
+    const since = now - PROMPT_MS;
     const state = (): NodeState | null | undefined => cluster.stateOf(base, 'positions', since);
-    const endsAt = (): number => (state() === undefined ? since + PROBE_MS_MAX : since);
+    const endsAt = (): number => (state() === undefined ? now + PROBE_MS_MAX : now);
     await liveness.seek({ among: [base], since, rank: () => null, endsAt }, signal);
     return state()?.head;
   }

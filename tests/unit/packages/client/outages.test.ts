@@ -150,4 +150,23 @@ describe('at a node that says that it is lagging', () => {
       await node.subscription.stop();
     },
   );
+
+  test('a hundred subscriptions of streams share their requests for the head', async () => {
+    const answer = () => {
+      const headers = { 'Rlog-Epoch': '1', 'Rlog-Head': `${Date.now()}`, 'Rlog-Commit': '0', 'Rlog-First': '1' };
+      if (sent.at(-1).headers.Accept !== 'text/event-stream') return Response.json([], { headers });
+      const start = (body) => void setInterval(() => body.enqueue(Buffer.from(': stale lagging\n\n')), 1_000);
+      return new Response(new ReadableStream({ start }), { headers });
+    };
+    const { log, sent } = connect(answer, { probe: probed, retryMs: 30_000 });
+    const subscriptions = [];
+    for (let count = 0; count < 100; count += 1) {
+      subscriptions.push(log.subscribe({ stream: `quiet-${count}` }, () => undefined));
+      await pass(10);
+    }
+    const before = sent.length;
+    await pass(10_000);
+    expect(sent.length - before).toBeLessThanOrEqual(34);
+    expect(new Set(subscriptions.map(({ status }) => status.state))).toEqual(new Set(['idle']));
+  });
 });
