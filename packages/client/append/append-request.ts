@@ -54,7 +54,7 @@ export class AppendRequest {
     readonly appends: readonly [PendingAppend, ...PendingAppend[]],
     readonly form: Form,
     readonly hangUp: Attempt,
-    /** By the client's clock, as its other times are. */
+    /** When the request was sent, by the client's clock (transport/clock.ts). */
     readonly sentAt: number,
     private readonly isImport: boolean = false,
   ) {

@@ -36,13 +36,13 @@ export function mayWait({ isForMaster, query: { minSeq, at, holds = '' } = {}, h
 
 /** The higher its rank, the likelier a silent request waits for a member that is away, and is not lost. */
 export const WAIT_RANK = {
-  /** A healthy master answers it at once. */
+  /** A healthy master answers the request at once. */
   none: 0,
   /** An append without `w` gets the master's default, which may be `all`. */
   unknown: 1,
   /** An append needs three nodes or more, or the caller has asked to wait for an entry. */
   likely: 2,
-  /** It needs all nodes, or the caller has asked to wait for three or more. */
+  /** The request needs all nodes, or the caller has asked to wait for three or more. */
   usual: 3,
 } as const;
 
