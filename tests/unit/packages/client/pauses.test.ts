@@ -157,6 +157,19 @@ describe('a paused application', () => {
     await app.pause(5_000);
     expect(await endWithin(0, call)).toMatchObject({ name: 'TimeoutError' });
   });
+
+  test('counts handlerTimeoutMs in real time', async () => {
+    const start = (body) => {
+      body.enqueue(Buffer.from('id: 1\ndata: {"seq":1,"message":""}\n\n'));
+      sent[0].signal.addEventListener('abort', () => body.error(new Error('aborted')));
+    };
+    const tail = () => new Response(new ReadableStream({ start }), { headers: { 'Rlog-First': '1' } });
+    const { log, sent } = connect((n) => (n === 1 ? tail() : never()), { retryMs: 30_000 });
+    const done = settled(log.subscribe({ handlerTimeoutMs: 5_000 }, never).done);
+    await pass(100);
+    await app.pause(5_000);
+    expect(await endWithin(10, done)).toMatchObject({ message: expect.stringContaining('(handlerTimeoutMs)') });
+  });
 });
 
 describe('a client that cannot send probes', () => {
