@@ -40,6 +40,7 @@ async function outcomesOf(preamble: string, during: (app, thaw: () => void) => P
     `${preamble}
     const { RlogClient } = require(${JSON.stringify(CLIENT)});
     const append = async (_, at) => {
+      // The clients start at different times, so that some probe is in flight at every moment.
       await new Promise((resolve) => setTimeout(resolve, 11 * at));
       const log = new RlogClient({ urls: [${JSON.stringify(link.url)}], retryMs: ${RETRY_MS} });
       return log.append('m', { w: 'all' }).then(() => 'acknowledged', (error) => error.message);
@@ -68,8 +69,9 @@ test(
   'they succeed although the process is stopped for longer than retryMs',
   onCluster(async () => {
     const outcomes = await outcomesOf('', async (app, thaw) => {
-      // By then, each client sends probes.
-      await pause(700);
+      // Only probes are answered while the secondary is frozen.
+      const delivered = link.deliveredBytes;
+      await eventually('probes are answered', () => expect(link.deliveredBytes).toBeGreaterThan(delivered));
       app.kill('SIGSTOP');
       thaw();
       await pause(RETRY_MS + 2_000);
@@ -97,6 +99,8 @@ test(
     const outcomes = await outcomesOf('', async ({ pid }) => {
       execFileSync('prlimit', ['--pid', String(pid), '--nofile=3']);
     });
-    expect(outcomes).toContainEqual(expect.stringMatching(/could not send a probe there: EMFILE$/));
+    const expected = /could not send a probe there: EMFILE$/;
+    expect(outcomes).toContainEqual(expect.stringMatching(expected));
+    expect(outcomes.filter((outcome) => !expected.test(outcome))).toEqual([]);
   }),
 );

@@ -75,11 +75,9 @@ describe('if a NAT has forgotten the connection of an append to a forwarding sec
     const isLost = ({ body }) => body?.includes('"lost"');
     const answer = () => (isLost(sent.at(-1)) && sent.filter(isLost).length > 1 ? forwarded() : never());
     const { log, sent } = connect(answer, { urls: ['b'], probe: () => as('secondary'), retryMs: 30_000 });
-    const waits = new AbortController();
-    setTimeout(() => [1, 2, 3, 4].map((seq) => waits.signal.aborted || wait(log, seq).catch(String)), -offsetMs);
+    setTimeout(() => [1, 2, 3, 4].map((seq) => wait(log, seq).catch(String)), -offsetMs);
     await pass(Math.max(0, offsetMs));
     const ms = await timed(log.append('lost', options));
-    waits.abort();
     jest.clearAllTimers();
     return ms;
   }
