@@ -1,24 +1,56 @@
-/** Parses a time in ISO 8601. `Date.parse` would guess a missing zone, and take 30 February for a day in March. */
+/**
+ * Parses the times that users give to the API, to `rlog` and to the console. `Date.parse` would guess a missing
+ * zone, and take 30 February for a day in March.
+ */
 
 /** With the variants of RFC 3339, `date` and PostgreSQL: a space for the T, and a zone without colon or minutes. */
 const TIME =
-  /^(\d{4}|[+-]\d{6})-?(\d\d)-?(\d\d)(?:[T ](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d{1,9}))?)?(?:(Z)|([+ -])(\d\d)(?::?(\d\d))?)?)?$/i;
+  /^(\d{4}|[+-]\d{6})-?(\d\d)-?(\d\d)(?:[T ](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?(?:(Z)|([+ -])(\d\d)(?::?(\d\d))?)?)?$/i;
 
 export const TIME_EXAMPLE = '2027-01-31T09:00:00Z';
 
-/** Milliseconds since 1970, rounded up; or the fault, to follow the name of the field. Null: another format. */
-export function isoTimeOf(text: string): { readonly ms: number } | { readonly fault: string } | null {
+export interface TimeRules {
+  /** A fraction of a millisecond is dropped. By default it is rounded up, so that a start includes nothing earlier. */
+  readonly roundsDown?: boolean;
+  /** Midnight may be written as a bare date, which is in UTC, or as 24:00 of the day before. */
+  readonly allowsMidnight?: boolean;
+  /** A time of day may lack its zone, and is then in the zone of this process or browser. */
+  readonly allowsLocalTime?: boolean;
+}
+
+/**
+ * Returns the milliseconds since 1970, or the fault, worded to follow the name of the field. Null means that the
+ * text is not in ISO 8601.
+ */
+export function isoTimeOf(
+  text: string,
+  { roundsDown = false, allowsMidnight = false, allowsLocalTime = false }: TimeRules = {},
+): { readonly ms: number } | { readonly fault: string } | null {
   const match = TIME.exec(text);
   if (match === null) return null;
-  const [, year, month, day, hour, minute, second = '00', fraction = '', utc, sign, hours, minutes = '00'] = match;
-  if ((utc ?? sign) === undefined)
+  const [, year, month, day, hour, minute = '00', second = '00', fraction = '', utc, sign, hours, minutes] = match;
+  const isBareDate = hour === undefined;
+  const isLocal = !isBareDate && (utc ?? sign) === undefined;
+  if ((isBareDate && !allowsMidnight) || (isLocal && !allowsLocalTime))
     return { fault: `must have a time of day and a zone, as in ${TIME_EXAMPLE} or 2027-01-31T10:00+01:00` };
   if (sign === ' ') return { fault: 'must have + or - before its zone; in a URL, write + as %2B' };
-  const local = `${year}-${month}-${day}T${hour}:${minute}:${second}.000Z`;
-  const localMs = Date.parse(local);
-  const exists = !Number.isNaN(localMs) && new Date(localMs).toISOString() === local;
-  if (!exists || Number(hours ?? 0) > 23 || Number(minutes) > 59)
+
+  const date = `${year}-${month}-${day}`;
+  const timeOfDay = `${hour ?? '00'}:${minute}:${second}`;
+  const isEndOfDay = allowsMidnight && timeOfDay === '24:00:00' && !/[1-9]/.test(fraction);
+  const zoneHours = Number(hours ?? 0);
+  const zoneMinutes = Number(minutes ?? 0);
+  if (!exists(date, isEndOfDay ? '00:00:00' : timeOfDay) || zoneHours > 23 || zoneMinutes > 59)
     return { fault: 'must be a date, a time of day and a zone that exist' };
-  const offsetMs = (sign === '-' ? -1 : 1) * (Number(hours ?? 0) * 60 + Number(minutes)) * 60_000;
-  return { ms: localMs - offsetMs + Math.ceil(Number(fraction.padEnd(9, '0')) / 1e6) };
+
+  const offsetMs = (sign === '-' ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
+  const wholeSecondMs = Date.parse(`${date}T${timeOfDay}${isLocal ? '' : 'Z'}`) - offsetMs;
+  const roundingMs = !roundsDown && /[1-9]/.test(fraction.slice(3)) ? 1 : 0;
+  return { ms: wholeSecondMs + Number(fraction.slice(0, 3).padEnd(3, '0')) + roundingMs };
+}
+
+/** Whether the calendar has this day, and the clock this time. */
+function exists(date: string, timeOfDay: string): boolean {
+  const text = `${date}T${timeOfDay}.000Z`;
+  return new Date(text).toJSON() === text;
 }

@@ -1,8 +1,7 @@
 /** `rlog backup`, `rlog restore`: a copy of the log in a file, and the folder of a node made of it. */
 
 import { defineProgram, flag, option, selector } from '#process/cli/program';
-import { nameField, pathField, textField, wrong } from '#process/setting-fields';
-import { settingField } from '#process/settings';
+import { nameField, pathField, textField } from '#process/setting-fields';
 import { keptEntries } from '#protocol/entry';
 import { eraseSteps } from '../backup/erase-steps';
 import { explained } from '../backup/explained';
@@ -15,6 +14,7 @@ import { SEPARATOR, streamsField } from '../entry-options';
 import { isStandardOutput } from '../files/sink';
 import { EXIT, WrongUse } from '../outcome';
 import { sizeOf } from '../output';
+import { untilField } from '../time-option';
 
 const MEBIBYTE = 2 ** 20;
 
@@ -71,16 +71,6 @@ Examples:
   },
 );
 
-const TIME = /^\d{4}-\d\d-\d\d(?:T\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))?$/;
-
-const untilField = settingField<{ readonly seq: number } | { readonly time: Date } | null>((text) => {
-  if (/^[1-9][0-9]{0,14}$/.test(text)) return { value: { seq: Number(text) } };
-  const time = new Date(TIME.test(text) ? text : Number.NaN);
-  return Number.isNaN(time.getTime())
-    ? wrong(text, 'must be a seq or a time with its zone, such as 2026-05-01T12:00:00Z')
-    : { value: { time } };
-}, null);
-
 export const RESTORE = defineLocal(
   defineProgram({
     does: 'Restores the data folder of a node from backups.',
@@ -102,9 +92,12 @@ export const RESTORE = defineLocal(
       }),
     },
     operands: { min: 1, max: Number.POSITIVE_INFINITY, rule: 'the name of a backup is needed' },
-    notes: `List the full backup first, then its incremental backups in order. --until undoes later trims,
-upgrades and changes of members, and names what the backup no longer has. It never splits an atomic
-append: the restore stops before it. A backup from - (standard input) or a pipe is copied to TMPDIR.
+    notes: `List the full backup first, then its incremental backups in order. A backup from - (standard input) or
+a pipe is copied to TMPDIR.
+
+TIME is ISO 8601 with a zone, a date for its first moment in UTC, or an age such as 2h. --until undoes
+later trims, upgrades and changes of members, and names what the backup no longer has. It never splits
+an atomic append: the restore stops before it.
 
 The result is a new log with the same seqs, ids, times and messages. Start its node with LOG_ID set to the id
 that this command shows, and the others with empty folders: docs/operations/backup-retention.md.
@@ -138,6 +131,7 @@ Examples:
     const backup = { node: source.node, madeAt: source.madeAt, seq: source.last.seq };
     const entries = last - first + 1;
     const sentence = `${directory} is the folder of ${node}: the log ${log}, ${keptEntries({ first, last })}.`;
+    const untilTime = until !== null && 'time' in until ? until.time.toISOString() : undefined;
     await output.row(
       {
         directory,
@@ -148,6 +142,7 @@ Examples:
         first,
         last,
         formerMembers,
+        ...(untilTime !== undefined && { until: untilTime }),
         ...(omitted > 0 && { omitted }),
         ...deviations,
         ...(erased && { erased, backup, steps }),
@@ -155,6 +150,7 @@ Examples:
       [directory, entries, log],
       sentence,
     );
+    if (untilTime !== undefined) await output.say(`--until means ${untilTime}.`);
     if (!output.isJson) for (const warning of restoreWarnings(restored)) host.complain(warning);
     if (erased !== undefined) {
       await output.say(

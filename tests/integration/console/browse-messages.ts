@@ -30,6 +30,7 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
   const detail = page.getByRole('region', { name: `Entry ${seq}` });
   await detail.getByText('acme').waitFor();
   expect(await detail.locator('pre').textContent()).toBe('{\n  "total": 12345678901234567890\n}');
+  await jumpByTime(page, base, seq);
 
   await append({ stream: 'billing', expectedVersion: 0, position: seq, message: '{"stream":"orders"}' });
   await page.getByLabel('Stream or consumer').fill('billing');
@@ -78,6 +79,19 @@ export async function browseMessages(page: Page, token: string): Promise<void> {
 
   await browseStreams(page, append);
   await page.goto(`${base}#/`);
+}
+
+/** The picker and a link lead to an entry, and a link with a day that does not exist is refused. */
+async function jumpByTime(page: Page, base: string, newest: number): Promise<void> {
+  await page.goto(`${base}#/messages?time=2027-02-30`);
+  await page.getByRole('alert').getByText('a zone that exist').waitFor();
+  await page.goto(`${base}#/messages?time=2020-01-31T09:00:00%2B0100`);
+  await page.getByRole('region', { name: 'Entry 1', exact: true }).waitFor();
+  await page.getByLabel('Jump to').selectOption('time');
+  await page.getByLabel('Target time').fill('2999-01-31T09:00');
+  await page.getByRole('button', { name: 'Go', exact: true }).click();
+  await page.getByRole('region', { name: `Entry ${newest}`, exact: true }).waitFor();
+  expect(page.url()).toContain(`time=${encodeURIComponent(new Date(2999, 0, 31, 9).toISOString())}`);
 }
 
 /** By keyboard, on a phone. */

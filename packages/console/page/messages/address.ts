@@ -2,6 +2,7 @@
 import type { EntryFilter } from '#console/model/log-reader';
 import { Refusal } from '#console/model/source';
 import { hrefOf, route } from '../state/route';
+import { linkTimeOf } from './link-time';
 
 /** Which entries the table lists. Paging and jumping keep it. */
 export interface Selection {
@@ -19,10 +20,10 @@ export interface Address extends Selection {
   readonly q?: string | undefined;
   /** The highest seq in the table. Defaults to the open entry; without one, the table follows. */
   readonly from?: number | undefined;
-  /** The open entry, given by seq, by id or by ISO 8601 time. */
+  /** The open entry, given by seq, by id or by time. */
   readonly seq?: number | undefined;
   readonly id?: string | undefined;
-  readonly time?: string | undefined;
+  readonly time?: Date | undefined;
 }
 
 export function currentAddress(): Address | Refusal {
@@ -34,10 +35,11 @@ export function currentAddress(): Address | Refusal {
   if (from !== undefined && !/^\d{1,15}$/.test(from)) return new Refusal(`"${from}" is not a valid seq.`);
   if (positions !== undefined && positions !== 'true' && positions !== 'false')
     return new Refusal(`positions must be true or false, not "${positions}".`);
-  if (time !== undefined && Number.isNaN(Date.parse(time))) return new Refusal(`"${time}" is not an ISO 8601 time.`);
+  const moment = time === undefined ? undefined : linkTimeOf(time);
+  if (moment instanceof Refusal) return moment;
   const numberOf = (text: string | undefined): number | undefined => (text === undefined ? undefined : Number(text));
   const selection = { stream, prefix, type, header, positions: positions === 'true' ? positions : undefined } as const;
-  return { ...selection, q, from: numberOf(from), seq: numberOf(seq), id, time };
+  return { ...selection, q, from: numberOf(from), seq: numberOf(seq), id, time: moment };
 }
 
 export function selectionOf({ stream, prefix, type, header, positions }: Address): Selection {
@@ -51,7 +53,7 @@ export function filterOf({ stream, prefix, type, header, positions }: Selection)
 }
 
 export function linkTo(address: Address): string {
-  return hrefOf('messages', { ...address });
+  return hrefOf('messages', { ...address, time: address.time?.toISOString() });
 }
 
 export function go(address: Address): void {

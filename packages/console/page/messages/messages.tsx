@@ -65,11 +65,11 @@ interface LocatedProps {
 function Located({ view, node, address: { id, time, ...given } }: LocatedProps) {
   const { value: seq = given.seq, refusal } = useRead({
     node,
-    subject: [id, time, given.stream],
+    subject: [id, time?.getTime(), given.stream],
     async run(reader) {
       if (id !== undefined) return seqOfId(reader, id);
       if (time === undefined) return undefined;
-      const from = await seqOfTime(reader, { from: node.first, to: node.applied }, Date.parse(time));
+      const from = await seqOfTime(reader, { from: node.first, to: node.applied }, time.getTime());
       if (given.stream === undefined) return from;
       const query = { from, stream: given.stream };
       const nearest = (await readOne(reader, query)) ?? (await readOne(reader, { ...query, order: 'desc' }));

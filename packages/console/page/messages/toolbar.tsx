@@ -82,7 +82,7 @@ function Jump({ selection }: { readonly selection: Selection }) {
     const text = submitted(event)('target') ?? '';
     if (target === 'id') go({ positions: selection.positions, id: text });
     else if (target === 'seq') go({ ...selection, seq: Number(text.replace(/\D/g, '')) });
-    else go({ ...selection, time: new Date(text).toISOString() });
+    else go({ ...selection, time: new Date(text) });
   };
   return (
     <form class="messages-jump" onSubmit={jump}>

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { isoTimeOf } from '#process/iso-time';
 
 const NINE = Date.UTC(2027, 0, 31, 9);
@@ -29,3 +30,34 @@ test.each([
 test.each(['', '1801386000', '2h', 'Sun, 31 Jan 2027 09:00:00 GMT'])('"%s" has another format', (text) =>
   expect(isoTimeOf(text)).toBeNull(),
 );
+
+test.each([
+  ['2027-01-31T09:00:00.0019Z', NINE + 1, NINE + 2],
+  ['2027-01-31T09:00:00.0010000000001Z', NINE + 1, NINE + 2],
+  ['2027-01-31T09:00:00.0010000000000Z', NINE + 1, NINE + 1],
+  ['1969-12-31T23:59:59.9995Z', -1, 0],
+])('%s is rounded down only on request', (text, down, up) => {
+  expect([isoTimeOf(text, { roundsDown: true }), isoTimeOf(text)]).toEqual([{ ms: down }, { ms: up }]);
+});
+
+test.each([
+  ['2027-01-31', { ms: Date.UTC(2027, 0, 31) }],
+  ['2027-01-31T24:00:00.000+01:00', { ms: Date.UTC(2027, 0, 31, 23) }],
+  ['2027-02-30', { fault: expect.stringContaining('exist') }],
+  ['2027-02-29T24:00Z', { fault: expect.stringContaining('exist') }],
+  ['2027-01-31T24:01Z', { fault: expect.stringContaining('exist') }],
+  ['2027-01-31T24:00:00.0001Z', { fault: expect.stringContaining('exist') }],
+  ['2027-01-31T09:00', { fault: expect.stringContaining('a zone') }],
+])('with allowsMidnight, %s gives %j', (text, result) => {
+  expect(isoTimeOf(text, { allowsMidnight: true })).toEqual(result);
+});
+
+test('with allowsLocalTime, a time of day without a zone is in the zone of the process, but a date is in UTC', () => {
+  const texts = ['2027-01-31T10:00', '2027-07-31 11:00:00.25', '2027-01-31T09:00Z', '2027-01-31'];
+  const script = `const { isoTimeOf } = require(${JSON.stringify(require.resolve('#process/iso-time'))});
+    const rules = { allowsLocalTime: true, allowsMidnight: true };
+    console.log(JSON.stringify(process.argv.slice(1).map((text) => isoTimeOf(text, rules).ms)));`;
+  const env = { ...process.env, TZ: 'Europe/Berlin' };
+  const output = execFileSync(process.execPath, ['--require', 'tsx/cjs', '--eval', script, ...texts], { env });
+  expect(JSON.parse(String(output))).toEqual([NINE, Date.UTC(2027, 6, 31, 9, 0, 0, 250), NINE, Date.UTC(2027, 0, 31)]);
+});

@@ -334,6 +334,37 @@ describe('rlog restore', () => {
     expect((await run('restore', file, '--data', restored(), '--until', until)).complaints).toMatch(warning);
   });
 
+  // Every entry of the backup has the time 2026-01-01T00:00:00.000Z.
+  it.each([
+    ['2026-01-01', '2026-01-01T00:00:00.000Z', ENTRIES],
+    ['2025-12-31T24:00Z', '2026-01-01T00:00:00.000Z', ENTRIES],
+    ['2026-01-01T00:00:00+0000', '2026-01-01T00:00:00.000Z', ENTRIES],
+    ['2026-01-01 01:00:00+01', '2026-01-01T00:00:00.000Z', ENTRIES],
+    ['2025-12-31T23:59:59.9999999999Z', '2025-12-31T23:59:59.999Z', 0],
+  ])('takes --until %s as %s, and says so', async (text, until, last) => {
+    await run('backup', file);
+    const { code, out } = await run('restore', file, '--data', restored(), '--until', text);
+    expect([code, out]).toEqual([0, expect.stringContaining(`--until means ${until}.`)]);
+    const json = await run('restore', file, '--data', join(folder, 'other'), '--until', text, '--json');
+    expect(JSON.parse(json.out)).toMatchObject({ until, last });
+  });
+
+  it('takes an age for --until', async () => {
+    await run('backup', file);
+    const earliest = Date.now() - 7_200_000;
+    const { out } = await run('restore', file, '--data', restored(), '--until', '2h', '--json');
+    const untilMs = Date.parse(JSON.parse(out).until);
+    expect(untilMs).toBeGreaterThanOrEqual(earliest);
+    expect(untilMs).toBeLessThanOrEqual(Date.now() - 7_200_000);
+  });
+
+  it('takes digits for a seq, although they spell a date', async () => {
+    await run('backup', file);
+    const { out } = await run('restore', file, '--data', restored(), '--until', '20250101', '--json');
+    expect(JSON.parse(out)).toMatchObject({ last: ENTRIES, backupEnd: { seq: ENTRIES } });
+    expect(JSON.parse(out)).not.toHaveProperty('until');
+  });
+
   it('says how the lost log itself goes on', async () => {
     await run('backup', file);
     const { out } = await run(
@@ -354,7 +385,11 @@ describe('rlog restore', () => {
 
   it.each([
     [['--until', 'yesterday'], 'must be a seq or a time with its zone'],
-    [['--until', '2026-05-01T12:00'], 'must be a seq or a time with its zone'],
+    [['--until', '00010101'], 'must be a seq or a time with its zone'],
+    [['--until', '2026-05'], 'must be a seq or a time with its zone'],
+    [['--until', '2026-05-01T12:00'], 'must have a time of day and a zone'],
+    [['--until', '2026-02-30'], 'must be a date, a time of day and a zone that exist'],
+    [['--until', '2026-02-30T12:00:00Z'], 'must be a date, a time of day and a zone that exist'],
     [[], '--data must name the folder to make'],
   ])('with %j ends with 2', async (more, complaint) => {
     const given = more.length === 0 ? [] : ['--data', restored()];

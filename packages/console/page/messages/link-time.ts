@@ -1,0 +1,13 @@
+/** Reads the `time` of a link to the Messages view. */
+import { Refusal } from '#console/model/source';
+import { isoTimeOf } from '#process/iso-time';
+
+/** As in a browser's own `Date`, a date is in UTC, and a time of day without a zone is local. */
+export function linkTimeOf(text: string): Date | Refusal {
+  const isYearOrMonth = /^\d{4}(?:-\d\d)?$/.test(text);
+  const completed = isYearOrMonth ? `${text}-01-01`.slice(0, 10) : text;
+  const parsed = isoTimeOf(completed, { allowsMidnight: true, allowsLocalTime: true });
+  if (parsed !== null && 'fault' in parsed) return new Refusal(`The time "${text}" ${parsed.fault}.`);
+  const moment = new Date(parsed?.ms ?? Number.NaN);
+  return Number.isNaN(moment.getTime()) ? new Refusal(`"${text}" is not an ISO 8601 time.`) : moment;
+}
