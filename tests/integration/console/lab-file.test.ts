@@ -10,6 +10,7 @@ import { pathToFileURL } from 'node:url';
 import type { Browser } from 'playwright-core';
 import { simulate } from '#simulator/simulation';
 import { launchBrowser, testInBrowser } from '#tests/support/browser';
+import { eventually } from '#tests/support/eventually';
 import { ROOT } from '#tools/build';
 
 const folder = mkdtempSync(join(tmpdir(), 'rlog lab #'));
@@ -66,6 +67,13 @@ async function visit(url: string) {
   return { page, complaints, requests };
 }
 
+/** The share of an element's height that lies within its window. */
+const shownPartOf = (locator) =>
+  locator.evaluate((element) => {
+    const { top, bottom } = element.getBoundingClientRect();
+    return Math.max(0, Math.min(bottom, innerHeight) - Math.max(top, 0)) / (bottom - top);
+  });
+
 /** Plays the end of Total order without its rule, with a visit to the code tour in between. */
 async function playLesson(lab) {
   await lab.getByRole('link', { name: 'Total order', exact: true }).click();
@@ -82,6 +90,9 @@ async function playLesson(lab) {
   expect(await lab.locator('h2:target').textContent()).toBe('Order');
   expect(await lab.locator('.lab-caption').isVisible()).toBe(false);
   await lab.getByRole('link', { name: 'Back to the lab' }).click();
+  // Playwright scrolls to whatever it clicks, so the scene's place is checked before the next click.
+  await lab.locator('.lab-caption').waitFor();
+  await eventually('the scene is in view', async () => expect(await shownPartOf(lab.locator('.lab-caption'))).toBe(1));
   await lab.getByRole('button', { name: 'Next' }).click();
   await lab.getByText('The gap stays.').waitFor();
 }

@@ -17,6 +17,8 @@ function rememberWayBack(link: Element): void {
     if (location.hash.startsWith('#lab')) link.setAttribute('href', location.hash);
   };
   addEventListener('hashchange', remember);
+  // The lab's address names no element, so the window would stay scrolled as far as it was in the tour.
+  link.addEventListener('click', () => scrollTo(0, 0));
   remember();
 }
 
