@@ -6,10 +6,11 @@
 #   docker exec CONTAINER rlog members                                                                    the command line
 #
 # Nothing but what runs is in it: no compiler, no development packages, no sources, no curl. There is no `# syntax` line, since
-# fetching another frontend would need a registry that the build otherwise does without.
+# fetching another frontend would need a registry that the build otherwise does without. The file also needs no BuildKit, because
+# Compose 5 uses Docker's classic builder where buildx is not installed.
 ARG NODE_IMAGE=default-base
 
-# Dependabot updates only a literal FROM. This stage is not pulled when NODE_IMAGE names another image.
+# Dependabot updates only a literal FROM. BuildKit does not pull this stage when NODE_IMAGE names another image.
 FROM node:24-slim AS default-base
 
 # ---- the packages that run. Their install scripts are not needed: no dependency compiles anything.
@@ -29,8 +30,9 @@ COPY services services
 COPY tools tools
 COPY packages packages
 COPY docs docs
-# The maps would bring the sources into the image. Copied assets have the modes of the clone.
-RUN npm run build && find dist -name '*.map' -delete && chmod -R a+rX dist
+# The maps would bring the sources into the image. Copied files have the modes of the clone, which may be for its owner alone.
+RUN npm run build && find dist -name '*.map' -delete && chmod -R a+rX dist \
+ && chmod 644 package.json && chmod 755 packages/image/docker-entrypoint.sh
 
 # ---- what is shipped
 FROM ${NODE_IMAGE}
@@ -40,8 +42,8 @@ RUN command -v tini >/dev/null \
 # The only place that is written to. A named volume that is mounted here takes its owner over.
 RUN mkdir /data && chown 1000:1000 /data
 WORKDIR /app
-COPY --chmod=755 packages/image/docker-entrypoint.sh /usr/local/bin/replicated-log
-COPY --chmod=644 package.json ./
+COPY --from=build /app/packages/image/docker-entrypoint.sh /usr/local/bin/replicated-log
+COPY --from=build /app/package.json ./
 COPY --from=packages /app/node_modules node_modules
 COPY --from=build /app/dist dist
 COPY --from=build /app/dist/packages/image/docker-healthcheck.js ./
