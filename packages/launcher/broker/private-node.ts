@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { delimiter, dirname, extname, join } from 'node:path';
+import { delimiter, dirname, extname, isAbsolute, join } from 'node:path';
 import type { Environment } from '#process/settings';
 import { cachedCommandFolders, createCache } from './download/cache';
 import type { Command } from './leash/leash';
@@ -40,11 +40,26 @@ export function findServer(
   const found = findExecutable('rabbitmq-server', env, SERVER_FOLDERS);
   const isWrapped = found === undefined || WRAPPER_FOLDERS.includes(dirname(found));
   const script = isWrapped && existsSync(innerScript) ? innerScript : found;
-  const epmd = script && findExecutable('epmd', env, [dirname(script), '/usr/lib/erlang/bin']);
+  const epmd = script && findExecutable('epmd', env, [dirname(script), ...ownPathOf(script), '/usr/lib/erlang/bin']);
   if (script && epmd) return { script, epmd };
   const cached = findExecutable('rabbitmq-server', {}, cachedCommandFolders(env));
   if (cached !== undefined) return { script: cached, epmd: join(dirname(cached), 'epmd') };
-  return { missing: script === undefined ? 'not installed' : `found as ${script}, but without Erlang's epmd` };
+  if (script === undefined) return { missing: 'not installed' };
+  return { missing: `found as ${script}, but without Erlang's epmd: put Erlang's bin folder on the PATH` };
+}
+
+/**
+ * Returns the folders that a script adds to its own PATH. Homebrew installs RabbitMQ's Erlang outside the
+ * user's PATH, and only the server's wrapper names that folder.
+ */
+function ownPathOf(script: string): string[] {
+  try {
+    const assignments = [...readFileSync(script, 'utf8').matchAll(/\bPATH=(?:"([^"]*)"|'([^']*)'|(\S*))/g)];
+    return assignments.flatMap(([, ...values]) => values.join('').split(':')).filter(isAbsolute);
+  } catch {
+    // A script that cannot be read names no folder, and the other places may still have Erlang.
+    return [];
+  }
 }
 
 /** Its path, in the folders of the PATH or in `more`. */

@@ -17,6 +17,7 @@ import { OwnBroker } from '#launcher/broker/own-broker';
 import { findServer, tryPrivateNode } from '#launcher/broker/private-node';
 import { type ProvideOptions, provideBroker } from '#launcher/broker/provide';
 import { eventually } from '#tests/support/eventually';
+import { imitateHomebrew } from '#tests/support/homebrew';
 import { awaitGone, descendants, observe } from '#tests/support/real/processes';
 
 const QUEUE = 'kept';
@@ -163,6 +164,20 @@ const hasDocker =
 story('a private node for a test', () => {
   it(STORY, async () => {
     await live(await startNode());
+  });
+
+  it('starts from the layout of Homebrew', async () => {
+    const prefix = mkdtempSync(join(tmpdir(), 'homebrew-'));
+    const { sbin, epmd } = imitateHomebrew(prefix, server);
+    const found = findServer({ PATH: sbin });
+    expect(found).toEqual({ script: join(sbin, 'rabbitmq-server'), epmd });
+    const broker = await tryPrivateNode({ name: 'provide-test', log: () => undefined, env: process.env }, found);
+    try {
+      await expect(look(broker.amqpUrl, 'm')).resolves.toBe('m');
+    } finally {
+      await broker.stop();
+    }
+    rmSync(prefix, { recursive: true });
   });
 });
 

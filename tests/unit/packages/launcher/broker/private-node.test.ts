@@ -8,6 +8,7 @@ import {
   renderConf,
   tryPrivateNode,
 } from '#launcher/broker/private-node';
+import { imitateHomebrew } from '#tests/support/homebrew';
 
 const environment = (epmd = 21_004) =>
   nodeEnvironment('/d', 'rlog@localhost', { amqp: 21_001, management: 21_002, distribution: 21_003, epmd });
@@ -73,6 +74,12 @@ describe('an installed server', () => {
     const own = join(folder, 'own');
     const found = { script: join(own, 'rabbitmq-server'), epmd: join(own, 'epmd') };
     expect(findServer({ PATH: own }, systemScript())).toEqual(found);
+  });
+
+  it('of Homebrew is found with the Erlang that only its wrapper names', () => {
+    const real = { script: systemScript(), epmd: join(folder, 'system', 'epmd') };
+    const { sbin, epmd } = imitateHomebrew(join(folder, 'home brew'), real);
+    expect(findServer({ PATH: sbin }, systemScript())).toEqual({ script: join(sbin, 'rabbitmq-server'), epmd });
   });
 
   it('that fails on existing data gets advice on resetting it', async () => {
