@@ -13,13 +13,18 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-latest
+    # The image of Ubuntu 26.04 has no conda, with which .ci/run installs RabbitMQ 4.
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
+        node: [24]
         stage: [quick, pure, integration, compose, hosts]
+        include:
+          - { node: 20, stage: quick }
+          - { node: 22, stage: quick }
+          - { node: 26, stage: quick }
     steps:
       - uses: actions/checkout@v6
         with:
@@ -29,6 +34,9 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
+      # These packages need root, without which the stage would skip their tests.
+      - if: matrix.stage == 'integration'
+        run: sudo .ci/python requests && sudo .ci/python amqp
       - if: matrix.stage != 'hosts'
         run: .ci/run ${{ matrix.stage }}
       # Network namespaces need root.

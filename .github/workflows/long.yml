@@ -9,7 +9,7 @@ permissions:
 
 jobs:
   long:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v6
@@ -24,7 +24,8 @@ jobs:
       - run: npm run test:long
 
   release:
-    runs-on: ubuntu-latest
+    # The image of Ubuntu 26.04 has no conda, with which .ci/run installs RabbitMQ 4.
+    runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6

@@ -1,9 +1,8 @@
 # Publishes the lab at https://OWNER.github.io/REPOSITORY/. In your fork, enable workflows under "Actions", and
-# choose "GitHub Actions" under Settings > Pages > Source. Then push to main, or run this workflow by hand.
+# choose "GitHub Actions" under Settings > Pages > Source. Then run this workflow by hand.
 name: Lab on GitHub Pages
 on:
-  push:
-    branches: [main]
+  # A push does not start it, because it would fail in every repository without Pages.
   workflow_dispatch:
 
 permissions:
@@ -15,7 +14,7 @@ concurrency:
 
 jobs:
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v6
@@ -25,13 +24,13 @@ jobs:
           cache: npm
       - run: npm ci
       - run: mkdir site && npm run lab -- --out site/index.html
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
 
   deploy:
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
       pages: write
@@ -41,4 +40,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
