@@ -67,7 +67,8 @@ export class Checkpoint {
         return { seq: own.seq, anchor: (await readEntry(log, own, signal)).token ?? positionText(own), isOldest };
       } catch (error) {
         if (isRefusal(error, 'position-ahead') && position + 1 === options.from) {
-          const detail = `{ from: ${options.from} } is beyond the end of the log; to skip all that it has, use { startAt: 'now' }`;
+          // A consumer that has a position ignores `startAt: 'now'`, so the advice names a seq.
+          const detail = `{ from: ${options.from} } is beyond the end of the log; to skip all that it has, lower it to ${Number(error.problem.commit) + 1}`;
           throw new RefusedError({ ...error.problem, detail });
         }
         if (!(error instanceof ConflictError) || attempt === ATTEMPTS) throw explained(name, error);

@@ -236,8 +236,12 @@ class Unfit extends Error {
   /** The cause, with the input that has led to it. */
   explained(name: string, subject: string): unknown {
     const { cause, message } = this;
-    if (cause instanceof RefusedError && cause.status === 413)
-      return new ConsumerError(name, 'too-large', `${subject} does not fit into one append. ${message}`, { cause });
+    if (cause instanceof RefusedError && cause.status === 413) {
+      // A node may advise splitting the request, but the output for one entry is committed as a whole.
+      const limit = message.replace(/; split .*(?= \(413\)$)/, '');
+      const detail = `${subject} does not fit into one append, so return less for it. ${limit}`;
+      return new ConsumerError(name, 'too-large', detail, { cause });
+    }
     if (cause instanceof RlogError)
       return Object.assign(cause.withStored(cause.stored, []), { message: `${subject} is refused. ${message}` });
     return new TypeError(`${subject} is invalid: ${message}`, { cause });

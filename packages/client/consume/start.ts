@@ -42,7 +42,7 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { from = 1, allowWiderInput = false } = options;
   const info = await log.streamInfo(name, { linearizable: true, signal }).catch((error: unknown) => {
     if (!isRefusal(error, 'not-permitted')) throw error;
-    const detail = `a consumer stores its position under its name, and this grant may not append to "${name}"; rename it`;
+    const detail = `a consumer stores its position under its name, and this grant may not append to "${name}"; rename it to a stream that the grant may append to, or use subscribe, which stores nothing in the log`;
     throw new RefusedError({ ...error.problem, detail });
   });
   const { version, seq } = info;
@@ -55,17 +55,36 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { message = '{}' } = entry ?? {};
   const [stored, isOldest] = [inputOfMessage(message), hasOldestStart(message)];
   const narrower = position >= from && !isOldest && !covers(stored, input) ? message : undefined;
-  if (narrower !== undefined && !(allowWiderInput && covers(input, stored))) {
-    const remedy = covers(input, stored) ? 'start it with { allowWiderInput: true }' : 'choose another name';
-    const detail = `its position is of the input ${message}, so earlier entries of ${inputJson(input)} would be skipped; ${remedy}, or stop all instances and rewind it`;
-    throw new ConsumerError(name, 'other-input', detail);
-  }
+  if (narrower !== undefined && !(allowWiderInput && covers(input, stored)))
+    throw otherInput(name, input, { message, position });
   // Other text names no input, and neither may a rewind after a trim.
   const isNamed = entry !== undefined && message === inputJson(stored);
   const wider = isNamed && !covers(input, stored) ? message : undefined;
   // Nodes of earlier releases cannot tell that a trimmed entry was only this position.
   const isBeforeOwn = isWholeLog(input) && version > 0 && position === seq - 1;
   return { info, token, position: Math.max(isBeforeOwn ? seq : position, from - 1), isOldest, narrower, wider };
+}
+
+/**
+ * The error for a position of an input that lacks entries of this one. A rewind to a seq or a time keeps the
+ * stored input, and a trim may forbid the rewind to 0. Only the rewind to the oldest entry always helps.
+ */
+function otherInput(
+  name: string,
+  input: Input,
+  { message, position }: { readonly message: string; readonly position: number },
+): ConsumerError {
+  const cause = `its position is of the input ${message}, so earlier entries of ${inputJson(input)} would be skipped`;
+  const skip = covers(input, inputOfMessage(message))
+    ? 'start it with { allowWiderInput: true }'
+    : `stop all instances and start it with { from: ${position + 1} } (a running instance moves that seq)`;
+  const rewind = `run "rlog consumer rewind ${name} --to oldest" (a rewind to a later seq or time is not enough)`;
+  const repeat = `choose another name, or stop all instances and ${rewind}`;
+  return new ConsumerError(
+    name,
+    'other-input',
+    `${cause}. To skip them, ${skip}. To handle all input again, ${repeat}`,
+  );
 }
 
 /**

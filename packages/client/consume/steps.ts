@@ -101,14 +101,17 @@ export function explained(name: string, error: unknown): unknown {
 }
 
 export function otherHistory(name: string): ConsumerError {
-  const detail = 'the log was replaced, restored or forced; check what was derived from it, then start again';
+  // A consumer's position was replaced with the log, but a subscription's token would be refused again.
+  const how = name === '' ? ' without its token: from the beginning, or after the last seq that both logs share' : '';
+  const detail = `the log was replaced, restored or forced; check what was derived from it, then start again${how}`;
   return new ConsumerError(name, 'other-history', detail);
 }
 
 /** Retention keeps trimming, so the advice names no seq. */
 export function trimmed(name: string, hasPosition: boolean): ConsumerError {
-  const start = `start it with { startAt: 'oldest' }`;
-  const remedy = name === '' ? `drop its token and ${start}` : `run "rlog consumer rewind ${name} --to oldest"`;
+  // A subscription ignores `startAt` if it has any `after`, even the seq 0.
+  const start = `${name === '' ? 'drop any stored token, omit "after" and ' : ''}start it with { startAt: 'oldest' }`;
+  const remedy = name === '' ? start : `run "rlog consumer rewind ${name} --to oldest"`;
   const rebuild = name === '' ? ', so a projection cannot be rebuilt from the log' : '';
   const detail = hasPosition
     ? `entries after its position were trimmed; to skip them, ${remedy}`

@@ -111,7 +111,7 @@ export class Subscription {
     if (!digests.includes(own)) {
       const missing = `its token is of another stream, prefix or types, so entries of ${inputJson(input)} up to ${Number.parseInt(point, 10)} may be missing`;
       const remedy =
-        'rebuild without a token, or do without them: set { allowWiderInput: true }, or pass the part before "@"';
+        'rebuild without a token, or do without them: set { allowWiderInput: true }, or cut the stored token to the part before "@"';
       if (!options.allowWiderInput) throw new ConsumerError('', 'other-input', `${missing}; ${remedy}`);
       warn('', options, `skips added input: ${missing}`);
       digests.unshift(own);
