@@ -32,7 +32,8 @@ import {
   STREAM_EXISTS,
   upcastRecordedMessage,
 } from '@event-driven-io/emmett';
-import type { ConflictError, Entry, NewEntry, RlogClient } from '#client/index';
+import { copyOf } from '#client/errors';
+import type { ConflictError, Entry, NewEntry, RefusedError, RlogClient } from '#client/index';
 import { checked } from '#client/options';
 import { parseStored, undecodable } from '#client/values/value-codec';
 
@@ -159,8 +160,8 @@ class Store implements RlogEventStore {
     const entries =
       count > 0 ? this.client.read({ stream, ...range, linearizable: true, timeoutMs: this.timeoutMs }) : [];
     let reached = first - 1;
-    for await (const entry of entries) {
-      onEvent(upcastRecordedMessage(toEmmettEvent<Stored>(entry), schema?.versioning));
+    for await (const event of eventsOf<Stored>(stream, entries)) {
+      onEvent(upcastRecordedMessage(event, schema?.versioning));
       reached += 1;
     }
     const received = reached - first + 1;
@@ -181,6 +182,36 @@ class Store implements RlogEventStore {
 
   private async versionOf(stream: string): Promise<number> {
     return (await this.client.streamInfo(stream, { linearizable: true, timeoutMs: this.timeoutMs })).version;
+  }
+}
+
+/**
+ * Yields the events of a read. The store has no `fromVersion` and shows no headers, so the errors for trimmed
+ * and erased entries get advice that its caller can follow.
+ */
+async function* eventsOf<Stored extends Event>(
+  stream: string,
+  entries: AsyncIterable<Entry> | readonly Entry[],
+): AsyncGenerator<ReadEvent<Stored, Metadata>, void> {
+  try {
+    for await (const entry of entries) yield storeEventOf<Stored>(entry);
+  } catch (error) {
+    const { kind, problem } = error as RefusedError;
+    if (kind !== 'trimmed' || typeof problem.firstVersion !== 'number') throw error;
+    const remedy = `pass { from: ${problem.firstVersion}n } to readStream, or as "read" to aggregateStream`;
+    const message = `stream "${stream}" was trimmed below version ${problem.firstVersion}; to read the rest, ${remedy}`;
+    throw copyOf(error as RefusedError, message);
+  }
+}
+
+function storeEventOf<Stored extends Event>(entry: Entry): ReadEvent<Stored, Metadata> {
+  try {
+    return toEmmettEvent<Stored>(entry);
+  } catch (error) {
+    if (entry.headers?.['rlog-erased'] !== 'true') throw error;
+    const { message, cause } = error as Error;
+    const remedy = 'get the entries from client.read({ stream }), and pass those that are not erased to toEmmettEvent';
+    throw new Error(`${message}. The store cannot skip it: ${remedy}`, { cause });
   }
 }
 

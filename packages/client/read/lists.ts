@@ -93,11 +93,11 @@ export async function consumersOf(router: ReadRouter, options: Located<Consumers
       throw new RlogError(`the log has more consumers than a node lists; GET /consumers shows ${items.length}`, false);
     const left = entriesLeft(reply);
     last = { left, answers: left === last.left ? last.answers + 1 : 1 };
-    if (last.answers === STALLED_ANSWERS)
-      throw new UnreachableError(
-        `${reply.base} makes no progress in its search for consumers; try another node`,
-        false,
-      );
+    if (last.answers === STALLED_ANSWERS) {
+      // Every node passes a linearizable request on to the master.
+      const remedy = `try another node${options.linearizable ? ', without linearizable' : ''}`;
+      throw new UnreachableError(`${reply.base} makes no progress in its search for consumers; ${remedy}`, false);
+    }
     options.onProgress?.(left);
     if (performance.now() >= deadline)
       throw new TimeoutError(`${reply.base} still has to search ${left} entries for consumers`, false, null);

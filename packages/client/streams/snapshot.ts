@@ -96,7 +96,7 @@ export function trimmedError({ problem }: RefusedError, stream: string, version:
 
 /** A node's `other-history` for the token of a snapshot. */
 export function foreignError({ problem }: RefusedError, stream: string): RefusedError {
-  const detail = `the snapshot of "${stream}" is of a log that was since restored or replaced; omit its token if this log has all entries up to its version, and otherwise use an older snapshot or none`;
+  const detail = `the snapshot of "${stream}" is of a log that was since restored or replaced; omit its token if this log has all entries up to its version, and otherwise do so with an older snapshot, or use none`;
   return new RefusedError({ ...problem, detail, stream });
 }
 

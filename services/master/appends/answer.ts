@@ -81,7 +81,7 @@ export function problemOfOutcome(outcome: Failure, isCommitted: IsCommitted, lin
 
 const TOO_MANY_STREAMS: Problem = {
   kind: PROBLEM_KINDS.tooLarge,
-  detail: `the lines name more than ${UNIT_STREAMS_MAX} different streams; split the request, or use atomic=false`,
+  detail: `the lines name more than ${UNIT_STREAMS_MAX} different streams; split the request, or use atomic=false (in the client, writer().appendEach)`,
   members: { streamsMax: UNIT_STREAMS_MAX },
 };
 

@@ -35,7 +35,7 @@ export function streamPage(stream: string, request: PageRequest, window: ReadWin
 
 /** The error (410) for a read that needs a trimmed entry of its stream. */
 export function trimmedStream(stream: string, firstVersion: number, range: TrimmedRange): ProblemError {
-  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; to read the rest, set fromVersion to the firstVersion of the latest such answer, or in the client to 'oldest'`;
+  const detail = `stream "${stream}" was trimmed below version ${firstVersion}; read the rest in ascending order, with fromVersion as the only start: set it to the firstVersion of the latest such answer, or in the client to 'oldest'`;
   return new ProblemError({ kind: PROBLEM_KINDS.trimmed, detail, members: { ...trimmedRange(range), firstVersion } });
 }
 
