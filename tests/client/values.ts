@@ -29,7 +29,9 @@ export function values(target: Target) {
     expect((await view.update({ ...summing, decide: () => [good] })).states).toEqual({ [stream]: 2 });
     expect(await valuesOf(view, stream)).toEqual([{ n: 1 }, { n: 1 }]);
     await fill(stream, '{"n":0}');
-    await expect(valuesOf(view, stream)).rejects.toThrow('has no valid JSON value');
+    await expect(valuesOf(view, stream)).rejects.toThrow(/^entry \d+ fails the schema: /);
+    await fill(`${stream}-text`, 'no JSON');
+    await expect(valuesOf(view, `${stream}-text`)).rejects.toThrow(/^entry \d+ has no valid JSON value: /);
   });
 
   it('a schema checks what a handler gets and returns', async () => {

@@ -42,12 +42,17 @@ export class ValueCodec {
       const has = type === undefined ? 'no type' : `the type ${JSON.stringify(type)}`;
       throw new RlogError(`entry ${seq} has ${has}, and this strict view knows only ${this.types.join(', ')}`, false);
     }
+    let isJson = false;
     return settle(
-      () => (this.parse === null ? parseStored(entry.message) : this.parse(parseStored(entry.message), entry.type)),
+      () => {
+        const value = parseStored(entry.message);
+        isJson = true;
+        return this.parse === null ? value : this.parse(value, entry.type);
+      },
       (value: unknown) => ({ ...entry, value }),
       (cause) => {
         const get = (): never => {
-          throw new RlogError(undecodable(entry, cause), false, { cause });
+          throw new RlogError(undecodable(entry, cause, isJson), false, { cause });
         };
         return Object.defineProperty({ ...entry }, 'value', { get }) as JsonEntry<unknown>;
       },
@@ -88,9 +93,13 @@ export function parseStored(text: string, what = 'the message'): unknown {
   }
 }
 
-/** Says why an entry has no value. */
-export function undecodable({ seq, headers, message }: Entry, cause: unknown): string {
-  if (headers?.['rlog-erased'] !== 'true') return `entry ${seq} has no valid JSON value: ${String(cause)}`;
+/**
+ * Says why an entry has no value.
+ * @param isJson the message is JSON, so `cause` is the schema's error
+ */
+export function undecodable({ seq, headers, message }: Entry, cause: unknown, isJson = false): string {
+  if (headers?.['rlog-erased'] !== 'true')
+    return `entry ${seq} ${isJson ? 'fails the schema' : 'has no valid JSON value'}: ${String(cause)}`;
   const rest = message === '' ? 'has no value' : `its mask is no valid value (${String(cause)})`;
   return `entry ${seq} was erased, and ${rest}: check the header rlog-erased first`;
 }
