@@ -3,12 +3,14 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ConsumerError } from 'replicated-log';
 import { db, evolve, initial, log } from './model.mjs';
+import { isStuck, watched } from './watchdog.mjs';
 
 const ADVANCE = 'UPDATE projection SET token = $2 WHERE token IS NOT DISTINCT FROM $1';
 const UPSERT = 'INSERT INTO orders VALUES ($1, $2, $3) ON CONFLICT (stream) DO UPDATE SET version = $2, state = $3';
-const STUCK_MS = 120_000;
 
 let subscription;
+/** The latest subscription that has handled its backlog. */
+let caughtUp;
 
 const storedToken = async () => (await db.query('SELECT token FROM projection')).rows[0].token;
 
@@ -36,25 +38,31 @@ async function follow() {
   let after = await storedToken();
   const outdated = new AbortController();
   const save = async (entries, { previous, token }) => {
-    if (await apply(entries, { previous, token })) after = token;
+    if (await watched(() => apply(entries, { previous, token }))) after = token;
     else outdated.abort();
   };
   // Progress keeps the token ahead of retention while only other streams are written.
   const onProgress = (token, { previous }) => save([], { previous, token });
-  const options = { after, prefix: 'order-', onProgress, signal: outdated.signal };
+  const options = { after, prefix: 'order-', batchSize: 100, onProgress, signal: outdated.signal };
   // While no entries arrive, only this check notices a restored dump.
   const check = async () => (await storedToken()) === after || outdated.abort();
   const timer = setInterval(() => check().catch(() => outdated.abort()), 1_000);
-  subscription = log.subscribe(options, save);
-  await subscription.done.finally(() => clearInterval(timer));
+  const current = log.subscribe(options, save);
+  subscription = current;
+  // If the master cannot say where the backlog ends, the next subscription asks again.
+  current.caughtUp().then(
+    () => (caughtUp = current),
+    () => outdated.abort(),
+  );
+  await current.done.finally(() => clearInterval(timer));
 }
 
-// Ready: it follows the log. Live: no batch is stuck, which is the only fault that a restart would cure.
+// A replica is ready once it has handled its backlog, while it follows the log. It is live unless a callback is
+// stuck, which is the only fault that a restart would cure.
 const probes = createServer(({ url }, response) => {
   const { state = 'starting', since, error } = subscription?.status ?? {};
-  const isReady = state === 'idle' || state === 'handling';
-  const isLive = state !== 'handling' || Date.now() - since < STUCK_MS;
-  const status = url === '/readyz' ? (isReady ? 200 : 503) : url === '/livez' ? (isLive ? 200 : 503) : 404;
+  const isReady = caughtUp === subscription && ['idle', 'handling'].includes(state);
+  const status = url === '/readyz' ? (isReady ? 200 : 503) : url === '/livez' ? (isStuck() ? 503 : 200) : 404;
   response.writeHead(status, { 'Content-Type': 'application/json' });
   response.end(`${JSON.stringify({ state, since, error: error?.message })}\n`);
 });

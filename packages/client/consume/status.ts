@@ -4,7 +4,7 @@ import { Outages } from '../transport/outages';
 /**
  *     starting       reads its position, or no node has answered yet
  *     standby        another instance is active
- *     idle           waits for input
+ *     idle           waits for input, which may be a backlog that has not arrived yet
  *     handling       a batch is with the handler, or being committed
  *     retrying       the handler has failed, and has not succeeded since
  *     disconnected   the log does not answer, or its node receives no entries

@@ -1,0 +1,91 @@
+/**
+ * Runs the service of docs/guide.md from its listings, with two changes. Each handler first waits for an effect
+ * that the test controls, and the watchdog reads a clock that only the test advances.
+ */
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { freePorts } from '#launcher/broker/ports';
+import { eventually } from '#tests/support/eventually';
+import type { RealCluster } from '#tests/support/real/cluster';
+import { RealProcess, RUN_DIR } from '#tests/support/real/process';
+import { ROOT } from '#tools/build';
+import { guidePage } from '#tools/transcripts/guide';
+import { saveListings } from '#tools/transcripts/replay';
+
+export class GuideService {
+  /** Each handler's effect gets the number of entries in its batch, and the handler waits for it. */
+  readonly effects = { revenue: async (_: number) => undefined, receipts: async (_: number) => undefined };
+  process: RealProcess;
+  private readonly folder = mkdtempSync(join(RUN_DIR, 'guide-'));
+  private readonly clockFile = join(this.folder, 'clock');
+  private nowMs = 0;
+  private url: string;
+  private readonly effectServer = createServer(async (request, response) => {
+    const [, handler, count] = request.url.split('/');
+    await this.effects[handler](Number(count));
+    response.end();
+  }).unref();
+
+  /** The cluster kills the process after the test. @param logUrl replaces the addresses of all nodes */
+  async start(cluster: RealCluster, logUrl: string): Promise<this> {
+    const [port] = await freePorts([undefined]);
+    this.url = `http://127.0.0.1:${port}`;
+    this.advanceClock(0);
+    await once(this.effectServer.listen(0, '127.0.0.1'), 'listening');
+    await this.compile(logUrl, port);
+    this.process = RealProcess.start({ name: 'service', dist: this.folder, script: 'main.mjs', env: {} });
+    cluster.processes.push(this.process);
+    await eventually('the service listens', () => expect(this.process.said.stdout).toContain('listening'));
+    return this;
+  }
+
+  advanceClock(ms: number): void {
+    this.nowMs += ms;
+    writeFileSync(`${this.clockFile}.new`, String(this.nowMs));
+    renameSync(`${this.clockFile}.new`, this.clockFile);
+  }
+
+  /** Resolves with the status and the body, as in "200 ready". */
+  async get(path: string): Promise<string> {
+    const response = await fetch(`${this.url}${path}`);
+    return `${response.status} ${(await response.text()).trim()}`;
+  }
+
+  until(path: string, answer: RegExp): Promise<void> {
+    return eventually(`${path} answers ${answer}`, async () => expect(await this.get(path)).toMatch(answer));
+  }
+
+  private async compile(logUrl: string, port: number): Promise<void> {
+    mkdirSync(join(this.folder, 'src'));
+    saveListings(guidePage(), this.folder);
+    this.edit('client', /urls: \[.*\]/, `urls: ['${logUrl}']`);
+    this.edit('main', /\b3000\b/, `${port}`);
+    const clock = `Number(readFileSync(${JSON.stringify(this.clockFile)}, 'utf8'))`;
+    this.edit('watchdog', /performance\.now\(\)/g, clock);
+    this.edit('watchdog', /^/, "import { readFileSync } from 'node:fs';\n");
+    for (const handler of Object.keys(this.effects)) {
+      const url = `http://127.0.0.1:${this.effectServer.address().port}/${handler}/`;
+      this.edit(handler, /watched\(async \(\) => \{/, `$& await fetch('${url}' + entries.length);`);
+    }
+    await build({
+      entryPoints: [join(this.folder, 'src/main.ts')],
+      outfile: join(this.folder, 'main.mjs'),
+      bundle: true,
+      format: 'esm',
+      platform: 'node',
+      nodePaths: [join(ROOT, 'node_modules')],
+      alias: { 'replicated-log': join(ROOT, 'dist/packages/client/index.js') },
+      external: [join(ROOT, 'dist/*')],
+    });
+  }
+
+  private edit(listing: string, pattern: RegExp, replacement: string): void {
+    const file = join(this.folder, 'src', `${listing}.ts`);
+    const text = readFileSync(file, 'utf8');
+    expect(text).toMatch(pattern);
+    writeFileSync(file, text.replace(pattern, replacement));
+  }
+}
