@@ -7,7 +7,14 @@ import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#cli
 import { ConflictError, ConsumerError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
-import { inputStart, keptInput, type StoredConsumer, storedConsumer } from './stored-consumer';
+import {
+  inputStart,
+  isBeyondEnd,
+  keptInput,
+  mayHaveInput,
+  type StoredConsumer,
+  storedConsumer,
+} from './stored-consumer';
 
 /** A position, or the one before the oldest entry that is retained when the consumer next starts. */
 export type Target = number | 'oldest';
@@ -18,10 +25,14 @@ function notRewound(name: string, cause: string): RlogError {
   return new RlogError(`"${name}" was not rewound: ${cause}`, false);
 }
 
-/** The position before the first entry from this time on. @throws RlogError if the consumer has not reached it */
+/**
+ * The position before the first entry from this time on.
+ * @throws RlogError if the consumer has unprocessed input before that entry
+ */
 export async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
   const { position, message } = await storedConsumer(log, name);
   if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
+  const input = inputOfMessage(message);
   // A subscription hands out the token of its start before any entry.
   let to = 0;
   const started = new AbortController();
@@ -30,16 +41,29 @@ export async function positionAtTime(log: RlogClient, name: string, time: Date):
     started.abort();
   };
   try {
-    await log.subscribe(
-      { ...inputOfMessage(message), startAt: time, onProgress, signal: started.signal },
-      () => undefined,
-    ).done;
+    await log.subscribe({ ...input, startAt: time, onProgress, signal: started.signal }, () => undefined).done;
   } catch (error) {
     if (!(error instanceof ConsumerError && error.reason === 'trimmed')) throw error;
     throw notRewound(name, `entries from ${time.toISOString()} on may have been trimmed; ${TO_OLDEST}`);
   }
-  if (to <= position) return to;
+  if (to <= position || !(await mayHaveInput(log, input, position, to))) return to;
   throw notRewound(name, `${time.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
+}
+
+/**
+ * Detects a target that is ahead of the position only by entries that are no input. A consumer need not store
+ * its position over such entries, so an idle one can be far behind the end of the log.
+ * @returns the position, which then stays as it is; null for any other target
+ * @throws RlogError for a target beyond the end of the log
+ */
+export async function idlePosition(log: RlogClient, name: string, to: Target): Promise<number | null> {
+  if (to === 'oldest') return null;
+  const { position, message } = await storedConsumer(log, name);
+  if (to <= position) return null;
+  if (await isBeyondEnd(log, to))
+    throw notRewound(name, `${to} is ahead of its position ${position}, and beyond the end of the log`);
+  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
+  return (await mayHaveInput(log, input ?? {}, position, to)) ? null : position;
 }
 
 /** The consumer, and the position entry that rewinds it. @throws RlogError */
@@ -55,7 +79,10 @@ export async function rewindable(
   if (to === 'oldest')
     return { ...stored, message: withOldestStart(input), to: (await inputStart(log, {}, 0)).from - 1 };
   const refusal = (cause: string) => notRewound(name, cause);
-  if (to > position) throw refusal(`${to} is ahead of its position ${position}; to skip entries, start it with "from"`);
+  if (to > position) {
+    const skip = `to skip entries, start it with { from: ${to + 1} }, or a relay with --from ${to + 1}`;
+    throw refusal(`${to} is ahead of its position ${position}; ${skip}`);
+  }
   if (message === null) throw refusal(`the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const { from, isLost } = await inputStart(log, input, to);
   if (isLost) throw refusal(`its input before entry ${from} was trimmed; ${TO_OLDEST}`);

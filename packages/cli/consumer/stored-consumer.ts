@@ -64,6 +64,33 @@ export async function inputStart(
   }
 }
 
+/**
+ * Whether the seqs after `position`, up to `last`, may hold input. They may also if that input was trimmed,
+ * or if the token may not read it.
+ */
+export async function mayHaveInput(log: RlogClient, input: Input, position: number, last: number): Promise<boolean> {
+  try {
+    const { from, isLost } = await inputStart(log, input, position);
+    if (isLost) return true;
+    for await (const entry of log.read({ ...input, from, linearizable: true }))
+      if (!isBookkeeping(entry)) return entry.seq <= last;
+    return false;
+  } catch (error) {
+    if (isRefusal(error, 'not-permitted')) return true;
+    throw error;
+  }
+}
+
+/** Whether the log has never committed this seq. A refused lookup has met a trimmed or a foreign entry. */
+export async function isBeyondEnd(log: RlogClient, seq: number): Promise<boolean> {
+  try {
+    return (await firstEntry(log, undefined, seq)) === null;
+  } catch (error) {
+    if (isRefusal(error, 'trimmed') || isRefusal(error, 'not-permitted')) return false;
+    throw error;
+  }
+}
+
 /** Counts the committed input from the seq `from` on. */
 export async function lagOf(log: RlogClient, input: Input, from: number): Promise<Lag> {
   if (isPlainStream(input)) {

@@ -111,6 +111,95 @@ it('refuses what is no rewind, and stores nothing', async () => {
   expect(await log.health()).toMatchObject({ head: 3 });
 });
 
+/** Resolves with a time that is later than every entry so far, and not later than the next one. */
+async function nextMoment() {
+  const now = Date.now();
+  await eventually('the clock advances', () => expect(Date.now()).toBeGreaterThan(now));
+  return new Date(now + 1).toISOString();
+}
+
+describe.each([
+  [{ stream: 'a-1' }, ['b']],
+  [{ stream: 'a-1', types: ['paid'] }, ['b']],
+  [{ prefix: 'a-' }, ['b']],
+  [{ prefix: ['a-', 'c-'] }, ['b']],
+  [{ types: ['paid'] }, []],
+  [{}, []],
+])('a rewind of the input %j beyond its position', (input, others) => {
+  async function startIdle() {
+    const started = await startLog();
+    const { log, fill, consumed, commit } = started;
+    await fill('a-1');
+    await consumed('mailer', input);
+    await fill(...others);
+    await commit('neighbour', 0, {});
+    return { ...started, head: (await log.health()).head, position: (await log.streamInfo('mailer')).position };
+  }
+
+  it('has nothing to repeat if no input lies between, and neither asks nor stores', async () => {
+    const { log, rlog, fill, consumed, head, position } = await startIdle();
+    const time = await nextMoment();
+    for (const later of [[], ['a-1']]) {
+      await fill(...later);
+      for (const target of [`--to-time ${time}`, `--to ${head}`]) {
+        const { code, out, complaints, questions } = await rlog(`consumer rewind mailer ${target} --json`);
+        expect([code, complaints, questions]).toEqual([0, expect.stringContaining('nothing to repeat'), []]);
+        expect(JSON.parse(out)).toEqual({ consumer: 'mailer', position, previous: position });
+      }
+    }
+    expect(await log.health()).toMatchObject({ head: head + 1 });
+    expect(await consumed('mailer', input)).toEqual(['a-1']);
+  });
+
+  it('is refused if it would skip input, and the advised start skips exactly that', async () => {
+    const { rlog, fill, consumed, head } = await startIdle();
+    await fill('a-1');
+    const time = await nextMoment();
+    await fill('a-1');
+    expect(await rlog(`consumer rewind mailer --to-time ${time} --yes`)).toMatchObject(refusal(/ahead of its/));
+    const refused = await rlog(`consumer rewind mailer --to ${head + 1} --yes`);
+    expect(refused).toMatchObject(refusal(/ahead of its position.*start it with \{ from: \d+ \}/));
+    const from = Number(/from: (\d+)/.exec(refused.complaints)[1]);
+    expect(await consumed('mailer', { ...input, from })).toEqual(['a-1']);
+  });
+});
+
+it('a rewind beyond the end of the log is refused, and advises no start that would fail too', async () => {
+  const { rlog, commit } = await startLog();
+  await commit('mailer', 0, { stream: 'a' });
+  expect(await rlog('consumer rewind mailer --to 2 --yes')).toMatchObject(
+    refusal(/2 is ahead of its position 0, and beyond the end of the log\n$/),
+  );
+});
+
+it.each([{ stream: 'a' }, { prefix: 'a' }])('a rewind does not pass over trimmed input of %j', async (input) => {
+  const { rlog, fill, commit } = await startLog({ store: await trimmableStore() });
+  await fill('a', 'b');
+  await commit('mailer', 0, input);
+  await rlog('trim 2 --yes');
+  expect(await rlog('consumer rewind mailer --to 2 --yes')).toMatchObject(refusal(/ahead of its position 0/));
+});
+
+describe.each([{ stream: 'a' }, { prefix: 'a', types: ['paid'] }, {}])('after a trim of the input %j', (input) => {
+  it.each([
+    ['--to 0', 2, 'its input before entry 2 was trimmed', ['a', 'a']],
+    ['--to-time 1h', 2, 'may have been trimmed', ['a', 'a']],
+    ['--to 0', 4, 'is trimmed beyond its position', ['a']],
+    ['--to-time 1h', 4, 'is trimmed beyond its position', ['a']],
+  ])('a rewind with %s, from entry %i on, advises a target that works', async (target, first, cause, retained) => {
+    const { rlog, fill, commit, consumed } = await startLog({ store: await trimmableStore() });
+    await fill('a', 'a');
+    await commit('mailer', 2, input);
+    await fill('a');
+    await rlog(`trim ${first} --yes`);
+    const refused = await rlog(`consumer rewind mailer ${target} --yes`);
+    expect(refused).toMatchObject(refusal(cause));
+    const [, advised] = /use (--to \w+)\n$/.exec(refused.complaints);
+    expect(await rlog(`consumer rewind mailer ${advised} --yes`)).toMatchObject({ code: 0 });
+    expect(await consumed('mailer', input)).toEqual(retained);
+  });
+});
+
 it('says when the input is trimmed, and advises no position that retention may overtake', async () => {
   const { rlog, fill, commit, consumed, shown } = await startLog({ store: await trimmableStore() });
   await fill('a');

@@ -144,6 +144,17 @@ test('rlog shows, rewinds and retires a consumer of the grant', async () => {
   expect(await rlog('shipping', 'consumer retire shipping.worker --yes')).toMatchObject({ code: 0 });
 });
 
+test('rlog finds nothing to repeat only in an input that the grant may read', async () => {
+  const rewind = async (stream, input) => {
+    const position = { stream, expectedVersion: 0, position: 2 };
+    const { seq } = await shipping.append(JSON.stringify(input), position);
+    return rlog('shipping', `consumer rewind ${stream} --to ${seq} --yes`);
+  };
+  const [idle, ahead] = [/nothing to repeat/, /ahead of its position/].map((text) => expect.stringMatching(text));
+  expect(await rewind('shipping.own', INPUT)).toMatchObject({ code: 0, complaints: idle });
+  expect(await rewind('shipping.wide', { prefix: 'orders.' })).toMatchObject({ code: 1, complaints: ahead });
+});
+
 test('rlog list shows the writer, and filters by it', async () => {
   await shipping.append('m', { stream: 'shipping.1' });
   const command = 'list --header rlog-writer=shipping';
