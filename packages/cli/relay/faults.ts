@@ -14,14 +14,16 @@ export function isOutage(error: unknown): error is Error {
   return error instanceof UnreachableError || error instanceof TimeoutError;
 }
 
-/** The error that ends the command. Its position is stored, so nothing is in doubt. */
+/** The error that ends the command. A relay resumes from any stored position, so nothing is in doubt. */
 export function fatalError(error: unknown, name: string): unknown {
   if (isRefusal(error, 'other-history') || (error instanceof ConsumerError && error.reason === 'other-history')) {
     const remedy = `check the queues against it, then start the relay again; see rlog consumer ${name}`;
     return new RlogError(`the log was replaced, restored or forced: ${remedy}`, false, { cause: error });
   }
+  // A node that refuses a token answers "may be stored" to any append with an id. But a relay appends only
+  // its position, and no entry of the user.
   if (!(error instanceof AmqpError || error instanceof ConsumerError || isRefusal(error, 'position-ahead')))
-    return error;
+    return error instanceof RlogError ? error.withStored(false) : error;
   const message = error.message
     .replace(/\{ from: (\d+) \}/, '--from $1')
     .replace(/\{ startAt: '(\w+)' \}/, '--start-at $1')
