@@ -185,6 +185,21 @@ it('names all entries that it has dropped', async () => {
   expect(relay.said.stderr).toMatch(`19 entries from ${seqs[1]} to ${seqs[19]} are unroutable`);
 });
 
+it('publishes after either remedy for an exchange of another type', async () => {
+  const exchange = exchangeOf('mistyped');
+  await cluster.onBroker((channel) => channel.assertExchange(exchange, 'fanout'));
+  ends.push(() => cluster.onBroker((channel) => channel.deleteExchange(exchange)));
+  expect(await failure(startRelay('mistyped'))).toMatch(/not of type topic: name another one, or delete it/);
+  const other = await bind('another');
+  await other.listen();
+  const relay = startRelay('mistyped', { more: ['--exchange', exchangeOf('another')] });
+  await other.has(await fill('mistyped', 1));
+  await relay.end('SIGTERM');
+  await cluster.onBroker((channel) => channel.deleteExchange(exchange));
+  const [seq] = await fill('mistyped', 1);
+  await says(startRelay('mistyped'), `Publishing from entry ${seq}.`);
+});
+
 it('exits for wrong credentials, another exchange type and trimmed input', async () => {
   const url = Object.assign(new URL(brokerUrl()), { password: 'wrong-secret' }).href;
   const denied = await failure(startRelay('denied', { url }));
@@ -228,7 +243,11 @@ it('outlasts an outage of the log beyond its retries, and exits if another log r
   cluster = new RealCluster({ secondaries: [], env: { HTTP_PORT } });
   await cluster.start();
   log = new RlogClient({ urls: [cluster.master.url] });
-  expect(await failure(relay)).toMatch(/replaced, restored or forced/);
+  expect(await failure(relay)).toMatch(/replaced, restored or forced.*start the relay again/);
+  const renewed = await bind('outage');
+  await renewed.listen();
+  startRelay('outage');
+  await renewed.has(await fill('outage', 2));
 });
 
 testWithPrivateNode('outlasts an alarm and a restart of its broker, and names an entry above its limit', async () => {

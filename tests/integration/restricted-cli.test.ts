@@ -98,12 +98,17 @@ test.each(['status', 'doctor'])('rlog %s reports a wrong token as refused, not a
   expect(said).not.toContain('unreachable');
 });
 
-test('rlog doctor fails while a node has no grants', async () => {
+test('rlog doctor fails while a node has no grants, and passes once it has the same file', async () => {
   await cluster.node('secondary-2').stop();
   await cluster.startSecondary('secondary-2', { GRANTS_FILE: '' });
   await allHealthy();
-  const said = expect.stringMatching(/different grants: .*secondary-2 has none/);
+  const said = expect.stringMatching(/different grants: .*secondary-2 has none. Give every node the same GRANTS_FILE/);
   expect(await rlog('doctor', { token: 'api-token' })).toEqual({ code: 1, said });
+  await cluster.node('secondary-2').stop();
+  await cluster.startSecondary('secondary-2');
+  await allHealthy();
+  const cured = { code: 0, said: expect.stringContaining('All nodes enforce the grants') };
+  expect(await rlog('doctor', { token: 'api-token' })).toEqual(cured);
 });
 
 test('a wait does not blame the master, and a stale export takes the best node or fails', async () => {

@@ -164,6 +164,10 @@ test(
     const { out } = await runRlog(['doctor', '--url', (await leader()).url, '--token', token], {});
     expect(out).toMatch(/state\twarning\t.*GRANTS_FILE/);
     expect(out).toContain('disk\twarning\tFree space is not checked');
+    expect(out).toContain('Correct the file.');
+    await regrant({ ...TEAMS, orders: { ...TEAMS.orders, tokens: [token] } });
+    const cured = await runRlog(['doctor', '--url', (await leader()).url, '--token', token], {});
+    expect(cured.out).toContain('grants\tok\t');
   }),
 );
 
