@@ -13,6 +13,9 @@ export const EXIT = {
   unreachable: 4,
 } as const;
 
+const READ_THE_REST = 'To read the rest, use --from-version oldest as the only start, without --reverse.';
+const GIVE_A_TOKEN = 'add --token or --token-file, or set RLOG_TOKEN unless you use --context';
+
 /** Arguments that are wrong together. */
 export class WrongUse extends Error {}
 
@@ -33,11 +36,11 @@ export function messageOf(error: RlogError): string {
   if (!(error instanceof RefusedError)) return error.message;
   const { firstVersion } = error.problem;
   if (error.kind === 'trimmed' && typeof firstVersion === 'number')
-    return `The stream was trimmed below version ${firstVersion} (410). To read the rest, use --from-version oldest as the only start.`;
+    return `The stream was trimmed below version ${firstVersion} (410). ${READ_THE_REST}`;
   if (error.kind !== 'unauthorized') return error.message;
   if (error.problem.detail?.startsWith('the token was refused'))
     return `The token was refused (${error.status}): it is wrong, or has been revoked or rotated`;
-  return `${error.problem.title}: add --token or --token-file, or set RLOG_TOKEN (${error.status})`;
+  return `${error.problem.title}: ${GIVE_A_TOKEN} (${error.status})`;
 }
 
 /** The error in one line: as a sentence or as JSON. @param more members of the JSON */

@@ -42,7 +42,8 @@ export async function confirmed<Result>(
       return null;
     }
     const Failure = exitCodeOf(cause) === EXIT.unreachable ? UnreachableError : RlogError;
-    throw new Failure(`${reason}. Nothing was written; --allow-stale copies from a surviving node`, false, { cause });
+    const advice = 'to copy from a surviving node, name it in --url and add --allow-stale';
+    throw new Failure(`${reason}. Nothing was written; ${advice}`, false, { cause });
   }
 }
 

@@ -1,7 +1,7 @@
 /** `rlog append`: one message, or each line of standard input. */
 import type { Receipt } from '#client/answers';
 import type { AppendOptions } from '#client/append/pending-append';
-import { isRefusal, RlogError } from '#client/errors';
+import { copyOf, isRefusal, RlogError } from '#client/errors';
 import { defineProgram, flag, selector } from '#process/cli/program';
 import { textField } from '#process/setting-fields';
 import { CONCERN, type Context, defineCommand, given, numberField } from '../command';
@@ -18,6 +18,8 @@ import { logArgsIn, rerunAdvice } from '../rerun';
 import { Waits } from '../waits';
 
 const ONE_MESSAGE = 'one message at most: put it in quotes';
+/** A line that waits for a disk or a quorum may be missing from a read, and still be committed later. */
+const SETTLE_AND_CHECK = 'wait until the log commits again, then check';
 
 const UTF_16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
 const INDENTED_JSON = /^\s*(?:\[|\{|\[\s*\{)\s*$/;
@@ -126,7 +128,13 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
     for (const line of lines) unit.add(entryOf(line, fields));
   const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
-  const receipt = await new Waits(context).explained(log.appendMany(messages, options));
+  const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
+    if (!(error instanceof RlogError) || error.stored === false) throw error;
+    // The master advises a retry with the same ids, but every run of this command generates new ones.
+    const lead = `This command would append the lines again. Before you repeat it, ${SETTLE_AND_CHECK}`;
+    const advice = checkAdvice(lead, fields, context.args);
+    throw copyOf(error, `${error.message.replace(/\.$/, '')}. ${advice}`);
+  });
   const { first, last, acks } = receipt;
   await output
     .row(
@@ -174,17 +182,17 @@ interface LinesRun {
 }
 
 function adviceFor(line: number | null, error: RlogError, { fields, args, isUtf16 }: LinesRun): string {
-  if (line === null || fields.expectedVersion !== undefined) {
-    const filter = fields.stream === undefined ? [] : ['--stream', fields.stream];
-    return rerunAdvice({
-      lead: 'Before you resume, check',
-      command: 'rlog tail',
-      args: [...filter, ...logArgsIn(args)],
-    });
-  }
+  if (line === null) return checkAdvice(`Before you resume, ${SETTLE_AND_CHECK}`, fields, args);
+  if (fields.expectedVersion !== undefined) return checkAdvice('Before you resume, check', fields, args);
   const isBadLine = error instanceof InputError || isRefusal(error, 'too-large');
   const lead = isBadLine ? 'Fix that, then resume at that line' : 'To resume at that line';
   // tail would cut UTF-16 inside a character, and drop its byte order mark.
   const rest = isUtf16 ? `iconv -f UTF-16 -t UTF-8 FILE | tail -n +${line}` : `tail -n +${line} FILE`;
   return rerunAdvice({ lead, command: `${rest} | rlog append`, args });
+}
+
+/** Names the command that shows which of the lines the log holds. */
+function checkAdvice(lead: string, { stream }: EntryFields, args: readonly string[]): string {
+  const filter = stream === undefined ? [] : ['--stream', stream];
+  return rerunAdvice({ lead, command: 'rlog tail', args: [...filter, ...logArgsIn(args)] });
 }

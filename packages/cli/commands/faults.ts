@@ -85,8 +85,9 @@ async function faultsOf(log: RlogClient, context: Context): Promise<Faults> {
 
 async function whichNode(reason: string, context: Context): Promise<RlogError> {
   const secondaries = (await findNodes(context)).filter(({ health }) => health?.role === 'secondary');
-  const choices = secondaries.map(({ name, url }) => `${name} (--url ${url})`).join(' or ');
-  return new RlogError(`${reason}: name ${choices || 'a running secondary'}`, false);
+  const names = secondaries.map(({ name }) => name);
+  const choice = names.length === 0 ? 'a running secondary' : `${names.join(' or ')}, as in rlog faults ${names[0]}`;
+  return new RlogError(`${reason}: name ${choice}`, false);
 }
 
 function noneOf(faults: Faults): Faults {

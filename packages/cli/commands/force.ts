@@ -5,6 +5,7 @@ import { confirm, YES } from '../consent';
 import { force, type Plans } from '../force';
 import { findNodes } from '../nodes';
 import { EXIT, WrongUse } from '../outcome';
+import { rerunAdvice } from '../rerun';
 
 const TIMEOUT_S = 60;
 
@@ -30,7 +31,10 @@ Examples:
   }),
   async ({ values, operands: [name] }, context) => {
     const { '--new': isNew, '--yes': isSure, '--timeout': timeoutS } = values;
-    if (isSure && name === undefined) throw new WrongUse('--yes needs the name of the log: rlog force LOG_NAME --yes');
+    if (isSure && name === undefined) {
+      const lead = '--yes needs the name of the log';
+      throw new WrongUse(rerunAdvice({ lead, command: 'rlog force LOG_NAME', args: context.args }));
+    }
     if (values['--dry-run']) await showPlan(isNew || name === 'new', context);
     else await forceLog({ name, isNew, isSure, ...given({ timeoutS }) }, context);
     return EXIT.done;

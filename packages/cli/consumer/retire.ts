@@ -14,7 +14,10 @@ const CLAIMS_MAX = 9;
 export async function retire(log: RlogClient, name: string): Promise<number> {
   const { position, version } = await storedConsumer(log, name);
   const [path, holder] = [`/leases/${encodeURIComponent(name)}`, randomName()];
-  const active = new RlogError(`"${name}" was not retired: an instance is active; stop it first`, false);
+  const active = new RlogError(
+    `"${name}" was not retired: an instance is active; stop it and any standbys first`,
+    false,
+  );
   for (
     let claims = 1;
     !(await log.call<{ granted: boolean }>('PUT', path, { holder, mode: 'claim' })).granted;

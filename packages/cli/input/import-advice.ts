@@ -20,8 +20,8 @@ const SKIPS = 'it skips the entries that are stored';
 const ID_CONFLICT = {
   export: 'To add that entry, give it another "id" in the input and run the import again.',
   field:
-    'If the input uses the id twice, correct it and run the import again. If an earlier import stored this event, use the same field options; if the id is from another source, add --id-prefix.',
-  hash: 'An earlier import stored this event with another stream or type. Use the same field options to continue it, or add --id-prefix to store all events again, also erased ones.',
+    'If the input uses the id twice, correct it and run the import again. If an earlier import stored this event, use the same field options; if the id is from another source, import the events from this one on with a new --id-prefix.',
+  hash: 'An earlier import stored this event with another stream or type. Use the same field options to continue it, or a new --id-prefix to store all events again, also erased ones.',
   removed: 'If an earlier import stored it, use the same options, or import only the events that are new since then.',
 };
 

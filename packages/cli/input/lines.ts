@@ -106,7 +106,7 @@ export class PendingText {
       const text = decoder.decode(bytes);
       return { line, text: text.endsWith('\r') ? text.slice(0, -1) : text };
     } catch {
-      throw new InputError(line, 'is not UTF-8: convert the input, for example with iconv -f WINDOWS-1252 -t UTF-8');
+      throw new InputError(line, 'is not UTF-8: convert such lines, for example with iconv -f WINDOWS-1252 -t UTF-8');
     }
   }
 }

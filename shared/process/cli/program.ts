@@ -269,7 +269,8 @@ function isUnknownLetter({ options }: Outline, rawName: string): boolean {
 function dashedFault(program: Outline, word: string): SettingFault {
   const isOperandLike = program.operands !== undefined && /^-(?:\d|..)/s.test(word);
   const fault = faultOf(program, word, { rawName: word }) ?? UNKNOWN;
-  return { variable: word, message: isOperandLike ? `${fault} (if it is not an option, put -- before it)` : fault };
+  const advice = ' (if it is not an option, move it to the end and put -- before it)';
+  return { variable: word, message: isOperandLike ? fault + advice : fault };
 }
 
 function operandFaults({ operands, strayAdvice = NPM_ADVICE }: Outline, given: readonly string[]): SettingFault[] {

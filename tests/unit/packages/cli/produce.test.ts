@@ -129,7 +129,7 @@ it.each([
   ['append x --header k', '--header must be NAME=VALUE'],
   ['append x --header k=1 --header k=2', '--header sets "k" twice'],
   ['append x --header Trace=1', '--header has the invalid name "Trace"'],
-  ['append -100', 'unknown option -100 (if it is not an option, put -- before it)\n--help'],
+  ['append -100', 'unknown option -100 (if it is not an option, move it to the end and put -- before it)\n--help'],
   ['append -hi', 'put -- before it'],
   ['append a -- b', 'one message at most'],
   ['append caf\ufffd', 'an argument is not UTF-8'],

@@ -210,7 +210,8 @@ it('a node that wants a token is answered with how rlog takes one', async () => 
   const closed = await serveMaster(master, { ...LIMITS, tokens: apiToken('secret') });
   const ask = (...args: string[]) => run([...args, '--url', closed.url]);
   try {
-    const said = 'A valid token is needed: add --token or --token-file, or set RLOG_TOKEN (401)';
+    const said =
+      'A valid token is needed: add --token or --token-file, or set RLOG_TOKEN unless you use --context (401)';
     expect(await ask('list')).toMatchObject({ code: 1, complaints: `rlog: ${said}\n` });
     expect((await ask('status')).out).toContain(said);
     for (const command of ['list', 'status']) {
@@ -350,6 +351,11 @@ describe('a command that looks at all nodes, and is given a secondary', () => {
     const wrong = `its address, ${services[1].url}, leads to secondary-1: set PUBLIC_URL of master`;
     expect((await ask('status')).out).toMatch(/^secondary-1\tsecondary\t.*\nmaster\t-\tunreachable\t/);
     expect(await ask('doctor')).toMatchObject({ code: 1, out: expect.stringContaining(wrong) });
+    const bothAnswer = /^nodes\tok\t2 answer/m;
+    expect((await ask('doctor')).out).toContain('or name all nodes in --url');
+    expect((await run(['doctor', '--url', `${services[1].url},${url}`])).out).toMatch(bothAnswer);
+    secondary.master = url;
+    expect((await ask('doctor')).out).toMatch(bothAnswer);
 
     const known = { status: 'Healthy', acked: 0, lag: 0, lastSeenMs: 1, httpUrl: url } as const;
     const health = master.health();
@@ -477,13 +483,30 @@ it('rlog faults names the secondaries where none is asked, or several nodes', as
   const member = { id: 'secondary-1', status: 'Healthy', lastSeenMs: 0, httpUrl: atSecondary } as const;
   const health = master.health();
   master.health = () => ({ ...health, secondaries: [{ ...member, acked: 0, lag: 0 }] });
-  expect(await run(['faults', 'delayMs=5'])).toMatchObject({
-    code: 1,
-    complaints: `rlog: master is the master, and only secondaries inject faults: name secondary-1 (--url ${atSecondary})\n`,
-  });
-  const both = await run(['faults', 'delayMs=5', '--url', `${atMaster},${atSecondary}`]);
-  expect(both.complaints).toBe(`rlog: Several nodes are given: name secondary-1 (--url ${atSecondary})\n`);
-  expect(secondary.settings.delayMs).toBe(0);
+  for (const [urls, cause] of [
+    [atMaster, 'master is the master, and only secondaries inject faults'],
+    [`${atMaster},${atSecondary}`, 'Several nodes are given'],
+  ]) {
+    const faults = (...args: string[]) => run(['faults', ...args, '--url', urls]);
+    expect(await faults('delayMs=5')).toMatchObject({
+      code: 1,
+      complaints: `rlog: ${cause}: name secondary-1, as in rlog faults secondary-1\n`,
+    });
+    expect(secondary.settings.delayMs).toBe(0);
+    expect([(await faults('secondary-1', 'delayMs=5')).code, secondary.settings.delayMs]).toEqual([0, 5]);
+    await faults('secondary-1', 'off');
+  }
+});
+
+it('rlog faults works once the secondary runs with the setting that its error names', async () => {
+  const settings = { faultInjection: false, http: { bodyBytesMax: 1024 } };
+  const disabled = await HttpService.start(({ stopping }) =>
+    createSecondaryApp({ secondary, logger: new LogLines().logger, stopping, settings }),
+  );
+  const refused = await run(['faults', 'delayMs=5', '--url', disabled.url]).finally(() => disabled.stop());
+  expect(refused).toMatchObject({ code: 1, complaints: expect.stringContaining('must run with FAULT_INJECTION=true') });
+  const { code } = await run(['faults', 'delayMs=5', '--url', services[1].url]);
+  expect([code, secondary.settings.delayMs]).toEqual([0, 5]);
 });
 
 describe('rlog faults with the names of nodes', () => {

@@ -251,9 +251,13 @@ it('retire refuses an active consumer, and unlists a stopped one until it contin
   const running = log.consume('mailer', {}, () => undefined);
   stops.push(() => running.stop());
   await running.caughtUp();
-  expect(await rlog('consumer retire mailer')).toMatchObject(refusal(/an instance is active/));
+  const standby = log.consume('mailer', { standby: true }, () => undefined);
+  stops.push(() => standby.stop());
+  expect(await rlog('consumer retire mailer')).toMatchObject(
+    refusal(/an instance is active; stop it and any standbys/),
+  );
   expect(await rlog('consumer retire a')).toMatchObject(refusal(/ordinary stream/));
-  await running.stop();
+  await Promise.all([running.stop(), standby.stop()]);
   expect(await rlog('consumer retire mailer')).toMatchObject({ code: 0 });
   expect(await log.consumers()).toEqual([]);
   await fill('b');

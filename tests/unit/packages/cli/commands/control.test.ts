@@ -46,7 +46,17 @@ it('shows what it did although another node failed', async () => {
   }
 });
 
-it('says in one line that no cluster runs', async () => {
+it('says in one line that no cluster runs, and how to start one in that folder or name another', async () => {
   const { code, complaints } = await run('stop', 'a');
   expect([code, complaints]).toEqual([4, expect.stringMatching(/^rlog: no cluster runs here with .*--data\n$/)]);
+  const [, advised] = /start one with rlog up --data (\S+),/.exec(complaints) ?? [];
+  expect(advised).toBe(dataDir);
+  const control = await Control.open(advised, () => [new FakeNode('a')]);
+  try {
+    const elsewhere = await runRlog(['stop', 'a'], { environment: { RLOG_DATA: join(dataDir, 'other') } });
+    expect(elsewhere.complaints).toContain('name its folder with --data');
+    expect(await run('stop', 'a')).toMatchObject({ code: 0, out: 'a\tstopped\n' });
+  } finally {
+    await control.close();
+  }
 });

@@ -26,8 +26,28 @@ beforeEach(async () => {
 });
 afterEach(() => service.stop());
 
-it('rlog force without a terminal names the log that --yes needs', async () => {
-  expect((await runRlog(['force', '--url', service.url], {})).complaints).toContain(': rlog --yes');
+describe.each([
+  [[], 'best'],
+  [['--new'], 'new'],
+])('rlog force with %j', (options, forced) => {
+  const force = (...args: string[]) => runRlog(['force', ...options, '--url', service.url, ...args], {});
+  beforeEach(() => {
+    master.plans.new = keeping(0);
+  });
+
+  it('names the arguments with which it runs without a terminal', async () => {
+    const { complaints } = await force();
+    expect(complaints).toContain(': rlog --yes');
+    expect(await force(.../--yes: (.*)/.exec(complaints)[1].split(' '))).toMatchObject({ code: 0 });
+    expect(master.forced).toEqual([forced]);
+  });
+
+  it('keeps its log and its options in the command that it advises for --yes', async () => {
+    const [, command] = /needs the name of the log: rlog (.*)/.exec((await force('--yes')).complaints);
+    expect(command).toContain(service.url);
+    expect(await runRlog(command.replace('LOG_NAME', 'rlog').split(' '), {})).toMatchObject({ code: 0 });
+    expect(master.forced).toEqual([forced]);
+  });
 });
 
 describe.each([['force'], ['members force']])('rlog %s', (command) => {
