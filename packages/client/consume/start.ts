@@ -42,7 +42,7 @@ export async function inspect({ log, name, input, options }: Starting, signal: A
   const { from = 1, allowWiderInput = false } = options;
   const info = await log.streamInfo(name, { linearizable: true, signal }).catch((error: unknown) => {
     if (!isRefusal(error, 'not-permitted')) throw error;
-    const detail = `a consumer stores its position under its name, and this grant may not append to "${name}"; rename it to a stream that the grant may append to, or use subscribe, which stores nothing in the log`;
+    const detail = `a consumer stores its position under its name, and this grant may not append to "${name}"; rename it to a stream that the grant may append to (a program can also use subscribe, which stores nothing in the log)`;
     throw new RefusedError({ ...error.problem, detail });
   });
   const { version, seq } = info;

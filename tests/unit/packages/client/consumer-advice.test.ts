@@ -185,7 +185,7 @@ describe('under a grant', () => {
 
   it('a grant that may append to nothing can subscribe', async () => {
     log = shared.clientOf('reader');
-    await advised(consumed(ORDERS), 'or use subscribe');
+    await advised(consumed(ORDERS), 'use subscribe');
     expect(await projected({}, ORDERS)).toEqual(['orders.order-1', 'orders.order-2']);
   });
 
