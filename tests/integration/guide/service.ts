@@ -23,10 +23,9 @@ export class GuideService {
   private readonly clockFile = join(this.folder, 'clock');
   private nowMs = 0;
   private url: string;
-  private readonly effectServer = createServer(async (request, response) => {
+  private readonly effectServer = createServer((request, response) => {
     const [, handler, count] = request.url.split('/');
-    await this.effects[handler](Number(count));
-    response.end();
+    void this.effects[handler](Number(count)).then(() => response.end());
   }).unref();
 
   /** The cluster kills the process after the test. @param logUrl replaces the addresses of all nodes */

@@ -107,7 +107,7 @@ const VIOLATIONS = [
   imports('packages/emmett', '#cli/a'),
   imports('packages/client', 'zod', 'node:http', '#protocol/a'),
   imports('packages/client/read', '../../cli/a'),
-  imports('packages/console/page', '#client/a', '../live/a'),
+  imports('packages/console/page', '#client/a', '#process/a', '../live/a'),
 
   plant('plugin', SHIPPED, "import { a } from '#tests/support/a';", "import { a } from '../tools/a';"),
   plant('plugin', SHIPPED, "void import('#tools/a');", "const a = require('#bench/a');"),

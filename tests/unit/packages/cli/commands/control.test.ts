@@ -57,6 +57,6 @@ it('says in one line that no cluster runs, and how to start one in that folder o
     expect(elsewhere.complaints).toContain('name its folder with --data');
     expect(await run('stop', 'a')).toMatchObject({ code: 0, out: 'a\tstopped\n' });
   } finally {
-    await control.close();
+    control.close();
   }
 });
