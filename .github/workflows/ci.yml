@@ -34,9 +34,8 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      # These packages need root, without which the stage would skip their tests.
-      - if: matrix.stage == 'integration'
-        run: sudo .ci/python requests && sudo .ci/python amqp
+      # Without root, .ci/run can neither refresh apt's lists nor install these packages, and would skip tests.
+      - run: sudo apt-get update && sudo apt-get install --yes python3-requests python3-amqp
       - if: matrix.stage != 'hosts'
         run: .ci/run ${{ matrix.stage }}
       # Network namespaces need root.
