@@ -1,4 +1,5 @@
 /** The `status` of consumers and subscriptions, and the warnings of retries. */
+import { once } from 'node:events';
 import { RlogClient } from '#client/index';
 import { type Target, toolsFor } from '../support/client/target';
 import { eventually } from '../support/eventually';
@@ -60,6 +61,26 @@ export function statuses(target: Target) {
         await becomes(worker, { state: 'idle', error: undefined });
       }
     });
+  });
+
+  it.each(['timeoutMs', 'signal'])('a caughtUp that its %s has ended withdraws its requests', async (option) => {
+    const [asked, caller] = [[], new AbortController()];
+    // The request for the end of the log gets no answer.
+    const through = (url, init) => {
+      if (!url.includes(`from=${Number.MAX_SAFE_INTEGER}&linearizable`)) return fetch(url, init);
+      asked.push(init.signal);
+      caller.abort();
+      return once(init.signal, 'abort').then(() => Promise.reject(init.signal.reason));
+    };
+    const log = new RlogClient({ urls: target.urls, fetch: through, retryMs: Number.POSITIVE_INFINITY });
+    const subscription = running(log.subscribe({ prefix: 'withdrawn-' }, () => undefined));
+    await becomes(subscription, { state: 'idle' });
+    const limit = option === 'signal' ? { signal: caller.signal } : { timeoutMs: 50 };
+    await expect(subscription.caughtUp(limit)).rejects.toMatchObject({
+      name: option === 'signal' ? 'AbortedError' : 'TimeoutError',
+    });
+    expect(asked).not.toEqual([]);
+    expect(asked.filter(({ aborted }) => !aborted)).toEqual([]);
   });
 
   it('is disconnected while the time of its start cannot be resolved', async () => {

@@ -91,8 +91,13 @@ export class Job {
     const woken = new Promise<void>((resolve) => {
       waiter.resolve = resolve;
     });
+    // The requests end with this call. In an outage, each call that has timed out would otherwise go on retrying.
+    const asking = new AbortController();
+    this.tracker.outages.observe(asking.signal);
+    if (this.stopping.aborted) asking.abort();
+    const unwatch = whenAborted(this.stopping, () => asking.abort());
     const wait = async (): Promise<void> => {
-      waiter.seq = await this.inputEnd();
+      waiter.seq = await this.inputEnd(asking.signal);
       if (this.reached >= waiter.seq) return;
       this.onWaiter();
       await (this.stopping.aborted ? undefined : woken);
@@ -103,19 +108,23 @@ export class Job {
     this.waiters.add(waiter);
     try {
       await log.wait(wait(), options);
+    } catch (error) {
+      asking.abort();
+      throw error;
     } finally {
+      unwatch();
       this.waiters.delete(waiter);
     }
   }
 
   /**
    * A seq at or after the last committed entry of the input, in the log that the job has read.
-   * Infinite once it ends.
+   * The result is infinite once the signal aborts or the job ends.
    */
-  private async inputEnd(): Promise<number> {
+  private async inputEnd(signal: AbortSignal): Promise<number> {
     const { log, name, input, verify } = this.parts;
     const { reached } = this;
-    const call = { signal: this.stopping };
+    const call = { signal };
     const options = { ...call, linearizable: true };
     try {
       // A stream's tail is silent about later entries of other streams.
@@ -125,7 +134,7 @@ export class Job {
       if (empty.end < reached) throw otherHistory(name);
       return info?.seq ?? empty.end;
     } catch (error) {
-      if (this.stopping.aborted) return Number.POSITIVE_INFINITY;
+      if (signal.aborted) return Number.POSITIVE_INFINITY;
       const cause = explained(name, error);
       if (!(cause instanceof ConsumerError)) throw cause;
       this.failure = cause;
