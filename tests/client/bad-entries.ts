@@ -37,6 +37,21 @@ export function badEntries(target: Target) {
     expect(await stored(`names-${name}-out`)).toEqual(['a']);
   });
 
+  it.each([undefined, 2])('causes a warning if its output is refused, with concurrency %s', async (concurrency) => {
+    const onWarning = jest.fn();
+    const options = { concurrency, onWarning, retry: { park: () => [] } };
+    const { seq, consumer } = await consuming(`warns-${concurrency}`, OUTPUTS.invalid, options);
+    await consumer.caughtUp();
+    await consumer.stop();
+    expect(onWarning.mock.calls).toEqual([[expect.stringMatching(`entry ${seq} and called park: .*not valid`)]]);
+  });
+
+  it('is named in the stack trace, which Node prints for an uncaught error', async () => {
+    const { seq, consumer } = await consuming('traced', OUTPUTS.invalid, {});
+    const stack = expect.stringContaining(`the output for entry ${seq} is refused`);
+    await expect(consumer.done).rejects.toMatchObject({ name: 'RefusedError', stack });
+  });
+
   it('is named if the log refuses what park returns too', async () => {
     const { seq, consumer } = await consuming('unparked', OUTPUTS.invalid, { retry: { park: OUTPUTS.invalid } });
     await expect(consumer.done).rejects.toThrow(`what park returns for entry ${seq} is refused`);

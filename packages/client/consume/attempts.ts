@@ -54,7 +54,7 @@ export async function attempted<Output>(
         aborted.throwIfAborted();
         if (isLast) throw error;
         if (park !== undefined && !isStopping() && (isDivisible || attempt === attempts)) {
-          warnings.defer({ entries, error, sequel: isDivisible ? 'halved the batch for a retry' : 'called park' });
+          if (isDivisible) warnings.defer({ entries, error, sequel: 'halved the batch for a retry' });
           return { toPark: error };
         }
         warnings.record({ entries, error, sequel: closed.aborted ? IS_ENDING : 'scheduled a retry' });

@@ -7,7 +7,7 @@ import { randomName } from '../append/appender';
 import { copyOf } from '../append/arguments';
 import { type BulkLine, type CheckLine, isCheck, WITHOUT_CHECKS } from '../append/check-lines';
 import type { NewEntry } from '../append/pending-append';
-import { ConflictError, ConsumerError, RefusedError, RlogError } from '../errors';
+import { ConflictError, ConsumerError, copyOf as copyOfError, RefusedError, RlogError } from '../errors';
 import { checkCounts, checked, checkFunctions, type Names } from '../options';
 import { OwnConflicts } from '../streams/own-conflicts';
 import { ATTEMPTS, backOff, linesIn, type Output, type StreamLog, type WithoutId } from '../streams/stream-log';
@@ -60,6 +60,7 @@ export interface HandlingOptions extends RunOptions {
 }
 
 const RETRY: Names<RetryOptions> = { attempts: true, minMs: true, maxMs: true, park: true };
+const CALLED_PARK = 'called park';
 
 /** @throws TypeError */
 export function checkRetry(retry: RetryOptions): void {
@@ -128,6 +129,7 @@ export class Handling {
       if (!parks) throw error.explained(name, `the output for entry ${entries.at(-1)?.seq}`);
       if (this.parkedSteps.has(last)) throw error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`);
     }
+    this.warnings.defer({ entries, error: failure, sequel: CALLED_PARK });
     return this.commit(last, () => this.parked(entries, failure), attempts).catch((error: unknown) => {
       throw error instanceof Unfit
         ? error.explained(name, `what park returns for entry ${entries.at(-1)?.seq}`)
@@ -174,6 +176,7 @@ export class Handling {
       return await this.outputFor({ entries, isDivisible: false }, aborted).catch((error: unknown) => {
         if (!(error instanceof Unfit) || retry?.park === undefined) throw error;
         this.parkedSteps.add(step);
+        this.warnings.defer({ entries, error: error.cause, sequel: CALLED_PARK });
         return this.parked(entries, error.cause);
       });
     } catch (error) {
@@ -243,7 +246,7 @@ class Unfit extends Error {
       return new ConsumerError(name, 'too-large', detail, { cause });
     }
     if (cause instanceof RlogError)
-      return Object.assign(cause.withStored(cause.stored, []), { message: `${subject} is refused. ${message}` });
+      return copyOfError(cause.withStored(cause.stored, []), `${subject} is refused. ${message}`);
     return new TypeError(`${subject} is invalid: ${message}`, { cause });
   }
 }

@@ -100,7 +100,8 @@ export class Run {
         timer = setTimeout(resolve, Math.min(stopTimeoutMs, TIMER_MS_MAX));
       }),
     );
-    await Promise.race([this.work(start), overdue.then(() => this.fail(stopTimeout(name, stopTimeoutMs)))]);
+    const giveUp = (): void => this.fail(stopTimeout(name, stopTimeoutMs, job.tracker.outages.cause));
+    await Promise.race([this.work(start), overdue.then(giveUp)]);
     if (this.firstFailure !== undefined) this.fail(this.firstFailure);
     unwatch();
     clearTimeout(timer);
@@ -212,8 +213,16 @@ export class Run {
   }
 }
 
-function stopTimeout(name: string, ms: number): ConsumerError {
+/**
+ * @param outage why the log is unavailable, if it is. A consumer then cannot commit its batch, whatever its
+ * options. A subscription does not need the log to finish a batch.
+ */
+function stopTimeout(name: string, ms: number, outage: Error | undefined): ConsumerError {
+  const late = `its last batch was not finished ${ms} ms after the stop, and may be handled again`;
   const sooner = name === '' ? 'lower batchSize' : 'lower batchSize, set concurrency so that a stop ends at an entry,';
-  const detail = `its last batch was not finished ${ms} ms after the stop, and may be handled again: ${sooner} or raise stopTimeoutMs. (A handler that waits for stop() or caughtUp() never finishes.)`;
+  const detail =
+    outage === undefined || name === ''
+      ? `${late}: ${sooner} or raise stopTimeoutMs. (A handler that waits for stop() or caughtUp() never finishes.)`
+      : `${late}; the log is unavailable (${outage.message}): start it again when the log is back`;
   return new ConsumerError(name, 'stop-timeout', detail);
 }

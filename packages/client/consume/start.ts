@@ -78,7 +78,7 @@ function otherInput(
   const skip = covers(input, inputOfMessage(message))
     ? 'start it with { allowWiderInput: true }'
     : `stop all instances and start it with { from: ${position + 1} } (a running instance moves that seq)`;
-  const rewind = `run "rlog consumer rewind ${name} --to oldest" (a rewind to a later seq or time is not enough)`;
+  const rewind = `run "rlog consumer rewind ${name} --to oldest" (a partial rewind is not enough)`;
   const repeat = `choose another name, or stop all instances and ${rewind}`;
   return new ConsumerError(
     name,

@@ -3,6 +3,7 @@ import { setTimeout as work } from 'node:timers/promises';
 import { RlogClient } from '#client/index';
 import { advised } from '#tests/support/client/advised';
 import { messagesOf } from '#tests/support/client/target';
+import { eventually } from '#tests/support/eventually';
 import { startLoneMaster, trimmableStore } from '#tests/support/http/lone-master';
 import { startSharedLog } from '#tests/support/http/shared-log';
 import { runRlog } from '#tests/support/run-rlog';
@@ -110,7 +111,7 @@ describe.each([
 
   it('is told that a shorter rewind is not enough', async () => {
     await rlog('consumer rewind worker --to 2');
-    await advised(consumed(CHANGED), 'a rewind to a later seq or time is not enough');
+    await advised(consumed(CHANGED), 'a partial rewind is not enough');
   });
 });
 
@@ -327,6 +328,19 @@ describe('a stop that times out', () => {
     const handle = (message) => work(20, message);
     await advised(stopped(kind, { stopTimeoutMs: 1 }, handle), 'raise stopTimeoutMs');
     expect(await stopped(kind, { stopTimeoutMs: 60_000 }, handle)).toEqual(['a', 'b']);
+  });
+
+  it('names an outage instead of the batch, and a start after the outage ends in time', async () => {
+    let isAway = false;
+    const through = (url, init) => (isAway ? Promise.reject(new Error('the cable is cut')) : fetch(url, init));
+    const client = new RlogClient({ urls: [environment.RLOG_URL], fetch: through });
+    const consumer = client.consume('worker', { stream: 'in', stopTimeoutMs: 1 }, () => {
+      isAway = true;
+      return [{ message: 'output' }];
+    });
+    await eventually('its commit fails', () => expect(consumer.status.state).toBe('disconnected'));
+    await advised(consumer.stop(), /the log is unavailable \(.*cable is cut.*\): start it again when the log is back$/);
+    expect(await stopped('consumer', {}, (message) => message)).toEqual(['a', 'b']);
   });
 });
 
