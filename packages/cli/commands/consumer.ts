@@ -8,7 +8,7 @@ import { streamNameFault } from '#protocol/stream';
 import { type Context, defineCommand } from '../command';
 import { confirmChange, YES } from '../consent';
 import { retire } from '../consumer/retire';
-import { idlePosition, positionAtTime, rewind, rewindable, type Target } from '../consumer/rewind';
+import { resolveTarget, rewind, rewindable, type Target } from '../consumer/rewind';
 import { inputStart, keptInput, lagOf, storedConsumer } from '../consumer/stored-consumer';
 import { numberOrOldest } from '../entry-options';
 import { EXIT, WrongUse } from '../outcome';
@@ -184,12 +184,12 @@ function inputText(input: ConsumerInput): string {
 
 async function rewindTo(asked: Target | Date, name: string, isSure: boolean, context: Context): Promise<void> {
   const { log, output } = context;
-  const target = typeof asked === 'object' ? await positionAtTime(log, name, asked) : asked;
-  const idle = await idlePosition(log, name, target);
-  if (idle !== null) {
-    notify(context, `there is nothing to repeat: ${name} has processed no input after entry ${target}`);
-    const unchanged = { consumer: name, position: idle, previous: idle };
-    return output.row(unchanged, [name, idle], `${name} stays at position ${idle}.`);
+  const target = await resolveTarget(log, name, asked);
+  if (typeof target === 'object') {
+    const { idleAt } = target;
+    notify(context, `there is nothing to repeat: ${name} has had no input after entry ${idleAt}`);
+    const unchanged = { consumer: name, position: idleAt, previous: idleAt };
+    return output.row(unchanged, [name, idleAt], `${name} stays at position ${idleAt}.`);
   }
   if (!isSure) {
     const { position, to } = await rewindable(log, name, target);

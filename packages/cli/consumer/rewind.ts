@@ -7,14 +7,7 @@ import { hasOldestStart, inputJson, inputOfMessage, withOldestStart } from '#cli
 import { ConflictError, ConsumerError, RlogError } from '#client/errors';
 import { ATTEMPTS } from '#client/streams/stream-log';
 import { FENCE_TYPE } from '#protocol/bookkeeping';
-import {
-  inputStart,
-  isBeyondEnd,
-  keptInput,
-  mayHaveInput,
-  type StoredConsumer,
-  storedConsumer,
-} from './stored-consumer';
+import { inputStart, isBeyondEnd, keptInput, nextInput, type StoredConsumer, storedConsumer } from './stored-consumer';
 
 /** A position, or the one before the oldest entry that is retained when the consumer next starts. */
 export type Target = number | 'oldest';
@@ -26,10 +19,35 @@ function notRewound(name: string, cause: string): RlogError {
 }
 
 /**
- * The position before the first entry from this time on.
- * @throws RlogError if the consumer has unprocessed input before that entry
+ * Resolves what the user has asked for. A consumer need not store its position over entries that are no input,
+ * so a point beyond the position can still lie before all input that the consumer has yet to commit.
+ * @returns the target, or the position of a consumer that has had no input since and needs no rewind
+ * @throws RlogError for a time that would skip input, and for a seq beyond the end of the log
  */
-export async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
+export async function resolveTarget(
+  log: RlogClient,
+  name: string,
+  asked: Target | Date,
+): Promise<Target | { readonly idleAt: number }> {
+  if (asked === 'oldest') return asked;
+  const to = asked instanceof Date ? await positionAtTime(log, name, asked) : asked;
+  const { position, message } = await storedConsumer(log, name);
+  if (to <= position) return to;
+  if (await isBeyondEnd(log, to))
+    throw notRewound(name, `${to} is ahead of its position ${position}, and beyond the end of the log`);
+  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
+  const next = await nextInput(log, input ?? {}, position);
+  if (next === null) return { idleAt: position };
+  // An instance may be handling that input now. A rewind to its position fences it, so the input is repeated.
+  if (next > to) return position;
+  if (asked instanceof Date)
+    throw notRewound(name, `${asked.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
+  // `rewindable` refuses this seq, and says how to skip entries.
+  return to;
+}
+
+/** The position before the first entry from this time on. @throws RlogError if that entry may be trimmed */
+async function positionAtTime(log: RlogClient, name: string, time: Date): Promise<number> {
   const { position, message } = await storedConsumer(log, name);
   if (message === null) throw notRewound(name, `the log is trimmed beyond its position ${position}; ${TO_OLDEST}`);
   const input = inputOfMessage(message);
@@ -46,24 +64,7 @@ export async function positionAtTime(log: RlogClient, name: string, time: Date):
     if (!(error instanceof ConsumerError && error.reason === 'trimmed')) throw error;
     throw notRewound(name, `entries from ${time.toISOString()} on may have been trimmed; ${TO_OLDEST}`);
   }
-  if (to <= position || !(await mayHaveInput(log, input, position, to))) return to;
-  throw notRewound(name, `${time.toISOString()} is after entry ${to}, and so ahead of its position ${position}`);
-}
-
-/**
- * Detects a target that is ahead of the position only by entries that are no input. A consumer need not store
- * its position over such entries, so an idle one can be far behind the end of the log.
- * @returns the position, which then stays as it is; null for any other target
- * @throws RlogError for a target beyond the end of the log
- */
-export async function idlePosition(log: RlogClient, name: string, to: Target): Promise<number | null> {
-  if (to === 'oldest') return null;
-  const { position, message } = await storedConsumer(log, name);
-  if (to <= position) return null;
-  if (await isBeyondEnd(log, to))
-    throw notRewound(name, `${to} is ahead of its position ${position}, and beyond the end of the log`);
-  const input = message === null ? await keptInput(log, name) : inputOfMessage(message);
-  return (await mayHaveInput(log, input ?? {}, position, to)) ? null : position;
+  return to;
 }
 
 /** The consumer, and the position entry that rewinds it. @throws RlogError */

@@ -65,18 +65,18 @@ export async function inputStart(
 }
 
 /**
- * Whether the seqs after `position`, up to `last`, may hold input. They may also if that input was trimmed,
- * or if the token may not read it.
+ * The seq of the first input after the position, or null if there is none. If that input may have been
+ * trimmed, or the token may not read it, the very next seq counts as input.
  */
-export async function mayHaveInput(log: RlogClient, input: Input, position: number, last: number): Promise<boolean> {
+export async function nextInput(log: RlogClient, input: Input, position: number): Promise<number | null> {
   try {
     const { from, isLost } = await inputStart(log, input, position);
-    if (isLost) return true;
+    if (isLost) return position + 1;
     for await (const entry of log.read({ ...input, from, linearizable: true }))
-      if (!isBookkeeping(entry)) return entry.seq <= last;
-    return false;
+      if (!isBookkeeping(entry)) return entry.seq;
+    return null;
   } catch (error) {
-    if (isRefusal(error, 'not-permitted')) return true;
+    if (isRefusal(error, 'not-permitted')) return position + 1;
     throw error;
   }
 }

@@ -136,18 +136,28 @@ describe.each([
     return { ...started, head: (await log.health()).head, position: (await log.streamInfo('mailer')).position };
   }
 
-  it('has nothing to repeat if no input lies between, and neither asks nor stores', async () => {
-    const { log, rlog, fill, consumed, head, position } = await startIdle();
-    const time = await nextMoment();
-    for (const later of [[], ['a-1']]) {
-      await fill(...later);
-      for (const target of [`--to-time ${time}`, `--to ${head}`]) {
-        const { code, out, complaints, questions } = await rlog(`consumer rewind mailer ${target} --json`);
-        expect([code, complaints, questions]).toEqual([0, expect.stringContaining('nothing to repeat'), []]);
-        expect(JSON.parse(out)).toEqual({ consumer: 'mailer', position, previous: position });
-      }
+  it('has nothing to repeat if no input has come since, and neither asks nor stores', async () => {
+    const { log, rlog, head, position } = await startIdle();
+    for (const target of [`--to-time ${await nextMoment()}`, `--to ${head}`]) {
+      const { code, out, complaints, questions } = await rlog(`consumer rewind mailer ${target} --json`);
+      expect([code, complaints, questions]).toEqual([0, expect.stringContaining('nothing to repeat'), []]);
+      expect(JSON.parse(out)).toEqual({ consumer: 'mailer', position, previous: position });
     }
-    expect(await log.health()).toMatchObject({ head: head + 1 });
+    expect(await log.health()).toMatchObject({ head });
+  });
+
+  it.each(['--to-time', '--to'])('with %s repeats a later batch that is not committed yet', async (option) => {
+    const { log, rlog, fill, consumed, head } = await startIdle();
+    const target = option === '--to' ? head : await nextMoment();
+    await fill('a-1');
+    const finishers = [];
+    const running = log.consume('mailer', input, () => new Promise((resolve) => finishers.push(resolve)));
+    const ending = running.done.catch((error) => error);
+    await eventually('the handler runs', () => expect(finishers).toHaveLength(1));
+    expect(await rlog(`consumer rewind mailer ${option} ${target} --yes`)).toMatchObject({ code: 0, complaints: '' });
+    finishers[0]();
+    void running.stop().catch(() => undefined);
+    await ending;
     expect(await consumed('mailer', input)).toEqual(['a-1']);
   });
 
