@@ -129,7 +129,9 @@ async function appendAll(fields: EntryFields, options: AppendOptions, context: C
   const messages = unit.take().flat().map(withoutLine);
   if (messages.length === 0) throw new WrongUse('standard input is empty');
   const receipt = await new Waits(context).explained(log.appendMany(messages, options)).catch((error: unknown) => {
-    if (!(error instanceof RlogError) || error.stored === false) throw error;
+    // A condition makes the command safe to repeat: if the lines are stored, it then fails.
+    const isConditional = (options.expectedSeq ?? fields.expectedVersion) !== undefined;
+    if (!(error instanceof RlogError) || error.stored === false || isConditional) throw error;
     // The master advises a retry with the same ids, but every run of this command generates new ones.
     const lead = `This command would append the lines again. Before you repeat it, ${SETTLE_AND_CHECK}`;
     const advice = checkAdvice(lead, fields, context.args);

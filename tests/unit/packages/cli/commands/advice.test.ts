@@ -187,6 +187,13 @@ describe('the advice for an append whose outcome is unknown', () => {
     },
   );
 
+  it.each(['--expect 0', '--stream s --expect-version 0'])('is not needed for --bulk %s', async (condition) => {
+    const started = await startLog();
+    const refused = await timedOut(started, `append --bulk ${condition}`, { input: ['a', 'b'] });
+    expect(refused).toMatchObject({ code: 3, complaints: expect.not.stringContaining('append the lines again') });
+    expect(await started.rlog(`append --bulk ${condition}`, { input: ['a', 'b'] })).toMatchObject({ code: 1 });
+  });
+
   it('shows the lines that were stored from standard input', async () => {
     const refused = await timedOut(await startLog(), 'append --stream s', { input: ['a'] });
     const command = adviceIn(refused, /wait until the log commits again, then check: rlog (tail .*)/);
