@@ -52,5 +52,6 @@ export function isoTimeOf(
 /** Whether the calendar has this day, and the clock this time. */
 function exists(date: string, timeOfDay: string): boolean {
   const text = `${date}T${timeOfDay}.000Z`;
-  return new Date(text).toJSON() === text;
+  // The year is left out of the comparison, because ISO 8601 may write it with four digits or with six.
+  return new Date(text).toJSON()?.slice(-20) === text.slice(-20);
 }

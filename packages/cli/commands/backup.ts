@@ -150,7 +150,8 @@ Examples:
       [directory, entries, log],
       sentence,
     );
-    if (untilTime !== undefined) await output.say(`--until means ${untilTime}.`);
+    if (untilTime !== undefined)
+      await output.say(`--until means ${untilTime}.${last === 0 ? ' The log had no entry then.' : ''}`);
     if (!output.isJson) for (const warning of restoreWarnings(restored)) host.complain(warning);
     if (erased !== undefined) {
       await output.say(

@@ -345,6 +345,7 @@ describe('rlog restore', () => {
     await run('backup', file);
     const { code, out } = await run('restore', file, '--data', restored(), '--until', text);
     expect([code, out]).toEqual([0, expect.stringContaining(`--until means ${until}.`)]);
+    expect(out.includes('The log had no entry then.')).toBe(last === 0);
     const json = await run('restore', file, '--data', join(folder, 'other'), '--until', text, '--json');
     expect(JSON.parse(json.out)).toMatchObject({ until, last });
   });
