@@ -1,7 +1,7 @@
 /** Folds all orders into PostgreSQL, each entry exactly once. Run any number of replicas. */
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ConsumerError } from 'replicated-log';
+import { AbortedError, ConsumerError } from 'replicated-log';
 import { db, evolve, initial, log } from './model.mjs';
 import { isStuck, watched } from './watchdog.mjs';
 
@@ -49,12 +49,17 @@ async function follow() {
   const timer = setInterval(() => check().catch(() => outdated.abort()), 1_000);
   const current = log.subscribe(options, save);
   subscription = current;
-  // If the master cannot say where the backlog ends, the next subscription asks again.
-  current.caughtUp().then(
+  const catchingUp = current.caughtUp().then(
     () => (caughtUp = current),
-    () => outdated.abort(),
+    (error) => {
+      if (!(error instanceof AbortedError)) throw error;
+    },
   );
-  await current.done.finally(() => clearInterval(timer));
+  // If only `caughtUp` fails, the subscription is stopped, so that the next one asks again.
+  await Promise.all([catchingUp, current.done]).finally(() => {
+    clearInterval(timer);
+    return current.stop();
+  });
 }
 
 // A replica is ready once it has handled its backlog, while it follows the log. It is live unless a callback is

@@ -67,6 +67,15 @@ test(
 );
 
 test(
+  'a stop during the rebuild is no failure',
+  onLog(async ({ proxy, start }) => {
+    proxy.partition();
+    const { process } = await start();
+    expect([await process.end('SIGTERM'), process.said.stderr]).toEqual([{ code: 0, signal: null }, '']);
+  }),
+);
+
+test(
   'the service stays alive while a handler that needs 0.3 s for each entry works off a backlog',
   onLog(async ({ log, start }) => {
     await pay(log, 1, 1_000);
