@@ -21,9 +21,21 @@ export class Certificates {
   readonly folder = mkdtempSync(join(tmpdir(), 'rlog-certificates-'));
 
   /** An authority; its certificate is `<name>.pem`. */
-  authority(name: string): CertificateFiles {
+  authority(name: string, days = 2): CertificateFiles {
     const files = this.filesOf(name);
-    openssl('req', '-x509', ...KEY, '-keyout', files.key, '-out', files.cert, '-subj', `/CN=${name}`, '-days', '2');
+    openssl(
+      'req',
+      '-x509',
+      ...KEY,
+      '-keyout',
+      files.key,
+      '-out',
+      files.cert,
+      '-subj',
+      `/CN=${name}`,
+      '-days',
+      `${days}`,
+    );
     return files;
   }
 
@@ -31,7 +43,7 @@ export class Certificates {
   issue(name: string, authority: CertificateFiles | null, extensions = ''): CertificateFiles {
     const files = this.filesOf(name);
     const request = join(this.folder, `${name}.csr`);
-    const names = join(this.folder, 'names');
+    const names = join(this.folder, `${name}.names`);
     writeFileSync(names, `subjectAltName=DNS:localhost,IP:127.0.0.1\n${extensions}\n`);
     openssl('req', ...KEY, '-keyout', files.key, '-out', request, '-subj', `/CN=${name}`);
     const signer =
@@ -40,6 +52,22 @@ export class Certificates {
         : ['-CA', authority.cert, '-CAkey', authority.key, '-CAcreateserial'];
     openssl('x509', '-req', '-in', request, '-out', files.cert, '-days', '2', '-extfile', names, ...signer);
     return files;
+  }
+
+  /** Signs an issued certificate again, to expire in `days`. A negative number makes it expired. */
+  reissue(name: string, authority: CertificateFiles, days: number): void {
+    const path = (file: string) => join(this.folder, file);
+    // Only `openssl ca` takes dates in all releases, and it needs a database.
+    const settings = [`database=${path('index')}`, `serial=${path('serial')}`, 'default_md=sha256', 'policy=any'];
+    writeFileSync(path('ca.cnf'), ['[own]', ...settings, '[any]', 'commonName=supplied', ''].join('\n'));
+    writeFileSync(path('index'), '');
+    writeFileSync(path('serial'), '01');
+    const end = new Date(Date.now() + days * 86_400_000).toISOString().replace(/^..|[-T:]|\.\d+/g, '');
+    openssl(
+      ...['ca', '-batch', '-notext', '-config', path('ca.cnf'), '-name', 'own', '-outdir', this.folder],
+      ...['-cert', authority.cert, '-keyfile', authority.key, '-extfile', path(`${name}.names`)],
+      ...['-in', path(`${name}.csr`), '-out', this.filesOf(name).cert, '-startdate', '200101000000Z', '-enddate', end],
+    );
   }
 
   /** Puts a file in the place of another one, at once. */

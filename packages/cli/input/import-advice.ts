@@ -39,8 +39,11 @@ export function importAdvice(error: RlogError, unit: InputUnit | undefined, run:
   if (isRefusal(error, 'id-conflict')) return ID_CONFLICT[error.problem.removed === true ? 'removed' : run.ids];
   if (isRefusal(error, 'ids-known'))
     return 'This log holds only some entries of that atomic append. To add the others separately, remove "part" from its lines.';
-  if (isRefusal(error, 'ids-expired'))
-    return 'If an earlier import stored that atomic append, remove its lines and all before them from the input.';
+  if (isRefusal(error, 'ids-expired')) {
+    // The lines that the error reports as being in doubt include later appends, which may not be stored.
+    const end = unit === undefined ? '' : `, up to and including the entry on line ${unit.at(-1)?.line}`;
+    return `If an earlier import stored that atomic append, remove its lines and all before them from the input${end}.`;
+  }
   return `Running the import again is safe: ${SKIPS}.`;
 }
 

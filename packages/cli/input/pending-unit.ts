@@ -33,7 +33,7 @@ export class PendingUnit {
     if (this.isTooLargeWith(entry))
       throw new InputError(
         line,
-        `begins an atomic append of over ${sizeOf(this.bytesMax)}: split it, or raise --max-old-space-size in NODE_OPTIONS (for up to 500 MiB)`,
+        `begins an atomic append of over ${sizeOf(this.bytesMax)}: split it (in an export, remove "part" from its lines), or raise --max-old-space-size in NODE_OPTIONS (for up to 500 MiB)`,
       );
   }
 

@@ -543,3 +543,26 @@ describe('rlog append', () => {
     expect((await messages()).slice(3)).toEqual(['{}']);
   });
 });
+
+it('the advised --raw command asks for the field that --skip-stream needs, and then stores the rest', async () => {
+  const events = ndjson({ owner: 'kept' }, { owner: 'skipped' });
+  const { complaints } = await imported(events, '--skip-stream skipped');
+  const [, options] = /(--skip-stream skipped) --url \S+ --raw\n$/.exec(complaints);
+  expect((await imported(events, `${options} --raw`)).complaints).toContain('--skip-stream needs --stream-field');
+  expect(await imported(events, `${options} --raw --stream-field owner`)).toMatchObject({ code: 0 });
+  expect(await stored()).toMatchObject([{ stream: 'kept' }]);
+});
+
+it('an import that meets expired ids adds only the rest once the advised lines are removed', async () => {
+  await master.stop();
+  master = await startLoneMaster({ SECONDARIES: '', ID_RETENTION: '2' }, { store: await trimmableStore() });
+  log = new RlogClient({ urls: [master.url] });
+  const unit = [1, 2, 3, 4].map((at) => ({ id: `u${at}`, message: 'old', part: [at, 4] }));
+  const lines = [...unit, { id: 'n', message: 'new' }];
+  await imported(ndjson(...unit), '--w majority');
+  await rlog(['trim', '5', '--yes']);
+  const { complaints } = await imported(ndjson(...lines));
+  const [, last] = /remove its lines .* up to and including the entry on line (\d+)/.exec(complaints);
+  expect(await imported(ndjson(...lines.slice(Number(last))))).toMatchObject({ code: 0 });
+  expect(await stored()).toMatchObject([{ seq: 5, message: 'new' }]);
+});
