@@ -449,6 +449,7 @@ describe('a master with committed entries that a log which is ahead lacks waits 
   test('and leads once the others have got empty disks and it is forced', () => {
     const cluster = contradicted();
     expect(cluster.force()).toMatchObject({ state: 'refused', problem: 'ambiguous' });
+    expect(cluster.force().detail).toContain('empty the folders of the other one');
     cluster.kill('s1', 's2');
     cluster.wipe('s1');
     cluster.wipe('s2');

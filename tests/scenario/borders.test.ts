@@ -262,6 +262,17 @@ test('what a member had acknowledged counts no more when it comes back with the 
 });
 
 describe('force', () => {
+  /** Restarts the master with an empty disk, and returns why it refuses a force among several logs. */
+  function refusalOfBlankMaster(cluster: SimCluster): string {
+    cluster.kill('master');
+    cluster.wipe('master');
+    cluster.start('master');
+    cluster.run(10_000);
+    const plan = cluster.force();
+    expect(plan).toMatchObject({ state: 'refused', problem: 'ambiguous' });
+    return plan.detail;
+  }
+
   test('waits until it has heard who is there, fetches the best log, and only then begins', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's1', 's2');
@@ -340,12 +351,13 @@ describe('force', () => {
     cluster.run(10_000);
     expect(reigns(cluster)).toBe(false);
     expect(cluster.force()).toMatchObject({ state: 'refused', problem: 'nothing-to-force' });
+    expect(cluster.force().detail).toContain('run rlog force --new, or send {"log": "new"}');
     cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
     cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
     acknowledge(cluster, 'new');
   });
 
-  test('a new log is refused while anybody who is heard holds one', () => {
+  test('a new log is refused while anybody who is heard holds one, until that node is wiped', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's2');
     cluster.wipe('master');
@@ -355,9 +367,17 @@ describe('force', () => {
     cluster.runUntil('it has heard who holds one', () => cluster.force('new').state !== 'listening', 10_000);
     expect(cluster.force('new')).toMatchObject({ state: 'refused', problem: 'log-exists' });
     expect(cluster.messages('s1')).toEqual(ABC);
+    expect(cluster.force('new').detail).toMatch(/log on s1.* To bootstrap a new one, back it up and wipe it first/);
+    cluster.kill('s1');
+    cluster.wipe('s1');
+    cluster.start('s1');
+    cluster.runUntil('it may begin', () => cluster.force('new').state === 'ready', 20_000);
+    cluster.runUntil('it reigns', () => reigns(cluster), 20_000);
+    acknowledge(cluster, 'new');
+    expect(cluster.messages('master')).toEqual(['new']);
   });
 
-  test('on both sides of a split begins two branches, which are foreign to each other', () => {
+  test('on both sides of a split begins two branches, which are foreign, and a later force must not hear both', () => {
     const cluster = new SimCluster({ secondaries: ['s1', 's2', 's3'] });
     cluster.start('master', 's1', 's2', 's3');
     cluster.runUntil('all are voters', () => voters(cluster).length === 4);
@@ -383,6 +403,57 @@ describe('force', () => {
     expect(runSupervised(cluster, 20_000)).toEqual([]);
     for (const node of ['s1', 's3', 'master']) expect(cluster.messages(node).slice(0, 3)).toEqual(ABC);
     expect(cluster.masterMachine.view.foreign(cluster.now).map(({ id }) => id)).toEqual(['s3']);
+
+    const detail = refusalOfBlankMaster(cluster);
+    expect(new Set(detail.match(/log \w+, up to/g)).size).toBe(1);
+    expect(detail).toContain('Stop the nodes of all but one log');
+    cluster.kill('s1');
+    cluster.runUntil('it is forced', () => cluster.force().state === 'ready');
+    expect(cluster.messages('master')).toEqual(ABC);
+  });
+
+  test('chooses between two logs by LOG_ID, as its refusal advises', () => {
+    const cluster = settled({ secondaries: ['s1', 's2'] });
+    cluster.kill('master', 's1', 's2');
+    for (const node of ['master', 's2']) cluster.wipe(node);
+    loseBrokerData(cluster);
+    cluster.start('master', 's2');
+    cluster.runUntil('a second log has begun', () => reigns(cluster));
+    acknowledge(cluster, 'other', 2);
+    cluster.start('s1');
+    const detail = refusalOfBlankMaster(cluster);
+    expect(detail).toContain("if the ids differ, name one in the master's LOG_ID");
+    cluster.kill('master');
+    cluster.logId = /s1 \(log (\w+)/.exec(detail)[1];
+    cluster.start('master');
+    cluster.runUntil('it is forced', () => cluster.force().state === 'ready');
+    expect(cluster.messages('master')).toEqual(ABC);
+  });
+
+  test('at a standby succeeds at the process that has the lock, as the refusal advises', () => {
+    const cluster = settled({ secondaries: ['s1', 's2'] });
+    cluster.start('standby');
+    cluster.kill('s1', 's2');
+    const advice = 'has the lock of this log: send the request to that process';
+    cluster.runUntil('it refuses', () => cluster.force('best', 'standby').detail.includes(advice));
+    cluster.runUntil('the master is forced', () => cluster.force().state === 'ready');
+    cluster.start('s1', 's2');
+    cluster.runUntil('it reigns', () => reigns(cluster));
+    acknowledge(cluster, 'd');
+  });
+
+  test.each(['before', 'after'])('succeeds once an alarm from %s the start is cleared, as advised', (when) => {
+    const cluster = settled({ secondaries: ['s1', 's2'] });
+    cluster.kill('master', 's1', 's2');
+    cluster.world.setBlocked(when === 'before');
+    cluster.start('master');
+    cluster.run(200);
+    cluster.world.setBlocked(true);
+    cluster.run(10_000);
+    expect(cluster.force().detail).toMatch(/clear (its|the broker's) alarm/);
+    cluster.world.setBlocked(false);
+    cluster.runUntil('it is forced', () => cluster.force().state === 'ready');
+    expect(cluster.messages('master')).toEqual(ABC);
   });
 });
 

@@ -106,7 +106,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
     return refuse('ambiguous', `This master waits for ${contradiction(facts.contradictedBy)}.`);
   if (isReigning && hasListened) return ready(facts);
   if (isAmbiguous)
-    return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). Name one in LOG_ID first.`);
+    return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). ${CHOOSE_A_LOG}`);
   if (hasListened && !holdsLog(facts))
     return refuse('nothing-to-force', `Neither this master nor a reachable node holds this log. ${startOver(facts)}`);
   if (!hasListened) return listening('the log', facts);
@@ -130,7 +130,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
   if (holders.length + foreign.length > 0)
     return refuse(
       'log-exists',
-      `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. Back it up, wipe it, or force from it before you bootstrap a new one.`,
+      `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. To keep it, force from it. To bootstrap a new one, back it up and wipe it first.`,
     );
   if (isLockedOut) return lockedOut(facts);
   if (!isStuck && !facts.isReigning) return NOT_A_CANDIDATE;
@@ -163,7 +163,12 @@ const NOT_A_CANDIDATE: ForcePlan = {
   detail: 'This node has not started an election yet. It needs a broker connection and the lock of the log.',
 };
 
-const LOCKED_OUT = 'Another process has the lock of this log: send the request to that process.';
+/** The branches of a log share its id, so LOG_ID cannot choose between them. */
+const CHOOSE_A_LOG = "Stop the nodes of all but one log, or, if the ids differ, name one in the master's LOG_ID.";
+
+/** A master that starts during an alarm can be kept from the lock before it has learnt of the alarm. */
+const LOCKED_OUT =
+  "Another process has the lock of this log: send the request to that process. If there is none, clear the broker's alarm.";
 
 /** What a master waits for whose committed entries are missing from the log of a node that is ahead. */
 export function contradiction(node: string): string {
@@ -171,7 +176,8 @@ export function contradiction(node: string): string {
 }
 
 function startOver(facts: ForceFacts): string {
-  if (planNew(facts).state !== 'refused') return 'To bootstrap a new one, send {"log": "new"}.';
+  if (planNew(facts).state !== 'refused')
+    return 'To bootstrap a new one, run rlog force --new, or send {"log": "new"}.';
   return 'Restore a backup, or import the output of rlog inspect --entries into a new log with empty folders.';
 }
 
