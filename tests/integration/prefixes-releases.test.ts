@@ -13,9 +13,9 @@ const RELEASE_0_7 = 'e1d63d89';
 const prefix = ['a', 'b'];
 
 /** The messages that one run of the consumer handles, or why it has ended. */
-async function consumed(log, options) {
+async function consumed(log, options, name = 'worker') {
   const seen = [];
-  const consumer = log.consume('worker', { onWarning: () => undefined, ...options }, (entries) => {
+  const consumer = log.consume(name, { onWarning: () => undefined, ...options }, (entries) => {
     seen.push(...messagesOf(entries));
   });
   consumer.done.catch(() => undefined);
@@ -25,28 +25,44 @@ async function consumed(log, options) {
   );
 }
 
-needing('the full Git history')('a node of 0.7.0 gets the advice to upgrade, and no position is stored', () => {
-  const former = buildNodesOf(RELEASE_0_7);
-  return onCluster({ secondaries: [], distOf: () => former }, async (cluster) => {
-    const { url } = await cluster.start();
-    const log = new RlogClient({ urls: [url] });
-    const time = new Date(0);
-    for (const [options, lacks] of [
-      [{ prefix }, 'several prefixes: upgrade it'],
-      [{ fromTime: time }, 'fromTime: upgrade it'],
-    ])
-      for (const reading of [log.read(options), log.tail(options)]) await expect(reading.next()).rejects.toThrow(lacks);
-    await expect(all(log.streams({ prefix }))).rejects.toThrow('several prefixes: upgrade it');
-    for (const options of [{ prefix }, { startAt: time }]) {
-      expect(await consumed(log, options)).toContain('upgrade it');
-      await expect(log.subscribe(options, () => undefined).done).rejects.toThrow('upgrade it');
-    }
-    expect(await log.streamInfo('worker')).toMatchObject({ version: 0 });
-    expect(await consumed(log, { prefix: ['a', 'a1'] })).toBe('');
-    for (const command of ['list --from-time 2h', 'consumer rewind worker --to-time 2h --yes'])
-      expect((await runRlog([...command.split(' '), '--url', url], {})).complaints).toContain('upgrade it');
-  })();
-});
+needing('the full Git history')(
+  'a node of 0.7.0 gets the advice to upgrade, which helps, and stores no position',
+  () => {
+    const former = buildNodesOf(RELEASE_0_7);
+    return onCluster({ secondaries: [], distOf: () => former }, async (cluster) => {
+      const { url } = await cluster.start();
+      const log = new RlogClient({ urls: [url] });
+      const time = new Date(0);
+      for (const [options, lacks] of [
+        [{ prefix }, 'several prefixes: upgrade it'],
+        [{ fromTime: time }, 'fromTime: upgrade it'],
+      ])
+        for (const reading of [log.read(options), log.tail(options)])
+          await expect(reading.next()).rejects.toThrow(lacks);
+      await expect(all(log.streams({ prefix }))).rejects.toThrow('several prefixes: upgrade it');
+      for (const options of [{ prefix }, { startAt: time }]) {
+        expect(await consumed(log, options)).toContain('upgrade it');
+        await expect(log.subscribe(options, () => undefined).done).rejects.toThrow('upgrade it');
+      }
+      expect(await log.streamInfo('worker')).toMatchObject({ version: 0 });
+      expect(await consumed(log, { prefix: ['a', 'a1'] })).toBe('');
+      const rlog = (command) => runRlog([...command.split(' '), '--url', url], {});
+      const [list, rewind] = ['list --from-time 2h', 'consumer rewind worker --to-time 2h --yes'];
+      for (const command of [list, rewind]) expect((await rlog(command)).complaints).toContain('upgrade it');
+
+      await log.append('a1', { stream: 'a', w: 'majority' });
+      await cluster.upgrade(['master']);
+      await cluster.ready(cluster.master);
+      expect(messagesOf(await all(log.read({ prefix, fromTime: time })))).toEqual(['a1']);
+      expect(await all(log.streams({ prefix }))).toHaveLength(1);
+      expect(await rlog(list)).toMatchObject({ code: 0, out: expect.stringContaining('\ta1\t') });
+      expect(await consumed(log, { prefix: 'a' })).toBe('a1');
+      expect(await rlog(rewind)).toMatchObject({ code: 0 });
+      expect(await consumed(log, { prefix: 'a' })).toBe('a1');
+      expect(await consumed(log, { prefix, startAt: time }, 'new')).toBe('a1');
+    })();
+  },
+);
 
 needing('the full Git history')('the client and the rewind of 0.7.0 skip no input of several prefixes', () => {
   const dist = buildNodesOf(RELEASE_0_7);

@@ -11,7 +11,7 @@ import { buildNodesOf } from '../support/real/release-build';
 const ADDING = { ...SUM, streams: ['a'], decide: () => [{ stream: 'a', message: '1' }] };
 
 needing('the full Git history')(
-  'at a master of 0.3.0, updates work as they did, and checks and snapshots ask for an upgrade',
+  'at a master of 0.3.0, updates work as they did, and checks and snapshots work after the advised upgrade',
   () => {
     const former = buildNodesOf('c9158b94');
     return onCluster({ distOf: () => former }, async (cluster) => {
@@ -25,10 +25,19 @@ needing('the full Git history')(
       const { snapshots: start, versions } = await log.update({ ...both, allowUnchecked: true });
       expect(versions).toEqual({ a: 2, b: 0 });
       await expect(log.update({ ...both, start, allowUnchecked: true })).rejects.toMatchObject(upgrade);
-      const timed = await log.update({ ...ADDING, evolve: (_, { ts }) => Date.parse(ts) });
+      const timing = { ...ADDING, evolve: (_, { ts }) => ts };
+      const timed = await log.update(timing);
       expect(() => timed.states).toThrow('upgrade it');
       const appended = await getRlogEventStore(log).appendToStream('a', [{ type: 'Added', data: {} }]);
       expect(appended.nextExpectedStreamVersion).toBe(4n);
+
+      await cluster.upgrade(['master']);
+      await cluster.ready(cluster.master);
+      expect((await log.update(timing)).states).toEqual({ a: (await log.get(5)).ts });
+      await cluster.upgrade(cluster.secondaryIds);
+      await cluster.ready(cluster.master);
+      expect((await log.update(both)).versions).toEqual({ a: 6, b: 0 });
+      expect((await log.update({ ...both, start, allowUnchecked: true })).versions).toEqual({ a: 7, b: 0 });
     })();
   },
 );

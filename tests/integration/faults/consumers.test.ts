@@ -229,6 +229,13 @@ needing('the full Git history')(
       const seen: string[] = [];
       await running(log.subscribe((entries) => seen.push(...messagesOf(entries)))).caughtUp();
       expect([seen, await stored(log, 'out')]).toEqual([[...'aabb'], [...'ab']]);
+
+      await consumer.stop();
+      await cluster.upgrade(['master']);
+      await cluster.ready(cluster.master);
+      await log.append('c', { stream: 'in', w: 'all' });
+      await running(log.consume('worker', { stream: 'in', standby: true }, copyTo('out'))).caughtUp();
+      expect(await stored(log, 'out')).toEqual([...'abc']);
     })();
   },
 );

@@ -149,8 +149,11 @@ async function expectFenced(cluster: RealCluster, id: string): Promise<void> {
   });
   expect((await master.post({ message: 'fenced', w: 2 })).json().acks).toEqual(['master', 'secondary-1']);
   expect((await old.get('/messages')).text).not.toContain('debit');
+  const warnings = async () => (await runRlog(['status', '--url', master.url], {})).complaints;
+  expect(await warnings()).toContain(`${id} is outdated and replicates nothing: install the master's release there`);
   await exchange(cluster, id);
   await cluster.agreed((await master.health()).head);
+  expect(await warnings()).not.toContain('outdated');
   expect(await master.health()).not.toHaveProperty('outdated');
 }
 

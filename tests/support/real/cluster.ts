@@ -98,6 +98,7 @@ export class RealCluster {
   /** In the order of their starts, the ended ones too. */
   readonly processes: RealProcess[] = [];
   private readonly running = new Map<string, RealNode>();
+  private readonly upgraded = new Set<string>();
   private readonly brokerUrl: string;
 
   constructor(private readonly settings: ClusterSettings = {}) {
@@ -162,6 +163,18 @@ export class RealCluster {
     await this.ready(master, ids);
     if (ids.length === this.secondaryIds.length) await this.untilAllVote(master);
     return master;
+  }
+
+  /** Restarts these nodes from this checkout, with their folders and ports. Resolves when they listen. */
+  async upgrade(ids: readonly string[]): Promise<void> {
+    await Promise.all(ids.map((id) => this.node(id).stop()));
+    await Promise.all(
+      ids.map((id) => {
+        this.upgraded.add(id);
+        const env = { HTTP_PORT: new URL(this.node(id).url).port };
+        return id === 'master' ? this.startMaster(env) : this.startSecondary(id, env);
+      }),
+    );
   }
 
   /** Until this master takes appends and hears those secondaries. */
@@ -272,7 +285,7 @@ export class RealCluster {
     const process = RealProcess.start({
       name: id,
       script: `services/${role}/main.js`,
-      dist: this.settings.distOf?.(id) ?? undefined,
+      dist: this.upgraded.has(id) ? undefined : (this.settings.distOf?.(id) ?? undefined),
       env: { ...own, ...env },
     });
     this.processes.push(process);
