@@ -249,7 +249,16 @@ if (isSkipped) process.stderr.write(`the proxy tests are not run: there is no ${
 
     test('rlog verify does not claim to have compared nodes that it cannot address', async () => {
       const ran = await runRlog(['verify', '--url', at(ROUND_ROBIN)], {});
-      expect(ran).toMatchObject({ code: 4, out: expect.stringContaining('is a load balancer') });
+      expect(ran).toMatchObject({ code: 4, out: expect.stringContaining('load balancer: name each node in --url') });
+      const direct = cluster.nodes.map(({ url }) => url).join();
+      expect(await rlog(direct, 'verify')).toContain('The nodes hold the same entries');
+    });
+
+    test('rlog faults reaches a node by its own URL, as its refusal advises', async () => {
+      const roles = await Promise.all(cluster.nodes.map(async (node) => (await node.health()).role));
+      const { id, url } = cluster.nodes[roles.lastIndexOf('secondary')];
+      await expect(rlog(at(ROUND_ROBIN), 'faults', id)).rejects.toThrow(`give the URL of ${id} in --url`);
+      expect(JSON.parse(await rlog(url, 'faults', id, '--json'))).toMatchObject({ delayMs: 0 });
     });
   });
 

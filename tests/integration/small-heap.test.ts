@@ -57,10 +57,14 @@ test.each([
   for (const { text } of answers) expect(text.length).toBeLessThan(BYTES);
 });
 
-test('the largest valid bulk append passes afterwards', async () => {
+test('the largest valid bulk append passes afterwards, and a longer one once it is split', async () => {
   const line = (_: unknown, at: number) => JSON.stringify({ id: String(100_000 + at), message: 'm'.repeat(138) });
-  const answer = await post('bulk', Array.from({ length: 100_000 }, line).join('\n'));
-  expect(answer.json()).toMatchObject({ first: 1, count: 100_000 });
+  const lines = Array.from({ length: 100_001 }, line);
+  const bulk = async (part: string[]) => (await post('bulk', part.join('\n'))).json();
+  const { detail, linesMax } = await bulk(lines);
+  expect(detail).toContain('split it into several requests');
+  expect(await bulk(lines.slice(0, linesMax))).toMatchObject({ first: 1, count: 100_000 });
+  expect(await bulk(lines.slice(linesMax))).toMatchObject({ first: 100_001, count: 1 });
 });
 
 test('three readers at once list 10,000 consumers with the longest filters', async () => {

@@ -101,9 +101,18 @@ describe('full disks', () => {
     const cluster = ready();
     for (const node of SECONDARIES) cluster.world.diskOf(node).size = { entries: 5, reserve: 0 };
     append(cluster, 1, 3);
-    const detail = expect.stringContaining('too little on secondary-1, secondary-2');
+    const detail = expect.stringContaining('too little on secondary-1, secondary-2. Trim more');
     expect(trim(cluster, 2)).toMatchObject({ outcome: 'refused', problem: 'storage', detail });
     expect(trim(cluster, 11)).toEqual({ outcome: 'done', first: 11 });
+  });
+
+  test('that a trim leaves full take the same trim once they are enlarged', () => {
+    const cluster = ready();
+    for (const node of SECONDARIES) cluster.world.diskOf(node).size = { entries: 5, reserve: 0 };
+    append(cluster, 1, 3);
+    expect(trim(cluster, 2)).toMatchObject({ detail: expect.stringContaining('or enlarge the disk') });
+    for (const node of SECONDARIES) cluster.world.diskOf(node).size = { entries: 50, reserve: 0 };
+    expect(trim(cluster, 2)).toEqual({ outcome: 'done', first: 2 });
   });
 
   test('of a minority keep their reserve, hold back no drop, and catch up after a trim', () => {

@@ -107,7 +107,7 @@ it(
 );
 
 it(
-  'a force that would cut off the first configuration is refused, and names the trim that helps',
+  'a force that would cut off the first configuration is refused, and names a trim and an import that help',
   onCluster(SOLE, async (cluster) => {
     await cluster.start();
     await fill(cluster, ['master']);
@@ -117,6 +117,17 @@ it(
     expect((await master.get('/messages/1')).status).toBe(503);
     const { code, complaints } = await rlog([master], 'force', cluster.log, '--yes');
     expect([code, complaints]).toEqual([1, expect.stringContaining('rlog trim')]);
+    expect(complaints).toContain('import the output of rlog inspect --entries into a new log');
+    const file = `${cluster.dataDirOf('master')}.ndjson`;
+    writeFileSync(file, await inspected(cluster, 'master'));
+    await onCluster(SOLE, async (other) => {
+      const target = await other.start();
+      // The first streams have lost their beginning, so the import asks for an option of its own.
+      const { complaints: advice } = await rlog([target], 'import', file);
+      const [, command = ''] = /run: rlog (.*)\n$/.exec(advice) ?? [];
+      expect(await runRlog(command.split(' '), {})).toMatchObject({ code: 0 });
+      expect(await target.health()).toMatchObject({ head: seqsIn(readFileSync(file, 'utf8')).length });
+    })();
     const [, before = ''] = /rlog trim (\d+)/.exec(complaints) ?? [];
     expect(await rlog([master], 'trim', before, '--yes')).toMatchObject({ code: 0 });
     expect((await master.post({ message: 'm', id: 'new' })).json()).toMatchObject({ seq: 401 });

@@ -9,6 +9,7 @@ import { booksOf, Witnesses } from '#tests/support/checks/witnesses';
 import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
+import { runRlog } from '#tests/support/run-rlog';
 
 const STRANGER = 'secondary-3';
 
@@ -29,6 +30,8 @@ async function atWork(cluster: RealCluster): Promise<Clients> {
   clients.keepAppending([1, 2]);
   return clients;
 }
+
+const rlog = (node: RealNode, command: string) => runRlog([...command.split(' '), '--url', node.url], {});
 
 function force(master: RealNode, log: string) {
   const headers = { 'Content-Type': 'application/json' };
@@ -116,13 +119,15 @@ it(
     });
     expect((await force(again, 'another-log')).status).toBe(400);
     expect(await again.health()).toMatchObject({ status: 'recovering' });
-    await forceThrough(again, cluster.log);
+    const { code, out } = await rlog(again, `force ${cluster.log} --yes`);
+    const toStart = [...out.matchAll(/Start (\S+), or/g)].map(([, id]) => id);
+    expect([code, toStart]).toEqual([0, cluster.secondaryIds]);
     await eventually('it reigns, says that it was forced, and has no quorum', async () => {
       const { status, epoch, forcedEpoch } = await again.health();
       expect({ status, forcedEpoch }).toEqual({ status: 'read-only', forcedEpoch: epoch });
     });
 
-    await Promise.all(cluster.secondaryIds.map((id) => cluster.startSecondary(id)));
+    await Promise.all(toStart.map((id) => cluster.startSecondary(id)));
     await clients.append('majority');
     await clients.append('all');
     await clients.stop();
@@ -164,17 +169,43 @@ it(
 );
 
 it(
-  'with open membership, a successor does not warn that SECONDARIES omits the founder',
+  'with open membership, a successor does not warn that SECONDARIES omits the founder, and can remove it',
   onCluster(
     { env: { OPEN_MEMBERSHIP: 'true', PROMOTABLE: 'true', SECONDARIES: 'secondary-1,secondary-2' } },
     async (cluster) => {
       const master = await cluster.start();
       await cluster.untilAllVote();
-      const headers = { 'Content-Type': 'application/json' };
-      await master.ask({ method: 'POST', path: '/members/transfer', headers, body: '{"to":"secondary-1"}' });
+      const remove = () => rlog(master, 'members remove master --yes');
+      expect((await remove()).complaints).toContain('master leads this log: transfer the leadership first');
+      expect(await rlog(master, 'members transfer secondary-1')).toMatchObject({ code: 0 });
       await eventually('the successor is well', async () => {
         expect(await cluster.node('secondary-1').health()).toMatchObject({ role: 'master', status: 'ok' });
       });
+      expect(await remove()).toMatchObject({ code: 0 });
+      expect(await membersOf(cluster.node('secondary-1'))).toMatchObject([{ id: 'secondary-2' }]);
     },
   ),
+);
+
+it(
+  'a member that the master has never heard blocks an upgrade or a trim, until it is started or removed',
+  onCluster({ env: { LOG_FORMAT: '2' } }, async (cluster) => {
+    await (await cluster.start()).post({ message: 'old', w: 'all' });
+    async function adviceAfterRestart(command: string): Promise<string> {
+      for (const id of ['secondary-2', 'master']) await cluster.node(id).stop();
+      await cluster.ready(await cluster.startMaster(), ['secondary-1']);
+      const { code, complaints } = await rlog(cluster.master, command);
+      expect([code, complaints]).toEqual([1, expect.stringMatching(/secondary-2 is down, .*: start it, or remove it/)]);
+      return complaints;
+    }
+
+    await adviceAfterRestart('upgrade');
+    await cluster.startSecondary('secondary-2');
+    await cluster.ready(cluster.master);
+    expect(await rlog(cluster.master, 'upgrade')).toMatchObject({ code: 0, out: '3\n' });
+
+    const [, removal] = /\(rlog (.*?)\)/.exec(await adviceAfterRestart('trim 2 --yes'));
+    expect(await rlog(cluster.master, `${removal} --yes`)).toMatchObject({ code: 0 });
+    expect(await rlog(cluster.master, 'trim 2 --yes')).toMatchObject({ code: 0, out: '2\n' });
+  }),
 );

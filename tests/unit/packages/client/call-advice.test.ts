@@ -2,8 +2,10 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import { RlogClient } from '#client/index';
@@ -141,6 +143,13 @@ describe('an append', () => {
     expect(await log.append('2', { stream: 's', expectedVersion: version })).toMatchObject({ version: 2 });
   });
 
+  it('with an outdated expectedSeq is stored after a read of the new entries', async () => {
+    await fill('1');
+    await advised(log.append('2', { expectedSeq: 0 }), 'read the new entries, and decide again');
+    const [{ seq }] = await all(log.read());
+    expect(await log.append('2', { expectedSeq: seq })).toMatchObject({ seq: 2 });
+  });
+
   it('with a misspelt option is stored with the suggested one', async () => {
     const name = await advised(log.append('1', { streem: 's' }), /did you mean (\w+)\?/);
     expect(await log.append('1', { [name]: 's' })).toMatchObject({ version: 1 });
@@ -258,6 +267,44 @@ it.each([
   // A linearizable request reaches the stalled master through any node.
   await advised(at(linearizable ? other : master).consumers({ linearizable }), advice);
   expect(await at(other).consumers()).toEqual([]);
+});
+
+describe('a client that reaches the nodes by a host name', () => {
+  const byName = (address) => address.replace('127.0.0.1', 'log.test');
+
+  /** A `fetch` for which every name resolves to this machine. */
+  async function resolving(asked, { method, headers, body }) {
+    const named = { ...Object.fromEntries(new Headers(headers)), host: new URL(asked).host };
+    const outgoing = request(asked, { hostname: '127.0.0.1', method, headers: named, agent: false });
+    const [answer] = await once(outgoing.end(body), 'response');
+    return new Response(await text(answer), { status: answer.statusCode, headers: answer.headers });
+  }
+  const append = (address, token = undefined) =>
+    new RlogClient({ urls: [byName(address)], token, retryMs: 0, fetch: resolving }).append('1');
+
+  it.each([
+    ['PUBLIC_URL', { PUBLIC_URL: 'http://log.test' }],
+    ['a token', { API_TOKEN: 'api-token' }],
+  ])('is served by a node on loopback once that has %s', async (_, remedy) => {
+    async function appendWith(env) {
+      const edge = { host: '127.0.0.1', publicUrl: env.PUBLIC_URL };
+      const master = await startLoneMaster({ SECONDARIES: '', ...env }, edge);
+      stops.push(master.stop);
+      return append(master.url, env.API_TOKEN);
+    }
+    await advised(appendWith({}), 'to reach it by that name set PUBLIC_URL or a token');
+    expect(await appendWith(remedy)).toMatchObject({ seq: 1 });
+  });
+
+  it('appends at the master itself, and through a secondary once the master advertises that name', async () => {
+    const nodes = await TwoNodes.start();
+    stops.push(() => nodes.stop());
+    nodes.secondary.master = url;
+    await advised(append(nodes.secondaryService.url), 'ask the master itself, and set PUBLIC_URL on every node');
+    expect(await append(url)).toMatchObject({ seq: 1 });
+    nodes.secondary.master = byName(url);
+    expect(await append(nodes.secondaryService.url)).toMatchObject({ seq: 2 });
+  });
 });
 
 it('a client that speaks TLS to a plain port connects with http://', async () => {

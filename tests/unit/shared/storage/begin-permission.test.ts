@@ -62,11 +62,17 @@ test.each([
   expect(await readdir(dataDir)).toEqual(names);
 });
 
-test('a folder that cannot be read is refused the permission', async () => {
+test('a folder that cannot be read is refused the permission, until its node has rebuilt the store', async () => {
   await (await open()).close();
   await rm(join(dataDir, 'promise.json'));
-  await expect(writeBeginPermission(dataDir)).rejects.toThrow('damaged');
+  await expect(writeBeginPermission(dataDir)).rejects.toThrow(/damaged.*Start its node, .* or use another folder/);
   expect(await readdir(dataDir)).not.toContain('begin');
+  // A node opens its store when it starts.
+  await (await open()).close();
+  for (const folder of [dataDir, join(parent, 'other')]) {
+    await writeBeginPermission(folder);
+    expect(await readdir(folder)).toContain('begin');
+  }
 });
 
 test('a store with a list of members may not begin a log, whatever lies beside it', async () => {

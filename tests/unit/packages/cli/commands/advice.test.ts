@@ -1,4 +1,5 @@
 /** Each test provokes an error of `rlog`, does what the error advises, and checks the result. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +9,10 @@ import { RecordSource } from '#tests/contract/log-records';
 import { all, messagesOf } from '#tests/support/client/target';
 import { startLoneMaster, trimmableStore } from '#tests/support/http/lone-master';
 import { TwoNodes } from '#tests/support/http/two-nodes';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
+import { CrashingFileSystem } from '#tests/unit/shared/storage/disk/crashing-file-system';
+import { repaired } from '#tests/unit/shared/storage/disk/repair/damaged-store';
 
 jest.mock('#master/broker/master-broker', () => jest.requireActual('#tests/support/fakes/confirming-broker'));
 
@@ -26,8 +30,8 @@ afterEach(async () => {
 /** A word of a command that begins with `./` names a file in the test's folder. */
 const run = (command, world = {}) => runRlog(command.replaceAll(' ./', ` ${folder}/`).split(' '), world);
 
-async function startLog(env = {}) {
-  const { url, store, stop } = await startLoneMaster({ SECONDARIES: '', ...env }, { store: await trimmableStore() });
+async function startLog(env = {}, opening = trimmableStore()) {
+  const { url, store, stop } = await startLoneMaster({ SECONDARIES: '', ...env }, { store: await opening });
   stops.push(stop);
   const log = new RlogClient({ urls: [url], ...(env.API_TOKEN && { token: env.API_TOKEN }) });
   return {
@@ -216,6 +220,38 @@ describe('the advice on files', () => {
     expect(contentOf('taken')).toContain('"message":"a"');
   });
 
+  needing('a loop device')('lets rlog export write to a block device with the advised option', async () => {
+    const { rlog, fill } = await startLog();
+    await fill('a');
+    const image = join(folder, 'image');
+    writeFileSync(image, Buffer.alloc(65_536));
+    const device = execFileSync('losetup', ['--find', '--show', image], { encoding: 'utf8' }).trim();
+    stops.push(() => execFileSync('losetup', ['--detach', device]));
+    const option = adviceIn(await rlog(`export ${device}`), /is a block device: to write to it, add (\S+)/);
+    expect(readFileSync(image).some(Boolean)).toBe(false);
+    expect(await rlog(`export ${device} ${option}`)).toMatchObject({ code: 0 });
+    expect(JSON.parse(readFileSync(image, 'utf8').split('\n')[0])).toMatchObject({ seq: 1, message: 'a' });
+  });
+
+  it('exports the entries of a master of 0.4.0 that has lost the index that a backup needs', async () => {
+    const files = CrashingFileSystem.empty();
+    const before = await startLog({}, repaired(files));
+    await before.fill('a', 'b', 'c');
+    await before.rlog('trim 3 --purge --yes');
+    await stops.pop()();
+    await before.store.close();
+    await files.remove(files.paths().find((path) => /streams.*\.ids$/.test(path)));
+    const { rlog } = await startLog({}, repaired(files));
+    // That release rejects since=commit like any other invalid position.
+    const send = fetch;
+    const spy = jest.spyOn(globalThis, 'fetch');
+    spy.mockImplementation((url, init) => send(String(url).replace('since=commit', 'since=invalid'), init));
+    stops.push(() => spy.mockRestore());
+    const command = adviceIn(await rlog('backup ./full'), /rlog (\w+) still copies the entries/);
+    expect(await rlog(`${command} ./copy`)).toMatchObject({ code: 0 });
+    expect(JSON.parse(readFileSync(join(folder, 'copy'), 'utf8'))).toMatchObject({ seq: 3, message: 'c' });
+  });
+
   it('gives an increment its own file, and restores it after the backup that it needs', async () => {
     const { rlog, fill } = await startLog();
     await fill('a');
@@ -227,6 +263,17 @@ describe('the advice on files', () => {
     adviceIn(await run('restore ./later --data ./data'), /name the backups before it, too/);
     await run('restore ./full ./later --data ./data');
     expect(await seqIn('./data')).toBe(2);
+  });
+
+  it('takes a full backup if the log was trimmed beyond the base of an increment', async () => {
+    const { rlog, fill } = await startLog();
+    await fill('a');
+    await rlog('backup ./full');
+    await fill('b', 'c');
+    await rlog('trim 3 --purge --yes');
+    adviceIn(await rlog('backup ./later --since ./full'), /ask for a backup without "since"/);
+    expect(await rlog('backup ./later')).toMatchObject({ code: 0 });
+    expect(await seqIn('./later')).toBe(3);
   });
 
   it('restores into another folder, or into the same one once it is empty', async () => {

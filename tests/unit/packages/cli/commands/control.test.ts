@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Control } from '#launcher/control';
 import { FakeNode } from '#tests/support/fakes/launched-node';
+import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
 let dataDir: string;
@@ -55,6 +56,24 @@ it('says in one line that no cluster runs, and how to start one in that folder o
   try {
     const elsewhere = await runRlog(['stop', 'a'], { environment: { RLOG_DATA: join(dataDir, 'other') } });
     expect(elsewhere.complaints).toContain('name its folder with --data');
+    expect(await run('stop', 'a')).toMatchObject({ code: 0, out: 'a\tstopped\n' });
+  } finally {
+    control.close();
+  }
+});
+
+needing('root')('tells another user to run it as the user who started the cluster', async () => {
+  const nobody = 65_534;
+  const control = await Control.open(dataDir, () => [new FakeNode('a')]);
+  try {
+    // This run loads the modules, which the other user may be unable to read.
+    await run('start');
+    process.seteuid(nobody);
+    const refused = await run('stop', 'a').finally(() => process.seteuid(0));
+    expect(refused).toMatchObject({
+      code: 1,
+      complaints: expect.stringContaining('as the user who started the cluster'),
+    });
     expect(await run('stop', 'a')).toMatchObject({ code: 0, out: 'a\tstopped\n' });
   } finally {
     control.close();

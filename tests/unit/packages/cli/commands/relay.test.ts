@@ -154,3 +154,50 @@ it('a relay whose input was trimmed continues after the advised rewind', async (
   expect(await rlog(command, { answer: 'shipping.relay' })).toMatchObject({ code: 0 });
   expect(await relayedUpTo(kept, RELAY)).toEqual([kept]);
 });
+
+describe.each([
+  ['a wider input', 'orders.order-1', 'orders.order-', /To skip them, start it with (--allow-wider-input)\./],
+  ['a different input', 'orders.order-1', 'orders.order-2', /To skip them, stop all .* start it with (--from \d+) /],
+])('a relay with %s', (_, former, prefix, skip) => {
+  const relayOf = (input, name = 'shipping.relay') => `relay ${name} --exchange out --prefix ${input}`;
+  const writeNew = async () => (await log.clientOf('orders').append('m', { stream: 'orders.order-2' })).seq;
+  let earlier: number;
+  let complaints: string;
+
+  beforeEach(async () => {
+    earlier = await writeNew();
+    await relayedUpTo(await write(), relayOf(former));
+    const refused = await rlog(relayOf(prefix));
+    expect(refused.code).toBe(1);
+    complaints = refused.complaints;
+  });
+
+  it('skips the earlier entries with the advised option, and needs it only once', async () => {
+    const [, option] = skip.exec(complaints);
+    for (const command of [`${relayOf(prefix)} ${option}`, relayOf(prefix)]) {
+      const next = await writeNew();
+      expect(await relayedUpTo(next, command)).toEqual([next]);
+    }
+  });
+
+  it('publishes the earlier entries under another name', async () => {
+    expect(complaints).toContain('To handle all input again, choose another name');
+    expect(await relayedUpTo(await writeNew(), relayOf(prefix, 'shipping.other'))).toContain(earlier);
+  });
+
+  it('publishes the earlier entries after the advised rewind', async () => {
+    const [, command] = /run "rlog (.*?)"/.exec(complaints);
+    expect(await rlog(command, { answer: 'shipping.relay' })).toMatchObject({ code: 0 });
+    expect(await relayedUpTo(await writeNew(), relayOf(prefix))).toContain(earlier);
+  });
+});
+
+it.each(['new', 'resumed'])('a %s relay whose --from is beyond the log runs with the advised seq', async (kind) => {
+  if (kind === 'resumed') await relayedUpTo(await write(), RELAY);
+  await write();
+  const { code, complaints } = await rlog(`${RELAY} --from 99`);
+  expect(code).toBe(1);
+  const [, from] = /--from 99 is beyond the end of the log; .* lower it to (\d+)/.exec(complaints);
+  const next = await write();
+  expect(await relayedUpTo(next, `${RELAY} --from ${from}`)).toEqual([next]);
+});
