@@ -70,7 +70,7 @@ export function statuses(target: Target) {
       if (!url.includes(`from=${Number.MAX_SAFE_INTEGER}&linearizable`)) return fetch(url, init);
       asked.push(init.signal);
       caller.abort();
-      return once(init.signal, 'abort').then(() => Promise.reject(init.signal.reason));
+      return once(init.signal, 'abort').then(() => Promise.reject(new Error('withdrawn')));
     };
     const log = new RlogClient({ urls: target.urls, fetch: through, retryMs: Number.POSITIVE_INFINITY });
     const subscription = running(log.subscribe({ prefix: 'withdrawn-' }, () => undefined));
