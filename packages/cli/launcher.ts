@@ -5,10 +5,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { RefusedError, RlogError, refusalOf, UnreachableError } from '#client/errors';
+import { quoted } from '#launcher/broker/command';
 import { fileReason } from '#process/file-error';
 import type { Environment } from '#process/settings';
 import { systemErrorCode } from '#process/system-error';
-import { shellWord } from './shell-word';
 
 /** The data folder unless an option or RLOG_DATA names another. */
 const DATA_DIR = 'data';
@@ -79,7 +79,7 @@ export async function launchedNodes({ RLOG_DATA }: Environment): Promise<readonl
 }
 
 function notRunning(dataDir: string, cause: unknown): RlogError {
-  const up = dataDir === DATA_DIR ? 'rlog up' : `rlog up --data ${shellWord(dataDir)}`;
+  const up = dataDir === DATA_DIR ? 'rlog up' : `rlog up --data ${quoted(dataDir)}`;
   const hint = `start one with ${up}, or name its folder with --data`;
   return new UnreachableError(`no cluster runs here with the data folder ${dataDir}: ${hint}`, false, { cause });
 }
