@@ -11,6 +11,8 @@ const UPSERT = 'INSERT INTO orders VALUES ($1, $2, $3) ON CONFLICT (stream) DO U
 let subscription;
 /** The latest subscription that has handled its backlog. */
 let caughtUp;
+/** The error that ended the previous subscription, until another one has caught up. */
+let failure;
 
 const storedToken = async () => (await db.query('SELECT token FROM projection')).rows[0].token;
 
@@ -50,7 +52,10 @@ async function follow() {
   const current = log.subscribe(options, save);
   subscription = current;
   const catchingUp = current.caughtUp().then(
-    () => (caughtUp = current),
+    () => {
+      caughtUp = current;
+      failure = undefined;
+    },
     (error) => {
       if (!(error instanceof AbortedError)) throw error;
     },
@@ -65,7 +70,7 @@ async function follow() {
 // A replica is ready once it has handled its backlog, while it follows the log. It is live unless a callback is
 // stuck, which is the only fault that a restart would cure.
 const probes = createServer(({ url }, response) => {
-  const { state = 'starting', since, error } = subscription?.status ?? {};
+  const { state = 'starting', since, error = failure } = subscription?.status ?? {};
   const isReady = caughtUp === subscription && ['idle', 'handling'].includes(state);
   const status = url === '/readyz' ? (isReady ? 200 : 503) : url === '/livez' ? (isStuck() ? 503 : 200) : 404;
   response.writeHead(status, { 'Content-Type': 'application/json' });
@@ -76,6 +81,7 @@ probes.listen(process.env.PROBE_PORT ?? 0, '127.0.0.1', () => console.log(`http:
 
 for (; ; await sleep(1_000))
   await follow().catch((error) => {
+    failure = error;
     console.error(error.message);
     // No retry fixes a token that retention has overtaken, or a token of another log.
     if (error instanceof ConsumerError && error.reason !== 'stop-timeout') process.exit(1);

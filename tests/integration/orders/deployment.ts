@@ -8,7 +8,7 @@ import { brokerUrl, type RealCluster, type RealNode } from '#tests/support/real/
 import { PrivatePostgres, type Session } from '#tests/support/real/postgres';
 import { RealProcess } from '#tests/support/real/process';
 
-const EXAMPLE = resolve(__dirname, '../../../examples/orders');
+export const EXAMPLE = resolve(__dirname, '../../../examples/orders');
 export const NODES = ['master', 'secondary-1', 'secondary-2'];
 export const REPLICAS = ['replica-1', 'replica-2'] as const;
 export const RELAY_NAME = 'orders-out';
