@@ -34,7 +34,8 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      # Without root, .ci/run can neither refresh apt's lists nor install these packages, and would skip tests.
+      # Without root, .ci/run can neither refresh apt's lists nor install these packages, and would skip
+      # tests.
       - run: sudo apt-get update && sudo apt-get install --yes python3-requests python3-amqp
       - if: matrix.stage != 'hosts'
         run: .ci/run ${{ matrix.stage }}

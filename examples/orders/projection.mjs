@@ -67,8 +67,8 @@ async function follow() {
   });
 }
 
-// A replica is ready once it has handled its backlog, while it follows the log. It is live unless a callback is
-// stuck, which is the only fault that a restart would cure.
+// A replica is ready once it has handled its backlog, while it follows the log. It is live unless a callback
+// is stuck, which is the only fault that a restart would cure.
 const probes = createServer(({ url }, response) => {
   const { state = 'starting', since, error = failure } = subscription?.status ?? {};
   const isReady = caughtUp === subscription && ['idle', 'handling'].includes(state);

@@ -1,6 +1,6 @@
 /**
- * Parses the times that users give to the API, to `rlog` and to the console. `Date.parse` would guess a missing
- * zone, and take 30 February for a day in March.
+ * Parses the times that users give to the API, to `rlog` and to the console. `Date.parse` would guess a
+ * missing zone, and take 30 February for a day in March.
  */
 
 /** With the variants of RFC 3339, `date` and PostgreSQL: a space for the T, and a zone without colon or minutes. */
@@ -10,7 +10,10 @@ const TIME =
 export const TIME_EXAMPLE = '2027-01-31T09:00:00Z';
 
 export interface TimeRules {
-  /** A fraction of a millisecond is dropped. By default it is rounded up, so that a start includes nothing earlier. */
+  /**
+   * A fraction of a millisecond is dropped. By default it is rounded up, so that a start includes nothing
+   * earlier.
+   */
   readonly roundsDown?: boolean;
   /** Midnight may be written as a bare date, which is in UTC, or as 24:00 of the day before. */
   readonly allowsMidnight?: boolean;
@@ -19,8 +22,8 @@ export interface TimeRules {
 }
 
 /**
- * Returns the milliseconds since 1970, or the fault, worded to follow the name of the field. Null means that the
- * text is not in ISO 8601.
+ * Returns the milliseconds since 1970, or the fault, worded to follow the name of the field. Null means that
+ * the text is not in ISO 8601.
  */
 export function isoTimeOf(
   text: string,

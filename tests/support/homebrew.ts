@@ -1,4 +1,7 @@
-/** Imitates how Homebrew installs RabbitMQ with a keg-only Erlang, which is on no PATH but that of the wrapper. */
+/**
+ * Imitates how Homebrew installs RabbitMQ with a keg-only Erlang, which is on no PATH but that of the
+ * wrapper.
+ */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

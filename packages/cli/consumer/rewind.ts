@@ -19,8 +19,8 @@ function notRewound(name: string, cause: string): RlogError {
 }
 
 /**
- * Resolves what the user has asked for. A consumer need not store its position over entries that are no input,
- * so a point beyond the position can still lie before all input that the consumer has yet to commit.
+ * Resolves what the user has asked for. A consumer need not store its position over entries that are no
+ * input, so a point beyond the position can still lie before all input that the consumer has yet to commit.
  * @returns the target, or the position of a consumer that has had no input since and needs no rewind
  * @throws RlogError for a time that would skip input, and for a seq beyond the end of the log
  */

@@ -91,7 +91,8 @@ export class Job {
     const woken = new Promise<void>((resolve) => {
       waiter.resolve = resolve;
     });
-    // The requests end with this call. In an outage, each call that has timed out would otherwise go on retrying.
+    // The requests end with this call. In an outage, each call that has timed out would otherwise go on
+    // retrying.
     const asking = new AbortController();
     this.tracker.outages.observe(asking.signal);
     if (this.stopping.aborted) asking.abort();

@@ -1,4 +1,6 @@
-/** The service of docs/guide.md in a deployment. tests/integration/package.test.ts follows the page itself. */
+/**
+ * The service of docs/guide.md in a deployment. tests/integration/package.test.ts follows the page itself.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { transform } from 'esbuild';

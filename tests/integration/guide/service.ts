@@ -1,6 +1,6 @@
 /**
- * Runs the service of docs/guide.md from its listings, with two changes. Each handler first waits for an effect
- * that the test controls, and the watchdog reads a clock that only the test advances.
+ * Runs the service of docs/guide.md from its listings, with two changes. Each handler first waits for an
+ * effect that the test controls, and the watchdog reads a clock that only the test advances.
  */
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

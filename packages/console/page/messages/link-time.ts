@@ -2,7 +2,7 @@
 import { Refusal } from '#console/model/source';
 import { isoTimeOf } from '#process/iso-time';
 
-/** As in a browser's own `Date`, a date is in UTC, and a time of day without a zone is local. */
+/** A bare date is in UTC, and a time of day without a zone is local, as they are for a browser's `Date`. */
 export function linkTimeOf(text: string): Date | Refusal {
   const isYearOrMonth = /^\d{4}(?:-\d\d)?$/.test(text);
   const completed = isYearOrMonth ? `${text}-01-01`.slice(0, 10) : text;

@@ -1,4 +1,7 @@
-/** Follows the advice in the errors of consumers and subscriptions. Each test has its own log, which it may trim. */
+/**
+ * Follows the advice in the errors of consumers and subscriptions. Each test has its own log, which it may
+ * trim.
+ */
 import { setTimeout as work } from 'node:timers/promises';
 import { RlogClient } from '#client/index';
 import { advised } from '#tests/support/client/advised';
