@@ -194,7 +194,7 @@ async function* eventsOf<Stored extends Event>(
   entries: AsyncIterable<Entry> | readonly Entry[],
 ): AsyncGenerator<ReadEvent<Stored, Metadata>, void> {
   try {
-    for await (const entry of entries) yield storeEventOf<Stored>(entry);
+    for await (const entry of entries) yield eventUnlessErased<Stored>(entry);
   } catch (error) {
     const { kind, problem } = error as RefusedError;
     if (kind !== 'trimmed' || typeof problem.firstVersion !== 'number') throw error;
@@ -204,7 +204,8 @@ async function* eventsOf<Stored extends Event>(
   }
 }
 
-function storeEventOf<Stored extends Event>(entry: Entry): ReadEvent<Stored, Metadata> {
+/** Converts an entry as `toEmmettEvent` does, and adds the advice to the error for an erased entry. */
+function eventUnlessErased<Stored extends Event>(entry: Entry): ReadEvent<Stored, Metadata> {
   try {
     return toEmmettEvent<Stored>(entry);
   } catch (error) {
