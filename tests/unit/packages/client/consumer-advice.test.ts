@@ -2,7 +2,7 @@
  * Follows the advice in the errors of consumers and subscriptions. Each test has its own log, which it may
  * trim.
  */
-import { setTimeout as work } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { RlogClient } from '#client/index';
 import { advised } from '#tests/support/client/advised';
 import { messagesOf } from '#tests/support/client/target';
@@ -328,7 +328,8 @@ describe('a stop that times out', () => {
   });
 
   it.each(['consumer', 'subscription'])('ends in time for a %s with a higher stopTimeoutMs', async (kind) => {
-    const handle = (message) => work(20, message);
+    // The handler's duration is the subject. Timers fire in order, so the limit of 1 ms always ends first.
+    const handle = (message) => delay(20, message);
     await advised(stopped(kind, { stopTimeoutMs: 1 }, handle), 'raise stopTimeoutMs');
     expect(await stopped(kind, { stopTimeoutMs: 60_000 }, handle)).toEqual(['a', 'b']);
   });

@@ -196,6 +196,7 @@ describe('the advice for an append whose outcome is unknown', () => {
     const refused = await timedOut(started, `append --bulk ${condition}`, { input: ['a', 'b'] });
     expect(refused).toMatchObject({ code: 3, complaints: expect.not.stringContaining('append the lines again') });
     expect(await started.rlog(`append --bulk ${condition}`, { input: ['a', 'b'] })).toMatchObject({ code: 1 });
+    expect(await started.messages()).toEqual(['a', 'b']);
   });
 
   it('shows the lines that were stored from standard input', async () => {
