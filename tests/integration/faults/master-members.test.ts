@@ -194,9 +194,16 @@ it(
     async function adviceAfterRestart(command: string): Promise<string> {
       for (const id of ['secondary-2', 'master']) await cluster.node(id).stop();
       await cluster.ready(await cluster.startMaster(), ['secondary-1']);
-      const { code, complaints } = await rlog(cluster.master, command);
-      expect([code, complaints]).toEqual([1, expect.stringMatching(/secondary-2 is down, .*: start it, or remove it/)]);
-      return complaints;
+      // The vote of secondary-1 makes it Healthy, but only its next heartbeat says that it can follow a trim.
+      return eventually('only secondary-2 blocks the command', async () => {
+        const { code, complaints } = await rlog(cluster.master, command);
+        expect([code, complaints]).toEqual([
+          1,
+          expect.stringMatching(/secondary-2 is down, .*: start it, or remove it/),
+        ]);
+        expect(complaints).not.toContain('secondary-1');
+        return complaints;
+      });
     }
 
     await adviceAfterRestart('upgrade');
