@@ -2,6 +2,7 @@ import { EventEmitter, once } from 'node:events';
 import type { Socket } from 'node:net';
 import type { WaitingClient } from '#http/wait-signal';
 import type { AppendRequest, Outcome } from '#master/core/append';
+import { eventually } from '#tests/support/eventually';
 import { FakeMaster } from '#tests/support/fakes/master';
 import { collectGarbage } from '#tests/support/garbage';
 import { type HttpService, readToEnd } from '#tests/support/http/http-service';
@@ -107,7 +108,8 @@ describe('a client that waits for its write concern', () => {
       clients.push(await postOver(await service.connect(), message));
     }
     await master.whenWaiting(40);
-    expect(heapUsed() - before).toBeLessThan(20 * MEBIBYTE);
+    // V8 frees dead buffers in the background, so `external` can still count them after a collection.
+    await eventually('the messages are freed', () => expect(heapUsed() - before).toBeLessThan(20 * MEBIBYTE));
     for (const client of clients) client.destroy();
   });
 
