@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { RlogClient } from '#client/index';
-import { clientSuite } from '../client/suite';
+import { clientSuite } from '../support/client/suite';
 import { all, type Target } from '../support/client/target';
 import { eventually } from '../support/eventually';
 import { RealCluster } from '../support/real/cluster';

@@ -1,4 +1,4 @@
-/** What the client's shared suites (`tests/client/`) run against, and what they all use. */
+/** What the client's shared suites (`suite.ts`) run against, and what they all use. */
 import { type Entry, RlogClient } from '#client/index';
 
 /** A running log, filled in before the first test. The suites share it, so each test names its own streams. */

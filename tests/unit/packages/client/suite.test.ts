@@ -1,5 +1,5 @@
 import { RlogClient } from '#client/index';
-import { clientSuite } from '#tests/client/suite';
+import { clientSuite } from '#tests/support/client/suite';
 import type { Target } from '#tests/support/client/target';
 import { startLoneMaster, trimmableStore } from '#tests/support/http/lone-master';
 

@@ -9,7 +9,7 @@ import {
 } from '@event-driven-io/emmett';
 import { RlogClient } from '#client/index';
 import { getRlogEventStore, toEmmettEvent } from '#emmett/event-store';
-import { all, type Target, toolsFor } from '../support/client/target';
+import { all, type Target, toolsFor } from './target';
 
 const added = (n: number) => ({ type: 'Added', data: { n } });
 const SUM = { initialState: () => 0, evolve: (sum: number, { data }) => sum + data.n };

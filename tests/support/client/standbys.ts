@@ -1,7 +1,7 @@
 /** Consumers with `standby`. */
 import { RlogClient } from '#client/index';
-import { copyTo, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { copyTo, type Target, toolsFor } from './target';
 
 export function standbys(target: Target) {
   const { fill, stored, running } = toolsFor(target);

@@ -1,7 +1,7 @@
 /** `consume()`. The last tests trim the log. */
 import { RlogClient } from '#client/index';
-import { all, copyTo, messagesOf, type Target, toolsFor, WRONG_ANSWERS } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { all, copyTo, messagesOf, type Target, toolsFor, WRONG_ANSWERS } from './target';
 
 const isTail = (init?: RequestInit) => new Headers(init?.headers).get('Accept') === 'text/event-stream';
 

@@ -1,6 +1,6 @@
 /** Appends to streams, and reads of them. */
 import { ConflictError, RlogClient } from '#client/index';
-import { all, messagesOf, type Target, toolsFor } from '../support/client/target';
+import { all, messagesOf, type Target, toolsFor } from './target';
 
 export function streams(target: Target) {
   const { fill } = toolsFor(target);

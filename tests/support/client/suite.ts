@@ -2,8 +2,8 @@
  * The client's suite. `npm test` runs it against a master in its own process
  * (`unit/packages/client/suite.test.ts`), the system tests against a cluster (`integration/client-streams.test.ts`).
  */
-import type { Target } from '../support/client/target';
-import { withoutFailoverPolicy } from '../support/without-failover';
+
+import { withoutFailoverPolicy } from '../without-failover';
 import { badEntries } from './bad-entries';
 import { checks } from './checks';
 import { concurrency } from './concurrency';
@@ -17,6 +17,7 @@ import { starts } from './starts';
 import { statuses } from './statuses';
 import { streams } from './streams';
 import { subscriptions } from './subscriptions';
+import type { Target } from './target';
 import { times } from './times';
 import { updates } from './updates';
 import { values } from './values';

@@ -1,6 +1,6 @@
 /** `update()`. */
 import { RlogClient } from '#client/index';
-import { all, SUM, type Target, toolsFor, WRONG_ANSWERS } from '../support/client/target';
+import { all, SUM, type Target, toolsFor, WRONG_ANSWERS } from './target';
 
 export function updates(target: Target) {
   const { fill, stored, misinformed } = toolsFor(target);

@@ -1,6 +1,6 @@
 /** Calls that the client or the master's edge rejects: they store nothing, and they stop a writer. */
 import { RlogClient } from '#client/index';
-import { all, type Target, toolsFor } from '../support/client/target';
+import { all, type Target, toolsFor } from './target';
 
 const circular = { message: 'x', headers: {} };
 circular.headers = circular;

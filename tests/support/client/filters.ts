@@ -1,6 +1,6 @@
 /** Reads with filters, and from a version. */
 import { RlogClient } from '#client/index';
-import { all, messagesOf, type Target } from '../support/client/target';
+import { all, messagesOf, type Target } from './target';
 
 export function filters(target: Target) {
   const text = async (client: RlogClient, options: object) =>

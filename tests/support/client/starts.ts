@@ -1,8 +1,8 @@
 /** Where readers start, in a log that is trimmed again and again. */
 import { RlogClient } from '#client/index';
-import { all, copyTo, messagesOf, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
-import { runRlog } from '../support/run-rlog';
+import { eventually } from '../eventually';
+import { runRlog } from '../run-rlog';
+import { all, copyTo, messagesOf, type Target, toolsFor } from './target';
 
 export function starts(target: Target) {
   const { stored, running } = toolsFor(target);

@@ -1,8 +1,8 @@
 /** The `status` of consumers and subscriptions, and the warnings of retries. */
 import { once } from 'node:events';
 import { RlogClient } from '#client/index';
-import { type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { type Target, toolsFor } from './target';
 
 export function statuses(target: Target) {
   const { fill, running } = toolsFor(target);

@@ -1,6 +1,6 @@
 /** Check lines, and the versions in bulk receipts. */
 import { RlogClient } from '#client/index';
-import { all, type Target, toolsFor, WRONG_ANSWERS } from '../support/client/target';
+import { all, type Target, toolsFor, WRONG_ANSWERS } from './target';
 
 const check = (stream: string, expectedVersion: number) => ({ stream, expectedVersion, check: true as const });
 const to = (stream: string, id?: string) => ({ stream, message: 'x', id });

@@ -1,5 +1,5 @@
-import { copyTo, messagesOf, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { copyTo, messagesOf, type Target, toolsFor } from './target';
 
 export function concurrency(target: Target) {
   const { stored, running } = toolsFor(target);

@@ -1,8 +1,8 @@
 /** Consumers, subscriptions and the CLI from a time. The last test trims the log. */
 import { RlogClient } from '#client/index';
-import { messagesOf, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
-import { runRlog } from '../support/run-rlog';
+import { eventually } from '../eventually';
+import { runRlog } from '../run-rlog';
+import { messagesOf, type Target, toolsFor } from './target';
 
 export function times(target: Target) {
   const { running } = toolsFor(target);

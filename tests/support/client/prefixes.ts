@@ -1,6 +1,7 @@
 /** Consumers, subscriptions, lists and the CLI with several prefixes. */
-import { all, messagesOf, type Target, toolsFor } from '../support/client/target';
-import { runRlog } from '../support/run-rlog';
+
+import { runRlog } from '../run-rlog';
+import { all, messagesOf, type Target, toolsFor } from './target';
 
 export function prefixes(target: Target) {
   const { stored, running } = toolsFor(target);

@@ -1,7 +1,7 @@
 /** Readers while two releases of a program overlap, or a part of it fails. */
 import { RlogClient } from '#client/index';
-import { all, copyTo, messagesOf, SUM, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { all, copyTo, messagesOf, SUM, type Target, toolsFor } from './target';
 
 const asIs = (value) => value;
 

@@ -1,5 +1,5 @@
 /** Consumers whose handler fails on one entry, or whose output for it the log refuses. */
-import { copyTo, messagesOf, type Target, toolsFor } from '../support/client/target';
+import { copyTo, messagesOf, type Target, toolsFor } from './target';
 
 const OUTPUTS = {
   invalid: () => [{ stream: 'mail-bob+shop@example.org', message: '' }],

@@ -1,6 +1,6 @@
 /** `json()` and `events()` with schemas. */
 import { z } from 'zod';
-import { all, type Target, toolsFor } from '../support/client/target';
+import { all, type Target, toolsFor } from './target';
 
 const AMOUNT = z.object({ n: z.number().positive() });
 const SCHEMAS = Object.entries({

@@ -1,7 +1,7 @@
 /** `subscribe()`, and tails with a filter. */
 import { RlogClient } from '#client/index';
-import { messagesOf, type Target, toolsFor } from '../support/client/target';
-import { eventually } from '../support/eventually';
+import { eventually } from '../eventually';
+import { messagesOf, type Target, toolsFor } from './target';
 
 export function subscriptions(target: Target) {
   const { fill, running } = toolsFor(target);
