@@ -12,7 +12,8 @@ for (const name of Object.keys(process.env))
 /** Pure tests are quick, except these: searches, scenarios, and tests that wait, run many programs or write many files. */
 const PURE_SYSTEM = [
   'contract/(generated-|log-store-properties|releases/compatibility)',
-  'model/(?!damage/quick)',
+  'model/',
+  'damage/(?!quick)',
   'simulation/planted/',
   'simulation/(sweep|failed-seeds|playback)',
   'unit/ops/',
@@ -42,9 +43,9 @@ const RELEASE = [
   'hosts/lock',
   'acceptance/compose-(profiles|append-order)',
   // The model search takes minutes, and the rules that it calls rarely change.
-  'model/(?!damage/)',
+  'model/',
 ];
-const PURE = ['unit', 'scenario', 'simulation', 'model', 'contract'];
+const PURE = ['unit', 'scenario', 'simulation', 'model', 'damage', 'contract'];
 const QUICK = [`(?!${PURE_SYSTEM.join('|')})(${PURE.join('|')})`, ...INTEGRATION_QUICK];
 
 // jest pastes <rootDir> into patterns unescaped, which fails in a folder such as "replicated-log (1)". On Windows it

@@ -9,7 +9,7 @@ const FIRST = [
   /\b(launcher|rolling-upgrade|damage.damage)\.test/,
   /\b(rabbitmq.provide|disk-crash)\.test/,
   /tests.(integration|acceptance)/,
-  /tests.(simulation|model|contract)/,
+  /tests.(simulation|model|damage|contract)/,
 ];
 
 function rankOf({ path }) {
