@@ -22,7 +22,7 @@ const PURE_SYSTEM = [
   'scenario/',
   'unit/packages/cli/(commands/|produce\\.test|rlog\\.test)',
   'unit/packages/cli/input/properties',
-  'unit/packages/client/(order|suite|liveness|read-faults|stall)\\.test',
+  'unit/packages/client/(append/order|suite|transport/liveness|read/read-faults|transport/stall)\\.test',
   'unit/packages/console/(lab/|page/messages/reads)',
   'unit/packages/launcher/',
   'unit/services/master/requests/append-each',
