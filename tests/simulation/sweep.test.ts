@@ -1,4 +1,4 @@
-/** Continues where simulation.test.ts ends. `npm run test:long` runs thousands of seeds. */
+/** Continues where simulation.quick.test.ts ends. `npm run test:long` runs thousands of seeds. */
 import { beyondCiSample } from '#tests/support/ci-sample';
 import { FIRST_SEED, failureOf } from './run-seeds';
 

@@ -50,7 +50,7 @@ const CHAOS_SEED = 1;
 /** The container has RabbitMQ 4 and classic queues; a private node may be as old as 3.10. */
 const SECOND_BROKER = { RLOG_TEST_BROKER: 'private', RLOG_TEST_QUEUE_TYPE: 'quorum' };
 /** The system tier's sample. Odd input is in it because RabbitMQ 4 converts properties that 3.10 passes through. */
-export const SECOND_BROKER_TESTS = ['walkthroughs-replication', 'amqp/odd-input'].map(
+export const SECOND_BROKER_TESTS = ['walkthroughs-replication.quick', 'amqp/odd-input'].map(
   (name) => `tests/integration/${name}.test.ts`,
 );
 

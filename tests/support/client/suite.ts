@@ -1,6 +1,6 @@
 /**
- * The client's suite. `npm test` runs it against a master in its own process
- * (`unit/packages/client/suite.test.ts`), the system tests against a cluster (`integration/client-streams.test.ts`).
+ * The client's suite runs twice: `unit/packages/client/suite.system.test.ts` uses a master in the test's own
+ * process, and `integration/client-streams.test.ts` uses a cluster.
  */
 
 import { withoutFailoverPolicy } from '../without-failover';

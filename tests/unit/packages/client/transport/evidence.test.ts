@@ -1,4 +1,7 @@
-/** A copy needs evidence that it will be served sooner, in simulated time. stall.test.ts shows what that achieves. */
+/**
+ * A copy needs evidence that it will be served sooner, in simulated time. stall.system.test.ts shows what
+ * that achieves.
+ */
 import { Attempt } from '#client/transport/attempt';
 import { Cluster } from '#client/transport/cluster';
 import { decide } from '#client/transport/failover';
