@@ -1,4 +1,4 @@
-/** Decides which steps each test command runs. jest.config.js assigns the files to the tiers. */
+/** Decides which steps each test command runs. tests/support/jest/tiers.js gives each file its tier. */
 import { availableParallelism } from 'node:os';
 
 export const SELECTIONS = ['unit', 'integration', 'compose', 'system', 'release', 'long'] as const;

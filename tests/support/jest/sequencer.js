@@ -7,7 +7,7 @@ const FIRST = [
   // Containers compete for one share of the CPU, so files that compute run between those that boot brokers.
   /\b(compose|sweep|planted-bugs|package)\.test/,
   /\b(launcher|rolling-upgrade|damage.damage)\.test/,
-  /\b(rabbitmq.provide|disk-crash\.system)\.test/,
+  /\b(rabbitmq.provide|disk-crash)(\.system)?\.test/,
   /tests.(integration|acceptance)/,
   /tests.(simulation|model|damage|contract)/,
 ];

@@ -20,7 +20,7 @@ test('every test file is in exactly one tier', () => {
   const tiers = [
     ...filesOf('quick', 'pure', 'integration'),
     ...filesOf('system', 'pure', 'integration', 'compose', 'hosts'),
-    ...filesOf('release', 'pure', 'compose', 'hosts'),
+    ...filesOf('release', 'pure', 'integration', 'compose', 'hosts'),
   ];
   expect(tiers.sort()).toEqual(all.sort());
 });
