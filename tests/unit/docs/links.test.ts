@@ -1,25 +1,13 @@
 /** Links and anchors resolve: in the pages, and in source files and alert rules that name a page. */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { brokenReferences, referencesOf } from '#tests/support/links';
+import { projectFiles } from '#tests/support/project-files';
 
 const ROOT = join(__dirname, '../../..');
-const FOLDERS = '.ci .github bench docs examples ops packages rabbitmq services shared tests tools'.split(' ');
-/** Not our present text: dependencies, build output, and recordings of earlier releases. */
-const EXCLUDED = ['node_modules', 'dist', 'recorded', 'images'];
-
-function filesIn(folder: string): string[] {
-  return readdirSync(join(ROOT, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = join(folder, entry.name);
-    if (entry.isFile()) return folder !== '' || /\.(md|yaml|json|m?js)$|^Dockerfile$/.test(path) ? [path] : [];
-    const isOurs = folder === '' ? FOLDERS.includes(path) : !EXCLUDED.includes(entry.name);
-    return entry.isDirectory() && isOurs ? filesIn(path) : [];
-  });
-}
-
 const RELEASED_LINKS = join('tests/unit/docs/released-links.txt');
-const FILES = filesIn('').filter((path) => path !== relative(ROOT, __filename));
+const FILES = projectFiles(ROOT).filter((path) => path !== relative(ROOT, __filename));
 
 test('every link, anchor and named page exists', () => {
   expect(FILES).toEqual(expect.arrayContaining(['README.md', join('ops/prometheus/rules.yml'), RELEASED_LINKS]));
@@ -28,7 +16,7 @@ test('every link, anchor and named page exists', () => {
 
 test('the README links to every page of the manual', () => {
   // docs/broker.md only forwards a released link.
-  const pages = filesIn('docs').filter((path) => path.endsWith('.md') && path !== join('docs/broker.md'));
+  const pages = projectFiles(ROOT, 'docs').filter((path) => path.endsWith('.md') && path !== join('docs/broker.md'));
   expect(referencesOf(ROOT, 'README.md')).toEqual(expect.arrayContaining(pages));
 });
 
