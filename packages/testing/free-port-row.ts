@@ -1,7 +1,10 @@
 /** Finds the ports of a log for tests: the launcher gives its nodes consecutive ones. */
 import { findRefused } from '#launcher/broker/ports';
 
-/** Below the ports that brokers draw (../broker/ports.ts), and those of outgoing connections. `fetch` refuses 10080. */
+/**
+ * This range lies below the ports that brokers draw (packages/launcher/broker/ports.ts), and below those of
+ * outgoing connections. `fetch` refuses 10080.
+ */
 const RANGE = { from: 10_100, to: 20_000 };
 /**
  * A row is unbound until its nodes start, so concurrent processes must search far apart. Test workers have

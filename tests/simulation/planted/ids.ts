@@ -1,5 +1,5 @@
 /**
- * Planted bugs in the rules for ids (core/idempotency.ts) and for the head that an append expects.
+ * Planted bugs in the rules for ids (admission/idempotency.ts) and for the head that an append expects.
  * Each has its own seam: the look-up that is handed to the core, the records that are read for it,
  * the name of the reign that it asks for, and the head that it compares with.
  */

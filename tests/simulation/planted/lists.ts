@@ -1,6 +1,6 @@
 /**
  * Planted bugs in the rules by which the list of voters changes, and by which what needs a majority
- * is answered. The step itself is a pure function of the product (list-change.ts); what is planted
+ * is answered. The step itself is a pure function of the product (configuration-change.ts); what is planted
  * is when it is taken, and how often at once.
  */
 

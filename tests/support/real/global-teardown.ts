@@ -15,7 +15,7 @@ export default async function globalTeardown(): Promise<void> {
   await (globalThis as { rlogTestBroker?: TestBroker }).rlogTestBroker?.stop();
 }
 
-/** A file per process that was started and whose end nobody has seen; see real-process.ts. */
+/** A file per process that was started and whose end nobody has seen; see real/process.ts. */
 function killLeftOver(pidsDir: string): void {
   if (!existsSync(pidsDir)) return;
   for (const pid of readdirSync(pidsDir)) {

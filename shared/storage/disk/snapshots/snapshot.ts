@@ -11,7 +11,7 @@
  *
  * Numbers are big-endian. The ids are salted as the base says, so another store can use them. It
  * travels in pieces, from any offset on: a piece that is lost is asked for again. A backup of a log that
- * was trimmed begins with a snapshot (../backup/format.ts).
+ * was trimmed begins with a snapshot (shared/storage/backup/format.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
