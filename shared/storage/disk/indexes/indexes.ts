@@ -1,11 +1,11 @@
 /**
  * Keeps the two indexes of a disk store in step with its log, and defines their keys and values:
  *
- *     ids/        a client's id     →  the hash of the entry's content (text-hash.ts)
- *     streams/    a stream's name   →  the entry's version
+ *     ids/*       a client's id     →  the hash of the entry's content (text-hash.ts)
+ *     streams/*   a stream's name   →  the entry's version
  *                 "#" and the name  →  the entry's position, if it has one
  *
- * They are separate because ids may expire, while the head of a stream never does. `streams/` is
+ * They are separate because ids may expire, while the head of a stream never does. `streams/*` is
  * created with its first run, so a store of format 2 never has it.
  */
 
