@@ -1,4 +1,5 @@
 /** A test's path gives its tier, so a wrong path would skip the test or run it in the wrong tier. */
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
 import { projectFiles } from '#tests/support/project-files';
@@ -53,4 +54,10 @@ test.each([
   ['tests/hosts/a.quick.test.ts', 'needs more than npm test provides'],
 ])('the check reports that %s %s', (path, mistake) => {
   expect(mistakesIn([path])).toEqual([`${path} ${mistake}`]);
+});
+
+test('the table in CONTRIBUTING.md gives each folder its project and its default tier', () => {
+  const page = readFileSync(join(ROOT, 'CONTRIBUTING.md'), 'utf8');
+  const rows = [...page.matchAll(/^\| `tests\/(\w+)` \|.*\| `(\w+)` \| `(\w+)` \|$/gm)];
+  expect(Object.fromEntries(rows.map(([, folder, project, tier]) => [folder, { project, tier }]))).toEqual(FOLDERS);
 });
