@@ -5,8 +5,8 @@
  *     streams/*   a stream's name   →  the entry's version
  *                 "#" and the name  →  the entry's position, if it has one
  *
- * They are separate because ids may expire, while the head of a stream never does. `streams/*` is
- * created with its first run, so a store of format 2 never has it.
+ * They are separate because ids may expire, while the head of a stream never does. The folder `streams`
+ * is created with its first run, so a store of format 2 never has it.
  */
 
 import { join } from 'node:path';
