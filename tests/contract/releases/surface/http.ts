@@ -28,7 +28,7 @@ function namesIn(part: unknown): string[] {
   ];
 }
 
-/** Lists the values of enumerations as `key=value`. The key is the nearest parameter, header or JSON member. */
+/** Lists enumeration values as `key=value`. The key is the nearest parameter, header or JSON member. */
 function valuesIn(part: unknown, outerKey: string): string[] {
   if (typeof part !== 'object' || part === null) return [];
   const { properties = {}, headers = {}, example: _, examples: __, ...rest } = Object(part);

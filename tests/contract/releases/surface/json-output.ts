@@ -34,7 +34,7 @@ export function jsonOutput(source: Source): string[] {
   });
 }
 
-/** A command prints JSON through a method of `Output`, or encodes the JSON itself under a test of `isJson`. */
+/** A command prints JSON through a method of `Output`, or calls `stringify` under a test of `isJson`. */
 function isPrinting({ checker }: Source, call: ts.CallExpression): boolean {
   if (calleeOf(call) === 'stringify') return ts.findAncestor(call, testsIsJson) !== undefined;
   const method = checker.getResolvedSignature(call)?.declaration;
