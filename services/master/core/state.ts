@@ -10,7 +10,7 @@ import type { ForeignNode } from './election/foreign-nodes';
 import { Listening } from './election/listening';
 import { LockYieldTimer } from './election/lock-yield';
 import { LogDeclaration } from './election/log-declaration';
-import { HardState } from './hard-state';
+import { HardStateTracker } from './hard-state-tracker';
 import { Inboxes } from './leadership/inboxes';
 import { PendingIds } from './leadership/pending-ids';
 import { Membership } from './members/membership';
@@ -22,7 +22,7 @@ import { SizeLimit } from './size-limit';
 export class MasterState {
   readonly self: Voter;
   readonly log: ReplicaLog;
-  readonly hardState: HardState;
+  readonly hardState: HardStateTracker;
   readonly broker = new BrokerLink();
   readonly lockYield = new LockYieldTimer();
   readonly declaration = new LogDeclaration();
@@ -73,7 +73,7 @@ export class MasterState {
       baseIndex,
       isInMemory: settings.inMemory,
     });
-    this.hardState = new HardState(this.log, settings.logId, promised);
+    this.hardState = new HardStateTracker(this.log, settings.logId, promised);
     this.listening = new Listening(unhealthyAfterMs);
     this.inboxes = new Inboxes(settings);
     this.membership = new Membership(settings, this.log.outline);

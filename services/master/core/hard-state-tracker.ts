@@ -6,7 +6,7 @@ import type { MessageOf } from '#protocol/wire/messages';
 import type { Step } from './events';
 
 /** Raft's HardState. A change is durable once `promiseSaved` reports it. */
-export class HardState {
+export class HardStateTracker {
   /** @param logId the log that the settings name; null: any */
   constructor(
     private readonly log: ReplicaLog,
