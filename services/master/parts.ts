@@ -67,11 +67,11 @@ export function createParts(context: Context) {
 
 function createCore(context: Context, late: Late) {
   const { settings, store, logger } = context;
-  const { opened: outline, openedPart: lastPart, promised, checksum, baseIndex } = store;
+  const { opened: outline, openedPart: lastPart, hardState, checksum, baseIndex } = store;
   const lookups = new StoreLookups(store, context.restart);
   const { seqOfId, headOf, hadText } = lookups;
   const history = new EntryHistory(Math.max(1, settings.historyEntries));
-  const start = { outline, lastPart, promised, checksum, baseIndex, seqOfId, headOf, hadText };
+  const start = { outline, lastPart, hardState, checksum, baseIndex, seqOfId, headOf, hadText };
   const machine =
     settings.historyEntries === 0
       ? new MasterMachine(coreSettings(settings, store), start)

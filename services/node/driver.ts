@@ -10,14 +10,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { MachineDriver } from '#process/driver';
+import { HardStateKeeper } from '#process/hard-state-keeper';
 import { logEvent } from '#process/logger';
 import { TICK_MS } from '#process/node-settings';
-import { PromiseKeeper } from '#process/promise-keeper';
+import type { HardState } from '#protocol/hard-state';
 import type { DropEffect, Dropped } from '#protocol/log/drops';
 import type { Group } from '#protocol/log/group-commit';
 import type { OutlineView } from '#protocol/log/outline';
 import type { LogEffect } from '#protocol/log/replica-log';
-import type { Promised } from '#protocol/promised';
 import type { Sender, WireMessage } from '#protocol/wire/messages';
 import type { BackupSource } from '#storage/backup/source';
 import { type LogStore, type PeerLog, StorageError } from '#storage/log-store';
@@ -44,7 +44,7 @@ const BACKUP_WAIT_MS = 10 * 60_000;
 /** Effects that both machines have. */
 export type SharedEffect =
   | LogEffect
-  | { readonly do: 'savePromise'; readonly promised: Promised }
+  | { readonly do: 'savePromise'; readonly hardState: HardState }
   | { readonly do: 'renewStore' }
   | { readonly do: 'halt'; readonly why: string };
 
@@ -58,7 +58,7 @@ export type SharedEvent =
       readonly what: string;
       readonly random: number;
     }
-  | { readonly type: 'promiseSaved'; readonly promised: Promised }
+  | { readonly type: 'promiseSaved'; readonly hardState: HardState }
   | Dropped
   | { readonly type: 'snapshotTaken'; readonly outline: OutlineView };
 
@@ -104,7 +104,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
   implements Node
 {
   private readonly loop: MachineDriver<Event | SharedEvent, Effect>;
-  private readonly promises: PromiseKeeper;
+  private readonly hardStates: HardStateKeeper;
   private readonly snapshots: SnapshotExchange;
   readonly repairer: Repairer;
   private ticker: NodeJS.Timeout | null = null;
@@ -117,8 +117,8 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       perform: (effect) => this.perform(effect),
       fail,
     });
-    const saved = (promised: Promised) => this.dispatch({ type: 'promiseSaved', promised });
-    this.promises = new PromiseKeeper({ store, logger, fail: (error) => this.handleFailure(error), saved });
+    const saved = (hardState: HardState) => this.dispatch({ type: 'promiseSaved', hardState });
+    this.hardStates = new HardStateKeeper({ store, logger, fail: (error) => this.handleFailure(error), saved });
     this.snapshots = new SnapshotExchange({
       store,
       logger,
@@ -191,7 +191,7 @@ export abstract class NodeDriver<Event, Effect, Parts extends DriverParts<Event 
       case 'store':
         return this.store(effect);
       case 'savePromise':
-        return this.promises.save(effect.promised);
+        return this.hardStates.save(effect.hardState);
       case 'truncate':
         return this.run(store.truncateAfter(effect.index));
       case 'drop':

@@ -126,12 +126,12 @@ export class Repairer {
 
   private get facts(): RepairFacts {
     const { role, store, snapshots, now } = this.parts;
-    const { damage, baseIndex, promised } = store;
+    const { damage, baseIndex, hardState } = store;
     return {
       ...role.facts(),
       ...damage,
       baseIndex,
-      commit: promised.commit,
+      commit: hardState.commit,
       isTakingSnapshot: snapshots.isBusy(now()),
     };
   }

@@ -133,9 +133,9 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
 function createMachine({ settings, store }: NodeContext<SecondarySettings>): SecondaryMachine {
   const self = { node: settings.nodeId, store: store.storeId };
   const inMemory = isInMemory(store.kind);
-  const { opened: outline, openedPart: lastPart, promised, checksum, baseIndex } = store;
+  const { opened: outline, openedPart: lastPart, hardState, checksum, baseIndex } = store;
   const machineSettings = { ...settings, ...self, inMemory, logId: namedLogId(settings) };
-  return new SecondaryMachine(secondaryParts(machineSettings, { outline, lastPart, promised, checksum, baseIndex }));
+  return new SecondaryMachine(secondaryParts(machineSettings, { outline, lastPart, hardState, checksum, baseIndex }));
 }
 
 function createReader(view: SecondaryView, lag: LagWatch, context: NodeContext<SecondarySettings>): StoreReader {

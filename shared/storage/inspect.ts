@@ -11,9 +11,9 @@
 import { join } from 'node:path';
 import { nullIfMissing, systemErrorCode } from '#process/system-error';
 import type { Part } from '#protocol/entry';
+import type { HardState } from '#protocol/hard-state';
 import { type Identity, isForeign, logIdOf, longerOf } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import { entryOf, type LogFormat } from '#protocol/record';
 import { hasBeginPermission } from './begin-permission';
 import { NO_BASE, readBase } from './disk/format/base';
@@ -23,8 +23,8 @@ import {
   isRenewalAsked,
   MANIFEST,
   MARKER,
+  readHardState,
   readManifest,
-  readPromise,
   STREAMS,
   type StorePlace,
 } from './disk/format/files';
@@ -65,7 +65,7 @@ export interface Inspection {
   readonly storeId: string | null;
   /** The node id that the log's lists or epochs have for this store; null when they have none. */
   readonly node: string | null;
-  readonly promised: Omit<Promised, 'identity'> | null;
+  readonly promised: Omit<HardState, 'identity'> | null;
   readonly format: LogFormat;
   readonly records: number;
   /** Index of the last record; 0 for none. */
@@ -177,15 +177,15 @@ class Inspector {
     const isStore = names.includes(MANIFEST) || segmentsAmong(names).length > 0 || names.includes('salvage.json');
     if (!isStore) return null;
     if (!names.includes(MANIFEST) && salvage === null) this.damage({ file: MANIFEST, what: 'it is missing' });
-    const promised = await this.unlessDamaged(readPromise(this.place), 'promise.json');
+    const hardState = await this.unlessDamaged(readHardState(this.place), 'promise.json');
     // Read before the segments, so that the records of a running node up to the marker are there.
     const synced = (await readSynced(fileSystem, join(directory, MARKER))) ?? NOTHING_SYNCED;
-    const commit = promised?.commit ?? 0;
+    const commit = hardState?.commit ?? 0;
     const log = manifest?.log ?? salvage?.kept.log ?? null;
     const { controls } = await readControls(this.place, manifest?.storeId ?? '');
     const first = controls.reduce(
       (seq, { control }) => (control.control === 'trim' ? Math.max(seq, control.first) : seq),
-      promised?.trimmed?.log === log ? promised.trimmed.first : 1,
+      hardState?.trimmed?.log === log ? hardState.trimmed.first : 1,
     );
     const walked = await walkLog(this.place, segments, {
       first,
@@ -212,7 +212,7 @@ class Inspector {
       logName: manifest?.logName ?? salvage?.kept.logName ?? null,
       storeId,
       node: storeId === null ? null : walked.nodeOf(storeId),
-      promised: promised === null ? null : withoutIdentity(promised),
+      promised: hardState === null ? null : withoutIdentity(hardState),
       format: outline.formatAt(outline.lastIndex),
       records: outline.lastIndex - baseIndex,
       lastIndex: outline.lastIndex,
@@ -241,8 +241,8 @@ class Inspector {
   private async repair(): Promise<Salvage | null> {
     const plan = await readRepair(this.place);
     if (plan === null) return null;
-    const { why, note, folder, manifest, promised } = plan;
-    return { phase: 'moving', why, what: note.what, folder, kept: { ...manifest, promised } };
+    const { why, note, folder, manifest, promised: hardState } = plan;
+    return { phase: 'moving', why, what: note.what, folder, kept: { ...manifest, promised: hardState } };
   }
 
   /**
@@ -305,7 +305,7 @@ function incompleteUnitOf(seq: number, [number, count]: Part = [1, 1]): Inspecti
   return number === count ? null : { first: seq - number + 1, last: seq - number + count };
 }
 
-function withoutIdentity({ identity: _, ...others }: Promised): Omit<Promised, 'identity'> {
+function withoutIdentity({ identity: _, ...others }: HardState): Omit<HardState, 'identity'> {
   return others;
 }
 

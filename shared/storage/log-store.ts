@@ -10,10 +10,10 @@
 import type { Distribution } from '#process/distribution';
 import { EXIT } from '#process/exit-codes';
 import type { EntryContent, NewEntry } from '#protocol/entry';
+import type { HardState } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
 import type { LogOutline } from '#protocol/log/outline';
 import type { Damage } from '#protocol/log/repair';
-import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StoreKind } from '#protocol/store-kind';
 import type { StreamLookups } from '#protocol/stream-index';
@@ -125,7 +125,7 @@ export interface LogStore extends StreamLookups {
    * The promise as last saved. At open its identity is the longer of the saved one and that of the
    * records.
    */
-  readonly promised: Promised;
+  readonly hardState: HardState;
   /**
    * An operator has permitted this node to begin a log (begin-permission.ts), and the store held no
    * list of members when it was opened.
@@ -184,7 +184,7 @@ export interface LogStore extends StreamLookups {
    * `StorageError`, or with a plain `Error` when the identity is neither the one saved before nor a
    * later branch of it.
    */
-  savePromise(promised: Promised): Promise<void>;
+  savePromise(hardState: HardState): Promise<void>;
 
   /**
    * Makes the next open give this store a new id. Resolves when the request is durable.

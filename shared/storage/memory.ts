@@ -7,9 +7,9 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { EntryContent } from '#protocol/entry';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { NO_DAMAGE } from '#protocol/log/repair';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import { StreamIndex, type StreamRange } from '#protocol/stream-index';
@@ -39,7 +39,7 @@ type MemoryBase = Omit<LogBase, 'salt'>;
 /** What a store hands over to the one that goes on with it. */
 interface Kept {
   readonly storeId: string;
-  readonly promised: Promised;
+  readonly hardState: HardState;
   readonly base: MemoryBase;
   /** The ids of the records up to the base. */
   readonly baseIds: ReadonlyMap<string, Found>;
@@ -63,7 +63,7 @@ export class MemoryLogStore implements LogStore {
   readonly scrubbedAt = null;
   readonly syncs = null;
   readonly dropPoints = [];
-  promised: Promised;
+  hardState: HardState;
 
   private isRenewalAsked = false;
   private readonly outline = new LogOutline();
@@ -76,8 +76,8 @@ export class MemoryLogStore implements LogStore {
   private readonly named = new Map<string, Found>();
   private readonly streams: StreamIndex;
   readonly consumers = new ConsumerNames(() => ({
-    first: Math.max(this.outline.firstSeqAt(this.promised.commit), this.outline.seqAt(this.baseIndex) + 1),
-    purge: this.outline.purgeAt(this.promised.commit),
+    first: Math.max(this.outline.firstSeqAt(this.hardState.commit), this.outline.seqAt(this.baseIndex) + 1),
+    purge: this.outline.purgeAt(this.hardState.commit),
   }));
   private closed = false;
 
@@ -85,7 +85,7 @@ export class MemoryLogStore implements LogStore {
   constructor(
     kept: Kept = {
       storeId: randomBytes(8).toString('hex'),
-      promised: NO_PROMISE,
+      hardState: NO_HARD_STATE,
       base: NO_BASE,
       baseIds: new Map(),
       baseStreams: new StreamIndex(),
@@ -93,7 +93,7 @@ export class MemoryLogStore implements LogStore {
     },
   ) {
     this.storeId = kept.storeId;
-    this.promised = kept.promised;
+    this.hardState = kept.hardState;
     this.base = kept.base;
     this.streams = kept.baseStreams;
     for (const each of [this.opened, this.outline]) each.restore(kept.base.outline);
@@ -120,10 +120,10 @@ export class MemoryLogStore implements LogStore {
   reopened(): MemoryLogStore {
     // As after a restart, the node fetches the log again under a new store id.
     if (this.isRenewalAsked) return new MemoryLogStore();
-    const { storeId, promised, base, records } = this;
+    const { storeId, hardState, base, records } = this;
     const baseIds = new Map([...this.named].filter(([, { index }]) => index <= this.baseIndex));
     const baseStreams = this.streams.copyUpTo(this.baseIndex);
-    return new MemoryLogStore({ storeId, promised, base, baseIds, baseStreams, records });
+    return new MemoryLogStore({ storeId, hardState, base, baseIds, baseStreams, records });
   }
 
   get durableIndex(): number {
@@ -159,10 +159,10 @@ export class MemoryLogStore implements LogStore {
     });
   }
 
-  async savePromise(promised: Promised): Promise<void> {
+  async savePromise(hardState: HardState): Promise<void> {
     this.checkOpen();
-    checkExtends(this.promised.identity, promised.identity);
-    this.promised = promised;
+    checkExtends(this.hardState.identity, hardState.identity);
+    this.hardState = hardState;
   }
 
   async renew(): Promise<void> {
@@ -197,14 +197,14 @@ export class MemoryLogStore implements LogStore {
 
   async dropUpTo(index: number): Promise<void> {
     this.checkOpen();
-    if (index > this.promised.commit)
-      throw new Error(`record ${index} is to be dropped, and only ${this.promised.commit} are known to be committed`);
+    if (index > this.hardState.commit)
+      throw new Error(`record ${index} is to be dropped, and only ${this.hardState.commit} are known to be committed`);
     const count = index - this.baseIndex;
     if (count <= 0) return;
     const running = this.running[count - 1] ?? this.base.running;
     this.base = { running, outline: this.outline.factsUpTo(index) };
     this.streams.dropUpTo(index);
-    this.consumers.purgeBelow(this.outline.purgeAt(this.promised.commit));
+    this.consumers.purgeBelow(this.outline.purgeAt(this.hardState.commit));
     this.records.splice(0, count);
     this.running.splice(0, count);
   }
@@ -273,7 +273,7 @@ export class MemoryLogStore implements LogStore {
     const seq = seqOfGeneratedId(this.outline, id);
     if (seq !== null) return seq;
     const found = this.named.get(id);
-    return found === undefined ? null : seqOfNamed(this.outline, found.index, this.promised.commit);
+    return found === undefined ? null : seqOfNamed(this.outline, found.index, this.hardState.commit);
   }
 
   streamAt(stream: string, upToIndex: number): StreamPlace | null {

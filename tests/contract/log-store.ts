@@ -1,6 +1,6 @@
 /** What every log store must do. Run on each implementation by log-store.test.ts. */
 import { crc32 } from 'node:zlib';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { FrameKind } from '#storage/disk/format/frame';
 import { scanBuffer } from '#storage/disk/format/frame-scan';
@@ -91,7 +91,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
 
     test('an empty store holds nothing and has promised nothing', async () => {
       expect(store.opened.last).toEqual({ index: 0, epoch: 0, reign: '', log: null });
-      expect(store.promised).toEqual({ epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 });
+      expect(store.hardState).toEqual({ epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 });
       expect([store.durableIndex, store.checksum]).toEqual([0, 0]);
       expect(await store.read(1, NO_LIMITS)).toEqual([]);
       expect(store.storeId).toMatch(/^[0-9a-f]{16}$/);
@@ -298,7 +298,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       await store.append([source.epochRecord(), source.entry(), ...named.map((next) => source.entry(next))]);
       await store.append([source.trimRecord(4, 3)]);
       expect(known()).toEqual([2, 3, 4, 1]);
-      await store.savePromise({ ...NO_PROMISE, commit: source.index });
+      await store.savePromise({ ...NO_HARD_STATE, commit: source.index });
       expect(known()).toEqual([null, 3, 4, 1]);
       await store.append([source.entry({ id: 'id-2', message: 'another' })]);
       expect(known()).toEqual([5, 3, 4, 1]);
@@ -309,33 +309,33 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
     });
 
     test('a promise is there when it resolves; the last one stays', async () => {
-      const saves = [1, 2, 3].map((epoch) => store.savePromise({ ...NO_PROMISE, epoch, reign: `r${epoch}` }));
+      const saves = [1, 2, 3].map((epoch) => store.savePromise({ ...NO_HARD_STATE, epoch, reign: `r${epoch}` }));
       await Promise.all(saves);
-      expect(store.promised).toEqual({ ...NO_PROMISE, epoch: 3, reign: 'r3' });
+      expect(store.hardState).toEqual({ ...NO_HARD_STATE, epoch: 3, reign: 'r3' });
     });
 
     test('a promise keeps the log of its epoch, the identity and the commit index', async () => {
       await store.append(source.entries(4));
-      const promised = { ...NO_PROMISE, epoch: 2, reign: 'r', log: 'aa/bb', identity: 'aa', commit: 3 };
-      await store.savePromise(promised);
-      expect(store.promised).toEqual(promised);
-      await store.savePromise({ ...promised, identity: 'aa/bb', commit: 4 });
-      expect(store.promised).toEqual({ ...promised, identity: 'aa/bb', commit: 4 });
+      const hardState = { ...NO_HARD_STATE, epoch: 2, reign: 'r', log: 'aa/bb', identity: 'aa', commit: 3 };
+      await store.savePromise(hardState);
+      expect(store.hardState).toEqual(hardState);
+      await store.savePromise({ ...hardState, identity: 'aa/bb', commit: 4 });
+      expect(store.hardState).toEqual({ ...hardState, identity: 'aa/bb', commit: 4 });
     });
 
     test('an identity is extended, and never shortened or exchanged', async () => {
-      await store.savePromise({ ...NO_PROMISE, identity: 'aa/bb' });
+      await store.savePromise({ ...NO_HARD_STATE, identity: 'aa/bb' });
       for (const identity of [null, 'aa', 'aa/cc', 'aa/bbb', 'cc']) {
-        const refused = store.savePromise({ ...NO_PROMISE, epoch: 1, identity });
+        const refused = store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity });
         await expect(refused).rejects.toThrow('an identity is only ever extended');
         await expect(refused).rejects.not.toBeInstanceOf(StorageError);
       }
-      const extended = { ...NO_PROMISE, identity: 'aa/bb/cc' };
-      const overtaken = [store.savePromise(extended), store.savePromise({ ...NO_PROMISE, identity: 'aa/bb' })];
+      const extended = { ...NO_HARD_STATE, identity: 'aa/bb/cc' };
+      const overtaken = [store.savePromise(extended), store.savePromise({ ...NO_HARD_STATE, identity: 'aa/bb' })];
       expect(await Promise.allSettled(overtaken)).toMatchObject([{ status: 'fulfilled' }, { status: 'rejected' }]);
-      expect(store.promised).toEqual({ ...NO_PROMISE, identity: 'aa/bb/cc' });
-      await store.savePromise({ ...NO_PROMISE, epoch: 1, identity: 'aa/bb/cc/dd' });
-      expect(store.promised.identity).toBe('aa/bb/cc/dd');
+      expect(store.hardState).toEqual({ ...NO_HARD_STATE, identity: 'aa/bb/cc' });
+      await store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: 'aa/bb/cc/dd' });
+      expect(store.hardState.identity).toBe('aa/bb/cc/dd');
     });
 
     test('without a permission to begin a log there is none to consume', async () => {
@@ -353,7 +353,7 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       const refused = { code: 'closed', fatal: true };
       await expect(store.append([])).rejects.toMatchObject(refused);
       await expect(store.truncateAfter(0)).rejects.toMatchObject(refused);
-      await expect(store.savePromise(store.promised)).rejects.toMatchObject(refused);
+      await expect(store.savePromise(store.hardState)).rejects.toMatchObject(refused);
       await expect(store.renew()).rejects.toMatchObject(refused);
       await expect(store.consumePermission()).rejects.toMatchObject(refused);
       await expect(store.read(1, NO_LIMITS)).rejects.toMatchObject(refused);
@@ -368,11 +368,11 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       const records = [source.epochRecord(), ...source.entries(5, (at) => (at % 2 === 0 ? {} : { id: `id-${at}` }))];
       await store.append(records);
       const log = source.reign;
-      const promised = { epoch: 7, reign: 'r', votedFor: 'b/s2', log: `${log}/bb`, identity: log, commit: 5 };
-      await store.savePromise(promised);
+      const hardState = { epoch: 7, reign: 'r', votedFor: 'b/s2', log: `${log}/bb`, identity: log, commit: 5 };
+      await store.savePromise(hardState);
       const { storeId, checksum } = store;
       store = await reopen(store);
-      expect(store).toMatchObject({ storeId, checksum, durableIndex: 6, promised });
+      expect(store).toMatchObject({ storeId, checksum, durableIndex: 6, hardState });
       expect(store.opened).toMatchObject({ lastIndex: 6, lastEpoch: 1, lastSeq: 5 });
       expect(plain(await readAll(store))).toEqual(plain(records));
       expect([store.seqOfId('id-1'), store.seqOfId('id-3'), store.seqOfId('id-5')]).toEqual([2, 4, null]);
@@ -385,23 +385,23 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
       await store.append([source.epochRecord()]);
       const log = source.reign;
       store = await reopen(store);
-      expect(store.promised).toEqual({ ...NO_PROMISE, identity: log });
-      await store.savePromise({ ...NO_PROMISE, identity: `${log}/bb` });
+      expect(store.hardState).toEqual({ ...NO_HARD_STATE, identity: log });
+      await store.savePromise({ ...NO_HARD_STATE, identity: `${log}/bb` });
       await store.truncateAfter(0);
       store = await reopen(store);
-      expect(store.promised.identity).toBe(`${log}/bb`);
+      expect(store.hardState.identity).toBe(`${log}/bb`);
     });
 
     test('a store that is renewed has the same log and promise under another id', async () => {
       const records = [source.epochRecord(), ...source.entries(3, (at) => ({ id: `id-${at}` }))];
       await store.append(records);
-      const promised = { ...NO_PROMISE, epoch: 7, reign: 'r', votedFor: 'b/s2', identity: source.reign, commit: 4 };
-      await store.savePromise(promised);
+      const hardState = { ...NO_HARD_STATE, epoch: 7, reign: 'r', votedFor: 'b/s2', identity: source.reign, commit: 4 };
+      await store.savePromise(hardState);
       await store.renew();
       const { storeId } = store;
       store = await reopen(store);
       expect(store.storeId).not.toBe(storeId);
-      expect(store.promised).toEqual(promised);
+      expect(store.hardState).toEqual(hardState);
       expect(plain(await readAll(store))).toEqual(plain(records));
       expect(store.seqOfId('id-2')).toBe(3);
       const renewedId = store.storeId;

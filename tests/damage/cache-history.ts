@@ -4,7 +4,7 @@
  * all other damage, but they never truncate.
  */
 import assert from 'node:assert/strict';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
@@ -72,7 +72,7 @@ class CacheHistory {
     log.push(...source.entries(count, () => ({ message: `${textOf(source.seq + 1)}.` })));
     for (const store of stores) {
       await store.append(log.slice(store.durableIndex));
-      await store.savePromise({ ...NO_PROMISE, identity: LOG, commit: log.length });
+      await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: log.length });
     }
   }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import pino from 'pino';
 import { Repairer } from '#node/repairer';
 import { SnapshotExchange } from '#node/snapshot-exchange';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import type { WireMessage } from '#protocol/wire/messages';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
@@ -155,7 +155,7 @@ export class StoreNode {
       if (trim?.control?.control === 'trim' && this.excuses.from > 1)
         assert.ok(Math.min(...printed) >= trim.control.first, `revived entry ${Math.min(...printed)}: ${kept}`);
     }
-    [this.storeId, this.acked, this.commit] = [store.storeId, store.durableIndex, store.promised.commit];
+    [this.storeId, this.acked, this.commit] = [store.storeId, store.durableIndex, store.hardState.commit];
     this.excuses = {
       // A log that was cut may end with misplaced frames, until a copy of their destroyed originals arrives.
       from: excused <= this.acked && hasStrayCopy(this.disk, this.copies) ? excused : Infinity,
@@ -225,7 +225,7 @@ export class StoreNode {
       }
       if (!savesCommit) return;
       const isExplained = this.excuses.explainedTo >= 0 && this.disk.room === Infinity;
-      await store.savePromise({ ...NO_PROMISE, ...SENDER, identity: LOG, commit: log.length });
+      await store.savePromise({ ...NO_HARD_STATE, ...SENDER, identity: LOG, commit: log.length });
       this.commit = log.length;
       await store.mended();
       if (isExplained && !this.disk.isCrashed && store.failure === null) this.excuses.explainedTo = this.commit;
@@ -261,7 +261,7 @@ export class StoreNode {
     };
     const taken = (snapshot: typeof outline) => repairer.takeSnapshot(snapshot);
     const snapshots = new SnapshotExchange({ store, logger, send, sender: () => SENDER, taken });
-    const first = () => Math.max(outline.firstSeqAt(store.promised.commit), outline.seqAt(store.baseIndex) + 1);
+    const first = () => Math.max(outline.firstSeqAt(store.hardState.commit), outline.seqAt(store.baseIndex) + 1);
     const repairer: Repairer = new Repairer({
       ...{ store, logger, send, snapshots },
       role: { facts: () => ({ node, outline, sender: SENDER, first: first(), isSuspect: false }), ask: send },

@@ -121,7 +121,9 @@ function brokenAcks(state: State): Broken | null {
 /** Does that node follow a later reign of this log, or a later branch of it? */
 function isLater(node: Folder, log: Log, epoch: number): boolean {
   const identity = identityOf(node);
-  return identity === log.identity ? node.promise > epoch : identity !== null && extendsLog(identity, log.identity);
+  return identity === log.identity
+    ? node.hardStateEpoch > epoch
+    : identity !== null && extendsLog(identity, log.identity);
 }
 
 function older(a: Log, b: Log): Log {

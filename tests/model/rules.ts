@@ -38,8 +38,8 @@ export const REAL_RULES = {
    */
   isBound(node: Folder, master: Identity | null, { epoch, id }: Pick<Reign, 'epoch' | 'id'>): boolean {
     const own = identityOf(node);
-    if (own === null ? master !== node.promisedLog : extendsLog(master ?? '', own)) return false;
-    return node.promise > epoch || (node.promise === epoch && node.promisedReign !== id);
+    if (own === null ? master !== node.hardStateLog : extendsLog(master ?? '', own)) return false;
+    return node.hardStateEpoch > epoch || (node.hardStateEpoch === epoch && node.hardStateReign !== id);
   },
 
   /** Beside the promise: does this voter vote for the candidate? */
@@ -101,7 +101,7 @@ export const REAL_RULES = {
 
   /** Does a node hold what it says for this master: is its ack one? */
   counts(node: Folder, master: Log, reign: string): boolean {
-    return node.promisedReign === reign && isPrefixOf(identityOf(node), master.identity);
+    return node.hardStateReign === reign && isPrefixOf(identityOf(node), master.identity);
   },
 
   /** From which log a force may begin a branch. */
@@ -116,7 +116,7 @@ export type Rules = typeof REAL_RULES;
 export function heardLogs(nodes: readonly { readonly name: string; readonly folder: Folder }[]): HeardLogs {
   const heard = new HeardLogs(Number.POSITIVE_INFINITY);
   for (const { name, folder } of nodes) {
-    const { log, store, promise: epoch, promisedReign: reign } = folder;
+    const { log, store, hardStateEpoch: epoch, hardStateReign: reign } = folder;
     const claim = { granted: false, claimed: epoch, storeKind: 'disk' } as const;
     const voters = [...(log.list?.voters ?? [])];
     const end = saidEnd(endOf(log), log.length);

@@ -27,10 +27,10 @@ export interface Folder {
   /** The longest identity that it has followed; outlives the records. */
   readonly seen: Identity | null;
   readonly commit: number;
-  readonly promise: number;
-  readonly promisedReign: string;
+  readonly hardStateEpoch: number;
+  readonly hardStateReign: string;
   /** Of a blank node: the log that its promise binds it in. Null: none, or its own. */
-  readonly promisedLog: Identity | null;
+  readonly hardStateLog: Identity | null;
 }
 
 export interface ModelNode extends Folder {
@@ -81,7 +81,16 @@ export interface State {
 }
 
 export function blankFolder(store: string): Folder {
-  return { store, log: Log.EMPTY, base: 0, seen: null, commit: 0, promise: 0, promisedReign: '', promisedLog: null };
+  return {
+    store,
+    log: Log.EMPTY,
+    base: 0,
+    seen: null,
+    commit: 0,
+    hardStateEpoch: 0,
+    hardStateReign: '',
+    hardStateLog: null,
+  };
 }
 
 /** Which log a node holds, or has followed; null: it is blank. */
@@ -132,7 +141,7 @@ export class Encoder {
   private encode(state: State, { order, names, memo }: Encoder['renamings'][number]): string {
     const first = this.firstSecondary;
     const folder = (f: Folder) =>
-      `${f.store},${renamed(f.log, names, memo).id},${f.seen === f.log.identity ? '' : f.seen},${f.commit},${f.promise}${f.promisedReign}${f.promisedLog === null ? '' : `/${f.promisedLog}`}${f.base === 0 ? '' : `b${f.base}`}`;
+      `${f.store},${renamed(f.log, names, memo).id},${f.seen === f.log.identity ? '' : f.seen},${f.commit},${f.hardStateEpoch}${f.hardStateReign}${f.hardStateLog === null ? '' : `/${f.hardStateLog}`}${f.base === 0 ? '' : `b${f.base}`}`;
     let lost = state.lost & ((1 << first) - 1);
     let text = '';
     for (let at = 0; at < this.names.length; at += 1) {
@@ -166,8 +175,8 @@ function isSorted(state: State, order: readonly number[], first: number): boolea
   return true;
 }
 
-function rank({ log, commit, promise, life }: ModelNode): number {
-  return ((log.length * 16 + commit) * 16 + promise) * 16 + life;
+function rank({ log, commit, hardStateEpoch, life }: ModelNode): number {
+  return ((log.length * 16 + commit) * 16 + hardStateEpoch) * 16 + life;
 }
 
 function permutations(size: number): number[][] {

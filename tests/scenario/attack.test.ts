@@ -477,7 +477,7 @@ describe('a branch of which nobody is left to hold a record does not bury the lo
     cluster.run(2_000);
     for (const node of heard) cluster.slowStore(node, 200);
     cluster.start(...heard);
-    const isBranch = (node: string) => cluster.world.diskOf(node).promised.identity?.includes('/') === true;
+    const isBranch = (node: string) => cluster.world.diskOf(node).hardState.identity?.includes('/') === true;
     cluster.runUntil('they know of the branch', () => heard.every(isBranch), 20_000);
     cluster.kill('master', ...heard);
     for (const node of heard) expect(cluster.recordsOf(node).some(({ epoch }) => epoch > 1)).toBe(false);
@@ -504,7 +504,7 @@ test.each([
   cluster.run(2_000);
   cluster.slowStore('s2', 200);
   cluster.start('s2');
-  const isBranch = () => cluster.world.diskOf('s2').promised.identity?.includes('/') === true;
+  const isBranch = () => cluster.world.diskOf('s2').hardState.identity?.includes('/') === true;
   cluster.runUntil('s2 knows of the branch', isBranch, 20_000);
   cluster.kill('standby', 's2');
   expect(cluster.recordsOf('s2').some(({ epoch }) => epoch > 1)).toBe(false);

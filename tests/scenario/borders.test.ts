@@ -317,7 +317,7 @@ describe('force', () => {
     const cluster = settled({ secondaries: ['s1', 's2'] });
     cluster.kill('master', 's2');
     cluster.wipe('master');
-    cluster.world.diskOf('master').promiseMs = 4_000;
+    cluster.world.diskOf('master').hardStateMs = 4_000;
     cluster.start('master');
     const plan = () => cluster.masterMachine.view.forcePlan(cluster.now, 'best');
     cluster.runUntil('it has listened', () => plan().state !== 'listening');
@@ -393,12 +393,12 @@ describe('force', () => {
       () => reigns(cluster, 'standby') || cluster.masterOf('standby').view.phaseName === 'reigning',
       20_000,
     );
-    cluster.runUntil('s3 follows', () => isBranch(cluster.world.diskOf('s3').promised.identity), 10_000);
+    cluster.runUntil('s3 follows', () => isBranch(cluster.world.diskOf('s3').hardState.identity), 10_000);
     cluster.kill('standby', 's3');
     cluster.start('master', 's1');
     cluster.run(8_000);
     cluster.runUntil('the master begins with s1', () => ['ready', 'refused'].includes(cluster.force().state), 30_000);
-    cluster.runUntil('s1 follows', () => isBranch(cluster.world.diskOf('s1').promised.identity), 20_000);
+    cluster.runUntil('s1 follows', () => isBranch(cluster.world.diskOf('s1').hardState.identity), 20_000);
     cluster.start('s3');
     expect(runSupervised(cluster, 20_000)).toEqual([]);
     for (const node of ['s1', 's3', 'master']) expect(cluster.messages(node).slice(0, 3)).toEqual(ABC);

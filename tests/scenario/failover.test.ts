@@ -13,7 +13,7 @@ function running(seed = 1) {
   return cluster;
 }
 
-const epochsOf = (cluster: SimCluster) => NODES.map((node) => cluster.world.diskOf(node).promised.epoch);
+const epochsOf = (cluster: SimCluster) => NODES.map((node) => cluster.world.diskOf(node).hardState.epoch);
 const leadersOf = (cluster: SimCluster) =>
   NODES.filter((node) => cluster.world.masterOf(node)?.machine.view.tenure.isLeading);
 

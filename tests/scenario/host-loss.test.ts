@@ -27,7 +27,7 @@ function masterOf(cluster: SimCluster): string | undefined {
   return open.sort((x, y) => y.machine.view.epoch.epoch - x.machine.view.epoch.epoch)[0]?.node;
 }
 
-const epochsOf = (cluster: SimCluster) => NODES.map((node) => cluster.world.diskOf(node).promised.epoch);
+const epochsOf = (cluster: SimCluster) => NODES.map((node) => cluster.world.diskOf(node).hardState.epoch);
 
 function fail(cluster: SimCluster, node: string, fault: HostFault): () => void {
   return breakHost(cluster.world, cluster.broker.hosts.hostOf(node), fault, (each) => cluster.kill(each));
@@ -231,7 +231,7 @@ test('beside a voter that knows no pre-votes, a free lock still leads to an elec
 
 test('votes that take longer than the election timeout still elect a master', () => {
   const cluster = running();
-  for (const node of ['b', 'c']) cluster.world.diskOf(node).promiseMs = 1_500;
+  for (const node of ['b', 'c']) cluster.world.diskOf(node).hardStateMs = 1_500;
   fail(cluster, 'a', 'freeze');
   cluster.runUntil('another node leads', () => masterOf(cluster) !== undefined, 30_000);
 });

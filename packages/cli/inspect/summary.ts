@@ -14,7 +14,7 @@ export function summaryOf(found: Inspection): string {
     line('log name', found.logName ?? 'not recorded'),
     line('store', `${found.storeId ?? 'unknown'}${found.node === null ? '' : ` of node ${found.node}`}`),
     line('log format', String(found.format)),
-    line('promise', promiseOf(found)),
+    line('promise', hardStateOf(found)),
     line('records', `${found.records}${found.records === 0 ? '' : `, the last one at index ${found.lastIndex}`}`),
     ...(found.baseIndex === 0 ? [] : [line('trimmed', `up to index ${found.baseIndex} (seq ${found.baseSeq})`)]),
     line('entries', found.lastSeq === 0 ? 'none' : `seq ${found.firstSeq} to ${found.lastSeq}`),
@@ -69,9 +69,9 @@ function unitLines({ incompleteUnit: unit }: Inspection): string[] {
   ];
 }
 
-function promiseOf({ promised }: Inspection): string {
-  if (promised === null) return 'unknown';
-  const { epoch, votedFor, log } = promised;
+function hardStateOf({ promised: hardState }: Inspection): string {
+  if (hardState === null) return 'unknown';
+  const { epoch, votedFor, log } = hardState;
   if (epoch === 0) return 'none';
   const vote = votedFor === null ? 'no vote given' : `vote given to ${votedFor}`;
   return `epoch ${epoch}${log === null ? '' : ` of log ${log}`}, ${vote}`;

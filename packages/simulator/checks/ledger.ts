@@ -67,16 +67,16 @@ export function logsOf(world: World): ReadonlySet<string> {
 
 /** Id of the log that the node's disk belongs to; null: blank. */
 export function logAt(world: World, node: string): string | null {
-  const { platter, promised } = world.diskOf(node);
+  const { platter, hardState } = world.diskOf(node);
   const [first] = platter;
   if (first?.control?.control === 'epoch') return first.control.reign;
-  return promised.identity === null ? null : logIdOf(promised.identity);
+  return hardState.identity === null ? null : logIdOf(hardState.identity);
 }
 
 /** Does it hold no list, and belong to no log? */
 function isBlank(world: World, node: string): boolean {
-  const { platter, promised } = world.diskOf(node);
-  return promised.identity === null && !platter.some(({ control }) => control?.control === 'members');
+  const { platter, hardState } = world.diskOf(node);
+  return hardState.identity === null && !platter.some(({ control }) => control?.control === 'members');
 }
 
 /**

@@ -18,9 +18,9 @@
  */
 import type { Answer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
+import type { HardState } from '#protocol/hard-state';
 import { type Identity, isPrefixOf } from '#protocol/identity';
 import type { LogOutline, OutlineView } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import type { LogFormat, LogRecord } from '#protocol/record';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { SecondaryView } from '#secondary/core/view';
@@ -146,7 +146,7 @@ export class LogChecker implements Watcher {
       throw new Violation('S3', `${node} gives up ${placeOf(last)} for a snapshot of ${snapshot.length} records`);
   }
 
-  promised(disk: DiskModel, { commit, trimmed }: Promised): void {
+  savedHardState(disk: DiskModel, { commit, trimmed }: HardState): void {
     const traced = this.tracedOf(disk);
     traced.savedCommit = Math.max(traced.savedCommit, commit);
     if (trimmed !== undefined) this.trims.check(trimmed.log, trimmed.first, `${disk.node} saves the trim point`);
@@ -238,7 +238,7 @@ export class LogChecker implements Watcher {
   private pointOf(disk: DiskModel): number {
     const { outline, savedCommit } = this.tracedOf(disk);
     // A folder from elsewhere brings its own.
-    const point = Math.max(this.points.get(disk) ?? 1, disk.promised.trimmed?.first ?? 1);
+    const point = Math.max(this.points.get(disk) ?? 1, disk.hardState.trimmed?.first ?? 1);
     return Math.min(point, outline.seqAt(savedCommit) + 1);
   }
 
@@ -414,8 +414,8 @@ export class LogChecker implements Watcher {
     const known = this.traced.get(disk);
     if (known !== undefined) return known;
     const ids = new Map(disk.platter.flatMap((each) => (each.id === null ? [] : [[each.id, each] as const])));
-    const { node, store, outline, promised } = disk;
-    const traced = { holder: `${node}/${store}`, outline, ids, savedCommit: promised.commit, first: 1 };
+    const { node, store, outline, hardState } = disk;
+    const traced = { holder: `${node}/${store}`, outline, ids, savedCommit: hardState.commit, first: 1 };
     this.traced.set(disk, traced);
     return traced;
   }

@@ -25,7 +25,7 @@ export class DiskPace {
   }
 
   /** The time after which a promise that is made now is durable. Those that wait are saved together. */
-  promiseMs(now: number): number {
+  hardStateMs(now: number): number {
     const startsAt = Math.max(now, this.saving.endsAt);
     if (this.saving.startsAt <= now) this.saving = { startsAt, endsAt: startsAt + 2 * this.syncMs(0) };
     return this.saving.endsAt - now;

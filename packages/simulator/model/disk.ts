@@ -8,11 +8,11 @@
  *                 └──no room, or broken──▶ told so (broken: a part of it is there)        crash: the first queued may be there, or a part of it
  */
 import { type EntryContent, isSameEntry, parseGeneratedId } from '#protocol/entry';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import type { DropEffect } from '#protocol/log/drops';
 import { LogOutline } from '#protocol/log/outline';
 import type { Hole } from '#protocol/log/repair';
 import { wholeIndexAt } from '#protocol/log/units';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { entryOf, type LogRecord } from '#protocol/record';
 import { StreamIndex } from '#protocol/stream-index';
 import type { SeededRandom } from '#simulator/seeded-random';
@@ -39,21 +39,21 @@ export interface DiskSnapshot {
   readonly base: number;
   readonly store: string;
   readonly platter: readonly LogRecord[];
-  readonly promised: Promised;
+  readonly hardState: HardState;
 }
 
 export interface DiskWatcher {
   stored(disk: DiskModel, record: LogRecord): void;
   cut(disk: DiskModel, record: LogRecord): void;
   dropped(disk: DiskModel, index: number): void;
-  promised(disk: DiskModel, promised: Promised): void;
+  savedHardState(disk: DiskModel, hardState: HardState): void;
 }
 
 export class DiskModel {
   store: string;
   /** What it was called before each loss. */
   readonly lostStores = new Set<string>();
-  promised: Promised = NO_PROMISE;
+  hardState: HardState = NO_HARD_STATE;
   /** No write finds room. */
   full = false;
   /**
@@ -65,7 +65,7 @@ export class DiskModel {
   /** What a write takes beside what the faults say, in milliseconds. */
   extraMs = 0;
   /** … and what it takes to save a promise. */
-  promiseMs = 0;
+  hardStateMs = 0;
   /** Syncs of the log that have completed. */
   syncs = 0;
   private readonly pace: DiskPace;
@@ -91,8 +91,8 @@ export class DiskModel {
   private queue: Task[] = [];
   private isBusy = false;
   /** Promises that were to be saved, and the newest that was. */
-  private promises = 0;
-  private promiseOrder = 0;
+  private hardStateSaves = 0;
+  private hardStateOrder = 0;
   /** A crash ends all that was under way. */
   private start = 0;
 
@@ -156,7 +156,7 @@ export class DiskModel {
   }
 
   private get idsFrom(): number {
-    for (let index = Math.min(this.promised.commit, this.view.length); index > 0; index -= 1) {
+    for (let index = Math.min(this.hardState.commit, this.view.length); index > 0; index -= 1) {
       const control = this.view[index - 1]?.control;
       if (control?.control === 'trim') return control.idsFrom ?? 1;
     }
@@ -200,31 +200,31 @@ export class DiskModel {
 
   /** Begins with the snapshot of these records; the process must be down. */
   install(records: readonly LogRecord[]): void {
-    const { store, promised } = this;
-    const commit = Math.max(promised.commit, records.length);
+    const { store, hardState } = this;
+    const commit = Math.max(hardState.commit, records.length);
     const isLost = this.lostStores.has(store);
-    this.restore({ base: records.length, store, platter: records, promised: { ...promised, commit } });
+    this.restore({ base: records.length, store, platter: records, hardState: { ...hardState, commit } });
     if (isLost) this.lostStores.add(store);
   }
 
   /** One after the other; a newer one replaces one that still waits, also for room. */
-  savePromise(promised: Promised, done: () => void): void {
-    this.promises += 1;
-    this.keepSaving(promised, this.promises, done);
+  savePromise(hardState: HardState, done: () => void): void {
+    this.hardStateSaves += 1;
+    this.keepSaving(hardState, this.hardStateSaves, done);
   }
 
-  private keepSaving(promised: Promised, order: number, done: () => void): void {
+  private keepSaving(hardState: HardState, order: number, done: () => void): void {
     const { start } = this;
     const { random, faults, timeline } = this.parts;
-    const pacedMs = this.promiseMs + this.pace.promiseMs(timeline.now);
+    const pacedMs = this.hardStateMs + this.pace.hardStateMs(timeline.now);
     this.completeAfter(1 + random.below(faults.storeMs) + pacedMs + this.slowness(), () => {
       if (start !== this.start) return;
-      if (this.full) return this.keepSaving(promised, order, done);
+      if (this.full) return this.keepSaving(hardState, order, done);
       // A newer one that was quicker is not put back: one is written after the other.
-      if (order > this.promiseOrder) {
-        this.promiseOrder = order;
-        this.promised = promised;
-        this.parts.watcher?.promised(this, promised);
+      if (order > this.hardStateOrder) {
+        this.hardStateOrder = order;
+        this.hardState = hardState;
+        this.parts.watcher?.savedHardState(this, hardState);
       }
       done();
     });
@@ -259,7 +259,7 @@ export class DiskModel {
   /** Everything on it is lost; the process must be down. */
   wipe(): void {
     this.lose(0);
-    this.promised = NO_PROMISE;
+    this.hardState = NO_HARD_STATE;
   }
 
   /** What is found damaged at the next start: a good prefix is kept, as another store. */
@@ -267,13 +267,13 @@ export class DiskModel {
     const good = this.parts.random.below(this.platter.length + 1);
     // Of a log that has lost its beginning nothing can be kept without the base.
     this.lose(good < this.base ? 0 : good);
-    this.keepPromise();
+    this.keepHardState();
   }
 
   /** It becomes another store, with all that it holds: it lacks what it has acknowledged. */
   renew(): void {
     this.lose(this.platter.length);
-    this.keepPromise();
+    this.keepHardState();
   }
 
   /**
@@ -281,13 +281,13 @@ export class DiskModel {
    * committed was rolled back.
    */
   checkAtStart(): void {
-    if (this.promised.commit > this.platter.length) this.renew();
+    if (this.hardState.commit > this.platter.length) this.renew();
   }
 
-  private keepPromise(): void {
-    const { commit } = this.promised;
+  private keepHardState(): void {
+    const { commit } = this.hardState;
     const whole = Math.max(wholeIndexAt(this.platter.at(-1) ?? { index: 0 }), this.base);
-    this.promised = { ...this.promised, commit: Math.min(commit, whole) };
+    this.hardState = { ...this.hardState, commit: Math.min(commit, whole) };
   }
 
   /** Puts another record in the place of one, as no checksum of its own would notice. */
@@ -307,17 +307,17 @@ export class DiskModel {
    * down.
    */
   snapshot(): DiskSnapshot {
-    const { base, store, platter, promised } = this;
-    return { base, store, platter: [...platter], promised };
+    const { base, store, platter, hardState } = this;
+    return { base, store, platter: [...platter], hardState };
   }
 
   /** Puts a snapshot in the place of what is there; the process must be down. */
-  restore({ base, store, platter, promised }: DiskSnapshot): void {
+  restore({ base, store, platter, hardState }: DiskSnapshot): void {
     this.lose(0);
     this.base = base;
     this.store = store;
     this.lostStores.delete(store);
-    this.promised = promised;
+    this.hardState = hardState;
     for (const record of platter) {
       this.running.push(crc32(record.bytes, this.checksum));
       this.platter.push(record);

@@ -281,8 +281,8 @@ export class MasterProcess extends SimProcess<MasterHost> {
         return disk.write(effect.records, done, this.machine.view.mayUseReserve);
       }
       case 'savePromise': {
-        const { promised } = effect;
-        return disk.savePromise(promised, () => this.enter(() => this.dispatch({ type: 'promiseSaved', promised })));
+        const { hardState } = effect;
+        return disk.savePromise(hardState, () => this.enter(() => this.dispatch({ type: 'promiseSaved', hardState })));
       }
       case 'declare':
         return this.tellBroker();

@@ -221,8 +221,8 @@ export class SecondaryProcess extends SimProcess {
       case 'store':
         return this.store(effect);
       case 'savePromise': {
-        const { promised } = effect;
-        return disk.savePromise(promised, () => this.enter(() => this.dispatch({ type: 'promiseSaved', promised })));
+        const { hardState } = effect;
+        return disk.savePromise(hardState, () => this.enter(() => this.dispatch({ type: 'promiseSaved', hardState })));
       }
       case 'probeDisk':
         return disk.probe(effect.bytes, () => this.enter(() => this.dispatch({ type: 'diskProbed' })));

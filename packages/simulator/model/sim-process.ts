@@ -281,8 +281,8 @@ export abstract class SimProcess<Host extends ProcessHost = ProcessHost> impleme
 
   private get repairFacts(): RepairFacts {
     const { node, sender, shown, disk } = this;
-    const { holes, base: baseIndex, promised } = disk;
-    const ofStore = { holes, lacksIndex: false, baseIndex, commit: promised.commit, isTakingSnapshot: false };
+    const { holes, base: baseIndex, hardState } = disk;
+    const ofStore = { holes, lacksIndex: false, baseIndex, commit: hardState.commit, isTakingSnapshot: false };
     return { node, isSuspect: false, sender, outline: shown.outline, first: shown.first, ...ofStore };
   }
 

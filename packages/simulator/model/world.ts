@@ -212,7 +212,7 @@ export class World {
     };
     const start = {
       outline: disk.outline,
-      promised: disk.promised,
+      hardState: disk.hardState,
       checksum: disk.checksum,
       baseIndex: disk.base,
       lastPart: disk.platter.length > disk.base ? disk.platter.at(-1)?.part : undefined,
@@ -267,7 +267,7 @@ export class World {
       stored: (disk, record) => this.watcher?.stored(disk, record),
       cut: (disk, record) => this.watcher?.cut(disk, record),
       dropped: (disk, index) => this.watcher?.dropped(disk, index),
-      promised: (disk, promised) => this.watcher?.promised(disk, promised),
+      savedHardState: (disk, hardState) => this.watcher?.savedHardState(disk, hardState),
     };
     const { timeline, diskRandom: random, faults } = this;
     const disk = new DiskModel(node, { timeline, random, faults, watcher });
@@ -336,8 +336,8 @@ export class World {
       ({ node, machine, isUp }) => `${node} ${isUp ? '' : '(cut) '}${machine}`,
     );
     const disks = [...this.disks.values()].map(
-      ({ node, store, platter, promised }) =>
-        `${node}/${store} has ${platter.at(-1)?.index ?? 0}@${platter.at(-1)?.epoch ?? 0}, promised ${promised.epoch} ${promised.reign} ${promised.votedFor ?? ''}, lists ${listsOf(platter)}`,
+      ({ node, store, platter, hardState }) =>
+        `${node}/${store} has ${platter.at(-1)?.index ?? 0}@${platter.at(-1)?.epoch ?? 0}, promised ${hardState.epoch} ${hardState.reign} ${hardState.votedFor ?? ''}, lists ${listsOf(platter)}`,
     );
     return [`t=${this.now} lock ${this.broker.holder ?? 'free'}`, ...nodes, ...disks].join('\n');
   }

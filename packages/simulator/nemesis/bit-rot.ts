@@ -8,9 +8,9 @@ import type { Nemesis } from './nemesis';
 export function bitRot(nemesis: Nemesis): void {
   const { random, world, nodes } = nemesis;
   const again = (): void => {
-    const { base, promised } = world.diskOf(random.pick(nodes));
+    const { base, hardState } = world.diskOf(random.pick(nodes));
     // The newest records are those that a candidate lacks.
-    const index = promised.commit - random.below(random.chance(0.5) ? 3 : promised.commit - base + 1);
+    const index = hardState.commit - random.below(random.chance(0.5) ? 3 : hardState.commit - base + 1);
     for (const node of nodes) if (random.chance(0.7)) flip(nemesis, node, index);
     nemesis.plan(random.between(50, 1_500), again);
   };
@@ -21,12 +21,15 @@ export function bitRot(nemesis: Nemesis): void {
 function flip(nemesis: Nemesis, node: string, index: number): void {
   const { world, profile } = nemesis;
   const disk = world.diskOf(node);
-  if (index <= disk.base || index > disk.promised.commit) return;
+  if (index <= disk.base || index > disk.hardState.commit) return;
   const voters = disk.outline.newestConfiguration().members?.voters ?? [];
   const keepsCopy = (other: string): boolean => {
-    const { store, promised, damaged } = world.diskOf(other);
+    const { store, hardState, damaged } = world.diskOf(other);
     return (
-      other !== node && includesVoter(voters, { node: other, store }) && promised.commit >= index && !damaged.has(index)
+      other !== node &&
+      includesVoter(voters, { node: other, store }) &&
+      hardState.commit >= index &&
+      !damaged.has(index)
     );
   };
   if (!profile.secondaries.some(keepsCopy)) return;

@@ -204,7 +204,7 @@ export function splitVotes(nemesis: Nemesis): void {
     const kept = random.shuffle(voters).slice(0, majority(nodeCount(voters.length)) - 1);
     for (const node of [first, second]) nemesis.kill(node);
     for (const node of voters) {
-      if (kept.includes(node)) world.diskOf(node).promiseMs = random.between(50, 400);
+      if (kept.includes(node)) world.diskOf(node).hardStateMs = random.between(50, 400);
       else nemesis.cut(node);
     }
     nemesis.start(first);
@@ -213,7 +213,7 @@ export function splitVotes(nemesis: Nemesis): void {
       nemesis.kill(first);
       for (const node of kept) nemesis.kill(node);
       for (const node of voters) {
-        world.diskOf(node).promiseMs = 0;
+        world.diskOf(node).hardStateMs = 0;
         world.allow(node);
         nemesis.start(node);
       }
@@ -240,9 +240,9 @@ export function splitVotes(nemesis: Nemesis): void {
   function claimTwice(times: number): void {
     const epochs = profile.secondaries.map((node) => world.secondaryOf(node)?.machine.epoch ?? 0);
     world.broker.forgetLock();
-    const hasPromised = (): boolean =>
+    const hasSavedEpoch = (): boolean =>
       profile.secondaries.some((node, at) => (world.secondaryOf(node)?.machine.epoch ?? 0) > (epochs[at] ?? 0));
-    when(nemesis, hasPromised, () => nemesis.plan(random.below(40), () => goAfterVote(times)), 1_500);
+    when(nemesis, hasSavedEpoch, () => nemesis.plan(random.below(40), () => goAfterVote(times)), 1_500);
   }
 
   function goAfterVote(times: number): void {

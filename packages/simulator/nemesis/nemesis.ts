@@ -226,7 +226,7 @@ export class Nemesis {
       const disk = world.diskOf(node);
       disk.full = false;
       disk.extraMs = 0;
-      disk.promiseMs = 0;
+      disk.hardStateMs = 0;
       world.allow(node);
       world.processes.get(node)?.thaw();
       if (this.profile.actions.includes('pause')) this.pause(node, false);

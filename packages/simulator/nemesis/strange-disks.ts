@@ -99,7 +99,7 @@ export class StrangeDisks {
     if (isStrange && logsOf(world).size === 0) return;
     if (!this.allows([node], { strangeDisk: isStrange, arriving: snapshot.platter }, `${what} at ${node}`)) return;
     nemesis.note(what, node);
-    if (isStrange) this.logs.add(snapshot.promised.identity ?? '');
+    if (isStrange) this.logs.add(snapshot.hardState.identity ?? '');
     nemesis.end(node);
     const lost = world.diskOf(node).snapshot();
     this.put(node, snapshot);
@@ -240,6 +240,6 @@ function strangeLog(
   }
   const commit = random.chance(0.5) ? 0 : random.below(platter.length + 1);
   const last = { epoch: platter.at(-1)?.epoch ?? 0, reign };
-  const promised = { ...last, votedFor: null, log: identity, identity, commit };
-  return { base: 0, store, platter, promised };
+  const hardState = { ...last, votedFor: null, log: identity, identity, commit };
+  return { base: 0, store, platter, hardState };
 }

@@ -18,7 +18,7 @@ export function takeForce(raft: Raft, event: EventOf<'force'>, step: Step): void
   force.prepare(step.now);
   raft.step({ type: 'logReported' }, step);
   if (plan.state !== 'ready') return;
-  const facts = { epoch: hardState.promised.epoch, from: plan.from, lastSeq: plan.lastSeq };
+  const facts = { epoch: hardState.current.epoch, from: plan.from, lastSeq: plan.lastSeq };
   step.out.push(trace('error', begin === 'new' ? 'force.new-log' : 'force.branch', facts));
   if (begin === 'new') force.isNewLogForced = true;
   else {

@@ -1,7 +1,8 @@
 /** Keeps what a master stores beside its log: epoch, vote, log identity, commit and trim point. */
+
+import type { HardState } from '#protocol/hard-state';
 import { type Identity, longerOf } from '#protocol/identity';
 import type { ReplicaLog } from '#protocol/log/replica-log';
-import type { Promised } from '#protocol/promised';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { Step } from './events';
 
@@ -11,28 +12,28 @@ export class HardStateTracker {
   constructor(
     private readonly log: ReplicaLog,
     private readonly logId: Identity | null,
-    public promised: Promised,
+    public current: HardState,
   ) {}
 
   /** The longest known identity of this node's log; null: it is blank. */
   get identity(): Identity | null {
-    return longerOf(this.promised.identity, this.log.outline.identity) ?? this.logId;
+    return longerOf(this.current.identity, this.log.outline.identity) ?? this.logId;
   }
 
   /** Saves the change, together with the present commit index and trim point. */
-  save(change: Partial<Pick<Promised, 'epoch' | 'reign' | 'votedFor' | 'identity'>>, { out }: Step): void {
-    const { epoch, reign, votedFor, identity } = { ...this.promised, identity: this.identity, ...change };
+  save(change: Partial<Pick<HardState, 'epoch' | 'reign' | 'votedFor' | 'identity'>>, { out }: Step): void {
+    const { epoch, reign, votedFor, identity } = { ...this.current, identity: this.identity, ...change };
     const { durableCommitIndex: commit, trimPoint, outline } = this.log;
     const first = outline.firstSeqAt(commit);
     // Its own trims too: the repair of a damaged store may lose their records.
     if (outline.identity === identity) trimPoint.learn(identity, first, outline.lastInputBelow(first));
-    this.promised = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
-    out.push({ do: 'savePromise', promised: this.promised });
+    this.current = { epoch, reign, votedFor, log: identity, identity, commit, ...trimPoint.toSave };
+    out.push({ do: 'savePromise', hardState: this.current });
   }
 
   saveCommit(step: Step): void {
     // The committed records are durable, and with them those that say which log this is.
-    if (this.log.durableCommitIndex > this.promised.commit) this.save({}, step);
+    if (this.log.durableCommitIndex > this.current.commit) this.save({}, step);
   }
 
   /** The entries below `first` are trimmed: saves the trim point, if that moves it. */

@@ -205,8 +205,8 @@ export class MasterMachine {
   private hardStateSaved(event: EventOf<'promiseSaved'>, step: Step): void {
     const { log } = this.state;
     const { firstSeq } = log;
-    log.recordCommitSaved(event.promised.commit, step.out);
-    if (log.trimPoint.recordSaved(event.promised)) step.out.push({ do: 'visible' });
+    log.recordCommitSaved(event.hardState.commit, step.out);
+    if (log.trimPoint.recordSaved(event.hardState)) step.out.push({ do: 'visible' });
     if (log.trimPoint.isOf(log.outline.identity)) log.followTrimPoint(step.out);
     if (log.firstSeq > firstSeq) this.raft.step({ type: 'trimmed' }, step);
     this.raft.step(event, step);

@@ -42,7 +42,7 @@ export class Raft implements RaftNode {
 
   /** Raft's term: the leader's epoch, or else the one that this node voted in last. */
   get epoch(): EpochId {
-    return this.leader?.reign.id ?? this.state.hardState.promised;
+    return this.leader?.reign.id ?? this.state.hardState.current;
   }
 
   /**
@@ -141,7 +141,7 @@ export class Raft implements RaftNode {
   /** Revokes an operator's force and its campaign, because another master may accept appends meanwhile. */
   revokeForce(step: Step): void {
     if (!this.state.force.revoke()) return;
-    step.out.push(trace('warn', 'force.revoked', { epoch: this.state.hardState.promised.epoch }));
+    step.out.push(trace('warn', 'force.revoked', { epoch: this.state.hardState.current.epoch }));
     if (this.phase.name === 'candidate') this.becomeStandby(step);
   }
 

@@ -1,7 +1,7 @@
 /** Defines the settings and the saved state that a master's machine starts with. */
 import type { Timers } from '#protocol/election-timeout';
+import type { HardState } from '#protocol/hard-state';
 import type { LogOutline } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import type { LogFormat, LogRecord, Voter } from '#protocol/record';
 import type { HeadOf } from './admission/conditions';
 import type { HadText, SeqOfId } from './admission/idempotency';
@@ -44,7 +44,7 @@ export interface MasterCoreSettings extends Timers, Voter {
 /** The state that was on disk when the process started. */
 export interface MasterStart {
   readonly outline: LogOutline;
-  readonly promised: Promised;
+  readonly hardState: HardState;
   /** Running CRC-32 at the end of the log. */
   readonly checksum: number;
   /** As `LogStore.openedPart`. */

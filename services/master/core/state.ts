@@ -59,7 +59,7 @@ export class MasterState {
 
   constructor(
     readonly settings: MasterCoreSettings,
-    { outline, promised, checksum, lastPart, baseIndex = 0 }: MasterStart,
+    { outline, hardState, checksum, lastPart, baseIndex = 0 }: MasterStart,
   ) {
     const { node, store, unhealthyAfterMs } = settings;
     this.self = { node, store };
@@ -68,12 +68,12 @@ export class MasterState {
       outline,
       checksum,
       lastPart,
-      commit: promised.commit,
-      trimmed: promised.trimmed,
+      commit: hardState.commit,
+      trimmed: hardState.trimmed,
       baseIndex,
       isInMemory: settings.inMemory,
     });
-    this.hardState = new HardStateTracker(this.log, settings.logId, promised);
+    this.hardState = new HardStateTracker(this.log, settings.logId, hardState);
     this.listening = new Listening(unhealthyAfterMs);
     this.inboxes = new Inboxes(settings);
     this.membership = new Membership(settings, this.log.outline);

@@ -8,8 +8,8 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import type { HardState } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import type { DiskLogStore } from '#storage/disk/store';
 import { type LogStore, ONE_RECORD } from '#storage/log-store';
 import { closedFault } from '#storage/storage-fault';
@@ -89,7 +89,7 @@ export class StoreLease {
     const work = Reflect.apply(this.lent[name], this.lent, args) as Promise<unknown>;
     const kind = OPERATIONS[name];
     if (kind === 'read') return work;
-    if (name === 'savePromise' && isSameVote(args[0] as Promised, this.lent.promised)) {
+    if (name === 'savePromise' && isSameVote(args[0] as HardState, this.lent.hardState)) {
       this.commitSave = work.catch(() => undefined);
       return work;
     }
@@ -124,7 +124,7 @@ export class StoreLease {
   }
 }
 
-function isSameVote(a: Promised, b: Promised): boolean {
-  const voteOf = ({ epoch, reign, votedFor, log, identity }: Promised) => [epoch, reign, votedFor, log, identity];
+function isSameVote(a: HardState, b: HardState): boolean {
+  const voteOf = ({ epoch, reign, votedFor, log, identity }: HardState) => [epoch, reign, votedFor, log, identity];
   return isDeepStrictEqual(voteOf(a), voteOf(b));
 }

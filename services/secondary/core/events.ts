@@ -2,10 +2,11 @@
  * Defines the events that a secondary's machine takes and the effects that it returns. Completion
  * is an event: the machine counts nothing as done until an event reports it.
  */
+
+import type { HardState } from '#protocol/hard-state';
 import type { Dropped } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import type { FetchEffect, LogEffect } from '#protocol/log/replica-log';
-import type { Promised } from '#protocol/promised';
 import type { ControlMessage, WireMessage } from '#protocol/wire/messages';
 import type { QueueProbe } from './voting/election-timer';
 
@@ -47,7 +48,7 @@ export type SecondaryEvent =
       readonly what: string;
       readonly random: number;
     }
-  | { readonly type: 'promiseSaved'; readonly promised: Promised }
+  | { readonly type: 'promiseSaved'; readonly hardState: HardState }
   /** The write of `probeDisk` has ended, successfully or not. */
   | { readonly type: 'diskProbed' }
   | Dropped
@@ -65,7 +66,7 @@ export type SecondaryEffect =
   | LogEffect
   | FetchEffect
   /** Make the promise durable, then report `promiseSaved`. */
-  | { readonly do: 'savePromise'; readonly promised: Promised }
+  | { readonly do: 'savePromise'; readonly hardState: HardState }
   /** Write and sync so many bytes beside the log, then report `diskProbed`. */
   | { readonly do: 'probeDisk'; readonly bytes: number }
   /** Acknowledge the delivery to the broker. */

@@ -56,23 +56,23 @@ export interface SecondaryParts {
 /** The parts of a machine that begins with what the store held when the process started. */
 export function secondaryParts(settings: SecondarySettings, start: SecondaryStart): SecondaryParts {
   const { node, store, inMemory, logId, promotable = false, heartbeatIntervalMs: intervalMs } = settings;
-  const { outline, promised, checksum, lastPart, baseIndex = 0 } = start;
+  const { outline, hardState, checksum, lastPart, baseIndex = 0 } = start;
   const self = { node, store };
   const counters = noCounts();
   const log = new ReplicaLog({
     outline,
     checksum,
     lastPart,
-    commit: promised.commit,
-    trimmed: promised.trimmed,
+    commit: hardState.commit,
+    trimmed: hardState.trimmed,
     baseIndex,
     isInMemory: inMemory,
   });
-  const ballot = new Ballot({ self, inMemory, logId, log }, promised);
+  const ballot = new Ballot({ self, inMemory, logId, log }, hardState);
   // A node that led this epoch itself has records in it that no other node may hold.
-  const hasLed = promised.votedFor === `${node}/${store}`;
+  const hasLed = hardState.votedFor === `${node}/${store}`;
   const isFollowed = ballot.follows({ epoch: outline.lastEpoch, reign: outline.lastReign });
-  const isSynced = promised.epoch > 0 && isFollowed && !hasLed;
+  const isSynced = hardState.epoch > 0 && isFollowed && !hasLed;
   const buffer = new ReorderBuffer(settings.reorderBytesMax);
   const master = new MasterWatch(intervalMs);
   return {

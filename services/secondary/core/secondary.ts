@@ -13,10 +13,11 @@
  * This file handles the connection, elections and announcements; replication.ts handles records.
  * Both act on the parts (parts.ts); view.ts shows the state.
  */
+
+import type { HardState } from '#protocol/hard-state';
 import { isForeign, isPrefixOf } from '#protocol/identity';
 import { EPOCH_JUMP_MAX } from '#protocol/limits';
 import { isAtLeastAsUpToDate, type OutlineView } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import { trace } from '#protocol/trace';
 import { endOf, type MessageOf, saidEnd, type WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect, SecondaryEvent } from './events';
@@ -118,7 +119,7 @@ export class SecondaryMachine {
       case 'storeFailed':
         return this.replication.storeFailed(now, event, out);
       case 'promiseSaved':
-        return this.promiseSaved(now, event.promised, out);
+        return this.promiseSaved(now, event.hardState, out);
       case 'diskProbed':
         return this.parts.disks.recordProbed(now);
       case 'dropped':
@@ -292,7 +293,7 @@ export class SecondaryMachine {
     if (!integrity.agrees) return;
     if (ballot.isAbove(request.claim)) {
       this.leaveEpoch();
-      ballot.promiseTo(request, out);
+      ballot.adoptEpochOfCandidate(request, out);
     } else if (ballot.isDurable) this.vote(request, out);
   }
 
@@ -311,15 +312,15 @@ export class SecondaryMachine {
     this.parts.master.forget();
   }
 
-  private promiseSaved(now: number, promised: Promised, out: SecondaryEffect[]): void {
+  private promiseSaved(now: number, hardState: HardState, out: SecondaryEffect[]): void {
     const { ballot, log } = this.parts;
-    log.recordCommitSaved(promised.commit, out);
-    if (log.trimPoint.recordSaved(promised)) this.proceed(out);
-    if (!ballot.recordSaved(promised)) return;
-    const { epoch, identity } = promised;
-    if (promised.reign === this.tracedReign) out.push(trace('info', 'log.adopted', { log: identity }));
+    log.recordCommitSaved(hardState.commit, out);
+    if (log.trimPoint.recordSaved(hardState)) this.proceed(out);
+    if (!ballot.recordSaved(hardState)) return;
+    const { epoch, identity } = hardState;
+    if (hardState.reign === this.tracedReign) out.push(trace('info', 'log.adopted', { log: identity }));
     else out.push(trace('info', 'leader.followed', { epoch, log: `${log.outline}`, identity }));
-    this.tracedReign = promised.reign;
+    this.tracedReign = hardState.reign;
     const request = ballot.takeWaiting();
     if (request !== null) this.vote(request, out);
     else this.join(now, out);
@@ -330,7 +331,7 @@ export class SecondaryMachine {
     if (message.log === null) return undefined;
     if (ballot.isToFollow(message)) {
       this.leaveEpoch();
-      return ballot.promiseReign(message, out);
+      return ballot.adoptEpochOfLeader(message, out);
     }
     if (!ballot.follows(message)) return this.replication.fence(now, out, replyTo);
     if (!ballot.isDurable || ballot.learnIdentity(message, out)) return;

@@ -1,7 +1,7 @@
 /** Defines what a secondary's machine is given when it is created. */
 import type { Timers } from '#protocol/election-timeout';
+import type { HardState } from '#protocol/hard-state';
 import type { LogOutline } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import type { LogRecord, Voter } from '#protocol/record';
 
 /** `node` and `store` name this node and its store. */
@@ -22,7 +22,7 @@ export interface SecondarySettings extends Timers, Voter {
 export interface SecondaryStart {
   /** Of the records in the store. From here on only the machine changes it. */
   readonly outline: LogOutline;
-  readonly promised: Promised;
+  readonly hardState: HardState;
   /** Running CRC-32 of all records' bytes. */
   readonly checksum: number;
   /** As `LogStore.openedPart`. */

@@ -24,7 +24,7 @@
  * answers it).
  */
 import { trimmedRange } from '../bookkeeping';
-import type { Promised } from '../promised';
+import type { HardState } from '../hard-state';
 import type { LogRecord } from '../record';
 import { type Trace, trace } from '../trace';
 import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
@@ -101,7 +101,7 @@ interface ReplicaLogStart {
   /** The saved commit index; a store that lost records may hold fewer. */
   readonly commit: number;
   /** The saved trim point. */
-  readonly trimmed?: Promised['trimmed'];
+  readonly trimmed?: HardState['trimmed'];
   /** Last record that the store has dropped from the beginning of the log; left out: none. */
   readonly baseIndex?: number;
   /** The store drops nothing: it is lost with the process, and could not take a snapshot. */

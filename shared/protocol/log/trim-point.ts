@@ -11,14 +11,14 @@
  * The point does not apply to a later branch, because a force may have lost the trim and reused its seqs.
  */
 import { lastInputIn, trimmedRange } from '../bookkeeping';
+import type { HardState } from '../hard-state';
 import { type Identity, isPrefixOf } from '../identity';
-import type { Promised } from '../promised';
 
 /** The trim point of one node. */
 export class TrimPoint {
-  private known: Promised['trimmed'];
+  private known: HardState['trimmed'];
 
-  constructor(private saved: Promised['trimmed']) {
+  constructor(private saved: HardState['trimmed']) {
     this.known = saved;
   }
 
@@ -27,7 +27,7 @@ export class TrimPoint {
   }
 
   /** Its field of the hard state. */
-  get toSave(): Pick<Promised, 'trimmed'> {
+  get toSave(): Pick<HardState, 'trimmed'> {
     return this.known === undefined ? {} : { trimmed: this.known };
   }
 
@@ -57,7 +57,7 @@ export class TrimPoint {
   }
 
   /** @returns true when the point has moved */
-  recordSaved({ trimmed }: Promised): boolean {
+  recordSaved({ trimmed }: HardState): boolean {
     const { saved } = this;
     if (trimmed === undefined || (trimmed.log === saved?.log && trimmed.first <= saved.first)) return false;
     this.saved = trimmed;

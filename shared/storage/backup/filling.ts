@@ -1,7 +1,7 @@
 /** Writes the records of backups into the store of a restore, as a new log or unchanged (restore.ts). */
 import { lastInputIn } from '#protocol/bookkeeping';
+import type { HardState } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
-import type { Promised } from '#protocol/promised';
 import {
   type Control,
   controlRecord,
@@ -126,7 +126,7 @@ export class Filling implements RecordSink {
   }
 
   /** What a node with these records has promised: an epoch of its own log is never above it. */
-  promised(identity: Identity): Promised {
+  hardState(identity: Identity): HardState {
     const { lastEpoch: epoch, lastReign: reign, lastIndex: commit } = this.store.opened;
     return { epoch, reign, votedFor: this.votedFor, log: identity, identity, commit };
   }

@@ -111,7 +111,7 @@ async function resume(options: BelongingOptions): Promise<Change | null> {
  * records drops what is trimmed before its node can be forced. On a full disk the node's own drop follows.
  */
 async function keepTrimmed({ store }: OpenedDiskStore): Promise<void> {
-  const index = trimmedIndexOf(store.opened, store.promised);
+  const index = trimmedIndexOf(store.opened, store.hardState);
   if (index <= store.baseIndex || !store.hasSetAsideLoss) return;
   await store.tryDrop(index).catch(async (error: unknown) => {
     await store.close();

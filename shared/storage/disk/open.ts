@@ -17,7 +17,7 @@ import { damagedFault } from '../storage-fault';
 import { identityOfRecords } from '../store-identity';
 import { keepSpare, type LogBase, type LogPoint, NO_BASE, pointOf, readBase } from './format/base';
 import { readDroppedConsumers } from './format/dropped-consumers';
-import { createStore, MANIFEST, MARKER, type Manifest, readManifest, readPromise, StoreFiles } from './format/files';
+import { createStore, MANIFEST, MARKER, type Manifest, readHardState, readManifest, StoreFiles } from './format/files';
 import type { Segment } from './format/segment';
 import { NOTHING_SYNCED, SyncMarker } from './format/sync-marker';
 import { CheckpointKeeper, readCheckpoint } from './indexes/checkpoint';
@@ -109,7 +109,7 @@ export async function openDiskLogStore(given: DiskOptions): Promise<OpenedDiskSt
   await finishSplit(options);
   const manifest = (await readManifest(options)) ?? (await createStore(options, options));
   const { storeId } = manifest;
-  const files = new StoreFiles({ fileSystem, directory }, manifest, await readPromise(options));
+  const files = new StoreFiles({ fileSystem, directory }, manifest, await readHardState(options));
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   try {
     const base = await readBase(options);
@@ -155,7 +155,7 @@ async function recoverStore(
   const { segments, holes, tornBytes } = await recoverLog({
     ...{ fileSystem, directory, storeId, base, outline, controls },
     synced: marker.found ?? NOTHING_SYNCED,
-    commit: files.promised.commit,
+    commit: files.hardState.commit,
     covered: isUsable ? checkpoint.log : null,
     onCovered: () => {
       if (checkpoint === null) return;
@@ -171,8 +171,8 @@ async function recoverStore(
     },
   });
   opened.restore(outline.factsUpTo(outline.lastIndex));
-  checkLog(options, { outline, manifest, commit: files.promised.commit });
-  indexes.ids.forgottenTo = forgottenIndexOf(outline, files.promised.commit);
+  checkLog(options, { outline, manifest, commit: files.hardState.commit });
+  indexes.ids.forgottenTo = forgottenIndexOf(outline, files.hardState.commit);
   indexes.endRecovery();
   indexes.cutAfter(outline.lastIndex);
   await indexes.saveCut();
@@ -183,7 +183,7 @@ async function recoverStore(
     { fileSystem, directory, storeId, segmentBytes, aheadBytes, marker, base, gatherer, openSegments },
     [...segments],
   );
-  const setAside = await SetAsideKeeper.open(options, () => ({ outline, commit: files.promised.commit }));
+  const setAside = await SetAsideKeeper.open(options, () => ({ outline, commit: files.hardState.commit }));
   // A commit index lies between units.
   const part = holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline);
   const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });

@@ -37,9 +37,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Distribution } from '#process/distribution';
 import type { EntryContent } from '#protocol/entry';
+import type { HardState } from '#protocol/hard-state';
 import type { LogOutline, OutlineFacts } from '#protocol/log/outline';
 import { type Damage, NO_DAMAGE } from '#protocol/log/repair';
-import type { Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { StreamRange } from '#protocol/stream-index';
@@ -192,8 +192,8 @@ export class DiskLogStore implements LogStore {
     return this.writer.failure;
   }
 
-  get promised(): Promised {
-    return this.parts.files.promised;
+  get hardState(): HardState {
+    return this.parts.files.hardState;
   }
 
   get shortage(): Shortage | null {
@@ -263,11 +263,11 @@ export class DiskLogStore implements LogStore {
     return this.appending.append(records, mayUseReserve);
   }
 
-  async savePromise(promised: Promised): Promise<void> {
-    const check = () => checkExtends(this.promised.identity, promised.identity);
-    const isEssential = () => !differsInEntriesOnly(this.promised, promised, this.outline);
+  async savePromise(hardState: HardState): Promise<void> {
+    const check = () => checkExtends(this.hardState.identity, hardState.identity);
+    const isEssential = () => !differsInEntriesOnly(this.hardState, hardState, this.outline);
     const save = async (files: StoreFiles): Promise<void> => {
-      await files.save(promised, this.outline.controlCountAt(promised.commit));
+      await files.save(hardState, this.outline.controlCountAt(hardState.commit));
       this.repairing.safeguards.update();
     };
     return this.changes.keep('the hard state could not be made durable', save, { check, isEssential });
@@ -308,7 +308,7 @@ export class DiskLogStore implements LogStore {
 
   async dropUpTo(index: number, isExact = false): Promise<void> {
     this.changes.checkWritable();
-    const { commit } = this.promised;
+    const { commit } = this.hardState;
     if (index > commit)
       throw new Error(`record ${index} is to be dropped, and only ${commit} are known to be committed`);
     const what = 'the beginning of the log could not be removed';
@@ -401,7 +401,7 @@ export class DiskLogStore implements LogStore {
     const seq = seqOfGeneratedId(this.outline, id);
     if (seq !== null) return seq;
     const found = this.parts.indexes.findId(id);
-    return found === null ? null : seqOfNamed(this.outline, found.index, this.promised.commit);
+    return found === null ? null : seqOfNamed(this.outline, found.index, this.hardState.commit);
   }
 
   streamAt(stream: string, upToIndex: number): StreamPlace | null {
@@ -464,7 +464,7 @@ export class DiskLogStore implements LogStore {
 }
 
 /** Whether the hard state only says that further entries are committed, which can wait for room. */
-function differsInEntriesOnly(saved: Promised, next: Promised, outline: LogOutline): boolean {
-  const withControls = ({ commit, ...rest }: Promised) => ({ ...rest, controls: commit - outline.seqAt(commit) });
+function differsInEntriesOnly(saved: HardState, next: HardState, outline: LogOutline): boolean {
+  const withControls = ({ commit, ...rest }: HardState) => ({ ...rest, controls: commit - outline.seqAt(commit) });
   return isDeepStrictEqual(withControls(saved), withControls(next));
 }

@@ -6,7 +6,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Promised } from '#protocol/promised';
+import type { HardState } from '#protocol/hard-state';
 import { encodeWire } from '#protocol/wire/codec';
 import type { EntriesMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
@@ -34,7 +34,7 @@ export function storedRecords() {
 }
 
 /** The vote of a recorded store. */
-export const VOTE: Pick<Promised, 'epoch' | 'reign' | 'votedFor'> = { epoch: 3, reign: 'r', votedFor: 'b/s' };
+export const VOTE: Pick<HardState, 'epoch' | 'reign' | 'votedFor'> = { epoch: 3, reign: 'r', votedFor: 'b/s' };
 
 /** Versions that have a recording. */
 export const RECORDED_VERSIONS = readdirSync(RECORDED);
@@ -77,7 +77,7 @@ export async function record(version: string): Promise<void> {
 
 async function fill(store: LogStore): Promise<void> {
   await store.append(storedRecords().records);
-  await store.savePromise({ ...store.promised, ...VOTE });
+  await store.savePromise({ ...store.hardState, ...VOTE });
 }
 
 function open(dataDir: string) {

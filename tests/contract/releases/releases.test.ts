@@ -10,7 +10,7 @@ test.each(RECORDED_VERSIONS)('a store of %s opens with its records and its vote,
   const { store, report, close } = await openRecorded(version);
   const { records, next } = storedRecords();
   expect(report).toMatchObject({ replaced: null, tornBytes: 0 });
-  expect(store.promised).toMatchObject(VOTE);
+  expect(store.hardState).toMatchObject(VOTE);
   await store.append([next]);
   expect(plain(await readAll(store))).toEqual(plain([...records, next]));
   await close();

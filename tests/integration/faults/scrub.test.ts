@@ -2,7 +2,7 @@
 import { copyFileSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import type { DiskLogStore } from '#storage/disk/store';
 import { openLogStore } from '#storage/open';
@@ -31,7 +31,7 @@ async function written(dataDir: string, uncommitted = 0) {
     source.epochRecord(),
     ...source.entries(400, (at) => ({ id: `id-${at + 1}`, message: `<${at + 1}>` })),
   ];
-  const save = (commit: number) => store.savePromise({ ...NO_PROMISE, epoch: 1, identity: source.reign, commit });
+  const save = (commit: number) => store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: source.reign, commit });
   await store.append(records.slice(0, BASE));
   await save(BASE);
   await store.dropUpTo(BASE, true);

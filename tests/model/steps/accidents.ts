@@ -42,8 +42,8 @@ export function accidents(cluster: Shape, state: State): Step[] {
         log: strange,
         seen: 'z',
         commit: strange.length,
-        promise: 1,
-        promisedReign: 'z',
+        hardStateEpoch: 1,
+        hardStateReign: 'z',
       };
       const swapped = lose(cluster, state, at, folder);
       outside(`${name} gets the folder of another log`, { ...swapped, flags: swapped.flags | FLAGS.strangeFolder });
@@ -63,9 +63,9 @@ function rollbacks(cluster: Shape, state: State, at: number, outside: (what: str
       base: Math.min(own.base, length),
       seen: log.identity,
       commit: Math.min(own.commit, length),
-      promise: log.lastEpoch,
-      promisedReign: log.lastReign,
-      promisedLog: null,
+      hardStateEpoch: log.lastEpoch,
+      hardStateReign: log.lastReign,
+      hardStateLog: null,
     };
     const rolled = lose(cluster, state, at, older);
     outside(`${cluster.names[at]} is set back to ${log}`, { ...rolled, flags: rolled.flags | FLAGS.rolledBack });
@@ -95,8 +95,8 @@ function strangeLog(members: readonly string[]): Log {
     .append(entry);
 }
 
-function folderOf({ store, log, base, seen, commit, promise, promisedReign, promisedLog }: ModelNode): Folder {
-  return { store, log, base, seen, commit, promise, promisedReign, promisedLog };
+function folderOf({ store, log, base, seen, commit, hardStateEpoch, hardStateReign, hardStateLog }: ModelNode): Folder {
+  return { store, log, base, seen, commit, hardStateEpoch, hardStateReign, hardStateLog };
 }
 
 function bits(mask: number): number {

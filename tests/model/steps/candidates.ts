@@ -72,13 +72,13 @@ export class Candidates {
     const announced = node(state, other);
     if (other === at || announced.reign === null || !this.shape.isAllowed(announced.log)) return null;
     if (!extendsLog(identityOf(announced) ?? '', identityOf(node(state, at)))) return null;
-    return withNode(state, at, { seen: identityOf(announced), promisedLog: null });
+    return withNode(state, at, { seen: identityOf(announced), hardStateLog: null });
   }
 
   begin(state: State, at: number, heard: readonly number[], how: FirstWrite): State | null {
     const { rules, setup, members, names } = this.shape;
     const own = node(state, at);
-    const { log, life, promise } = own;
+    const { log, life, hardStateEpoch } = own;
     const self = this.shape.voter(state, at);
     if (
       rules.listOf(own) !== null ||
@@ -107,11 +107,11 @@ export class Candidates {
       isForced: false,
       needsVotes: true,
     });
-    const epoch = Math.max(promise, log.lastEpoch) + 1;
+    const epoch = Math.max(hardStateEpoch, log.lastEpoch) + 1;
     if (!may || epoch > setup.most.epochs) return null;
     const id = this.shape.reignId(epoch, at, life);
     const opened = log.append(opening(epoch, id, self));
-    if (how === 'torn') return withNode(state, at, { log: opened, promise: epoch, promisedReign: id });
+    if (how === 'torn') return withNode(state, at, { log: opened, hardStateEpoch: epoch, hardStateReign: id });
     const begun = opened.append({ epoch, reign: id, entry: 0, list: this.shape.firstList(self) });
     const asked = mode === 'new' ? FLAGS.newAsked : 0;
     const untold = how === 'untold' ? FLAGS.brokerUntold : 0;
@@ -153,7 +153,7 @@ export class Candidates {
       return withNode(state, at, { store: `${own.life + 1}`, life: own.life + 1 });
     const id = this.shape.reignId(epoch, at, own.life);
     const opened = log.append(opening(epoch, id, this.shape.voter(state, at)));
-    const next = promiseOf(state, heard, { epoch, id, identity });
+    const next = hardStateOf(state, heard, { epoch, id, identity });
     return this.reigns.begin(next, at, opened, { epoch, id, opening: opened.length });
   }
 
@@ -182,8 +182,8 @@ export class Candidates {
     const self = this.shape.voter(state, at);
     const opened = log.append({ ...opening(epoch, id, self), forced: true, lost });
     const flags = taken.flags | FLAGS.forced;
-    const next = promiseOf({ ...taken, flags }, heard, { epoch, id, identity: continued });
-    if (torn) return withNode(next, at, { log: opened, promise: epoch, promisedReign: id });
+    const next = hardStateOf({ ...taken, flags }, heard, { epoch, id, identity: continued });
+    if (torn) return withNode(next, at, { log: opened, hardStateEpoch: epoch, hardStateReign: id });
     const list: MembersControl = { ...this.shape.firstList(self), forced: true };
     const branch = opened.append({ epoch, reign: id, entry: 0, list });
     return this.reigns.begin(next, at, branch, { epoch, id, opening: opened.length });
@@ -202,7 +202,7 @@ export class Candidates {
       ...taken,
       commit: Math.max(own.commit, taken.base),
       seen: longerOf(identityOf(own), log.identity),
-      promisedLog: null,
+      hardStateLog: null,
     });
   }
 
@@ -211,10 +211,10 @@ export class Candidates {
    * branch, binds nobody here.
    */
   private highest(state: State, at: number, heard: readonly number[], identity: Identity | null): number {
-    let highest = Math.max(node(state, at).promise, node(state, at).log.lastEpoch);
+    let highest = Math.max(node(state, at).hardStateEpoch, node(state, at).log.lastEpoch);
     for (const each of heard) {
       const other = node(state, each);
-      if ((identityOf(other) ?? other.promisedLog) === identity) highest = Math.max(highest, other.promise);
+      if ((identityOf(other) ?? other.hardStateLog) === identity) highest = Math.max(highest, other.hardStateEpoch);
     }
     return highest;
   }
@@ -225,7 +225,7 @@ export class Candidates {
 }
 
 /** Those who hear a claim promise it, if they can follow it. */
-function promiseOf(
+function hardStateOf(
   state: State,
   heard: readonly number[],
   { epoch, id, identity }: { readonly epoch: number; readonly id: string; readonly identity: Identity | null },
@@ -236,10 +236,10 @@ function promiseOf(
     // Whoever holds a log and hears of a later branch of it belongs to that.
     const seen = known === null ? null : identity;
     return withNode(next, each, {
-      promise: epoch,
-      promisedReign: id,
+      hardStateEpoch: epoch,
+      hardStateReign: id,
       seen,
-      promisedLog: known === null ? identity : null,
+      hardStateLog: known === null ? identity : null,
     });
   }, state);
 }

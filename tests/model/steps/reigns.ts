@@ -24,9 +24,9 @@ export class Reigns {
     const next = withNode({ ...state, brokerKnows: true }, at, {
       log,
       seen: log.identity,
-      promise: reign.epoch,
-      promisedReign: reign.id,
-      promisedLog: null,
+      hardStateEpoch: reign.epoch,
+      hardStateReign: reign.id,
+      hardStateLog: null,
       reign: { ...reign, commit },
     });
     return this.advance(next, at);
@@ -74,14 +74,14 @@ export class Reigns {
     if (length === null || (how === 'the word' && identityOf(follower) === identityOf(master))) return null;
     const taken = fill(rules, { own: follower, source: master, common, length });
     const commit = Math.max(Math.min(follower.commit, length), Math.min(reign.commit, length));
-    if (follower.log === log && follower.commit === commit && follower.promise === reign.epoch) return null;
+    if (follower.log === log && follower.commit === commit && follower.hardStateEpoch === reign.epoch) return null;
     const next = withNode({ ...state, brokerKnows: true }, to, {
       ...(how === 'the word' ? {} : taken),
       seen: identityOf(master),
       commit: how === 'the word' ? follower.commit : commit,
-      promise: reign.epoch,
-      promisedReign: reign.id,
-      promisedLog: null,
+      hardStateEpoch: reign.epoch,
+      hardStateReign: reign.id,
+      hardStateLog: null,
     });
     return this.advance(next, at);
   }
@@ -121,7 +121,7 @@ export class Reigns {
     const master = node(state, at);
     const other = node(state, of);
     if (!this.shape.rules.counts(other, master.log, master.reign?.id ?? '')) return 0;
-    return other.promisedReign === master.reign?.id
+    return other.hardStateReign === master.reign?.id
       ? commonLength(other.log, master.log)
       : Math.min(other.log.length, master.log.length);
   }

@@ -34,7 +34,7 @@ function beginsOnAnyBroker(): () => void {
   });
 }
 
-const votesBeforePromise = secondariesThat((step, { ballot }) => (now, event) => {
+const votesBeforeHardState = secondariesThat((step, { ballot }) => (now, event) => {
   const out = step(now, event);
   if (event.type !== 'wire' || event.message.type !== 'claim' || event.replyTo === null) return out;
   if (out.some((effect) => effect.do === 'savePromise')) ballot.sendVote(event.message, event.replyTo, out);
@@ -91,8 +91,8 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
     schedule: 'lost majority',
     cores: {
       ...REAL_CORES,
-      secondary: (settings, { promised, ...start }) =>
-        REAL_CORES.secondary(settings, { ...start, promised: { ...promised, commit: 0 } }),
+      secondary: (settings, { hardState, ...start }) =>
+        REAL_CORES.secondary(settings, { ...start, hardState: { ...hardState, commit: 0 } }),
     },
   },
   {
@@ -112,6 +112,6 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
     seeds: 60,
     promotable: true,
     schedule: 'split votes',
-    cores: votesBeforePromise,
+    cores: votesBeforeHardState,
   },
 ];

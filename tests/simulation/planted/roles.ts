@@ -12,7 +12,7 @@
  */
 import { Handover } from '#master/core/leadership/handover';
 import { Membership } from '#master/core/members/membership';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { MembersControl } from '#protocol/record';
 import type { SecondaryStart } from '#secondary/core/settings';
 import { type Cores, REAL_CORES, World } from '#simulator/model/world';
@@ -63,9 +63,12 @@ export const PLANTED_ROLE_BUGS: readonly PlantedBug[] = [
     seeds: 100,
     schedule: 'split votes',
     promotable: true,
-    cores: secondariesFrom(({ promised, ...start }) => {
+    cores: secondariesFrom(({ hardState, ...start }) => {
       const { lastEpoch: epoch, lastReign: reign, identity } = start.outline;
-      return { ...start, promised: { ...NO_PROMISE, epoch, reign, log: identity, identity, commit: promised.commit } };
+      return {
+        ...start,
+        hardState: { ...NO_HARD_STATE, epoch, reign, log: identity, identity, commit: hardState.commit },
+      };
     }),
   },
   {

@@ -68,7 +68,7 @@ export class StreamLog {
   trim(first: number, stored = first): void {
     const { lastIndex } = this.outline;
     this.first = first;
-    this.store.promised = { ...this.store.promised, commit: lastIndex };
+    this.store.hardState = { ...this.store.hardState, commit: lastIndex };
     void this.store.dropUpTo((this.outline.indexOf(stored) ?? lastIndex + 1) - 1);
     this.reader.moved();
   }

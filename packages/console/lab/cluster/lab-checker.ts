@@ -58,7 +58,7 @@ export function withoutChecks(checker: LabChecker): Watcher {
     stored: ignore,
     cut: ignore,
     dropped: ignore,
-    promised: ignore,
+    savedHardState: ignore,
     installing: ignore,
   };
 }

@@ -1,8 +1,8 @@
 /** Shows one node of a simulated world as the console has it. */
 
 import type { Faults, NodeState, NodeView } from '#console/model/view';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { logIdOf } from '#protocol/identity';
-import { NO_PROMISE } from '#protocol/promised';
 import type { LogRecord, Voter } from '#protocol/record';
 import type { DiskModel } from '#simulator/model/disk';
 import { MasterProcess } from '#simulator/model/master-process';
@@ -137,20 +137,20 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
 
 /** What is on the disk of a node without a process. */
 function stoppedView(id: string, world: World): Own {
-  const { platter, promised } = diskAt(id, world);
+  const { platter, hardState } = diskAt(id, world);
   return {
     ...NOTHING,
     role: world.options.isPromotable !== true && world.options.masters.includes(id) ? 'master' : 'secondary',
     state: 'stopped',
-    epoch: promised.epoch,
+    epoch: hardState.epoch,
     applied: platter.at(-1)?.seq ?? 0,
-    commit: platter[promised.commit - 1]?.seq ?? 0,
+    commit: platter[hardState.commit - 1]?.seq ?? 0,
   };
 }
 
-type Disk = Pick<DiskModel, 'store' | 'platter' | 'promised' | 'full' | 'extraMs'>;
+type Disk = Pick<DiskModel, 'store' | 'platter' | 'hardState' | 'full' | 'extraMs'>;
 
-const NO_DISK: Disk = { store: '', platter: [], promised: NO_PROMISE, full: false, extraMs: 0 };
+const NO_DISK: Disk = { store: '', platter: [], hardState: NO_HARD_STATE, full: false, extraMs: 0 };
 
 /** The world makes a disk when a node first starts; looking at the node must not make it. */
 function diskAt(id: string, world: World): Disk {

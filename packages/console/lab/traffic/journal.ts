@@ -47,7 +47,7 @@ export class Journal {
       const clause = 'do' in part ? describeEffect(part) : describeEvent(part);
       if (clause === undefined) continue;
       clauses.add(clause);
-      isNotable ||= 'message' in part ? !isRoutine(part.message.type) : !('promised' in part);
+      isNotable ||= 'message' in part ? !isRoutine(part.message.type) : !('hardState' in part);
     }
     if (this.isStale(node, event)) clauses.add('discards it, because its epoch is over');
     if (this.hasDiscarded(node)) clauses.add('discards the duplicate');

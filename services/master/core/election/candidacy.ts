@@ -71,7 +71,7 @@ export class Candidacy {
   private readonly election: Election;
   /** Last index of this node's log at the time of the claim. */
   private readonly claimedIndex: number;
-  private isPromised = false;
+  private isOwnVoteDurable = false;
   private nextClaimAt = 0;
   private catchUp: CatchUp | null = null;
   private isOver = false;
@@ -146,7 +146,7 @@ export class Candidacy {
   }
 
   verdict(now: number, birth: BirthSituation): 'pending' | 'won' | 'retry' | 'contradicted' {
-    if (!this.isPromised) return 'pending';
+    if (!this.isOwnVoteDurable) return 'pending';
     if (this.catchUp?.isContradicted === true) return 'contradicted';
     if (this.isOver) return 'retry';
     // Votes are granted to the log as it was claimed. A catch-up may have changed it since.
@@ -173,10 +173,10 @@ export class Candidacy {
     this.sendClaim(now, out);
   }
 
-  recordPromised(now: number, out: MasterEffect[]): void {
-    if (this.isPromised) return;
+  recordOwnVoteDurable(now: number, out: MasterEffect[]): void {
+    if (this.isOwnVoteDurable) return;
     this.pace.recordVote(now);
-    this.isPromised = true;
+    this.isOwnVoteDurable = true;
     this.claimedAt = now;
     this.sendClaim(now, out);
   }
@@ -185,7 +185,7 @@ export class Candidacy {
     const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
     // A node whose disk has stopped falls silent, and lets another one stand.
     const isAwaited = isNominated && this.waitsForDisks;
-    if (!this.isPromised && !isAwaited) return;
+    if (!this.isOwnVoteDurable && !isAwaited) return;
     const isRecent = isAwaited || now - this.claimedAt < electionTimeoutMs(this.options);
     this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
@@ -193,14 +193,14 @@ export class Candidacy {
 
   /** Sends the claim to a node that has not received it. */
   sendClaimTo(to: string, out: MasterEffect[]): void {
-    if (this.isPromised) out.push({ do: 'send', to, message: this.message() });
+    if (this.isOwnVoteDurable) out.push({ do: 'send', to, message: this.message() });
   }
 
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
     if (isSameEpoch(vote, this.claim)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
-    if (!this.isPromised || this.catchUp !== null || (this.election.won && this.isWhole)) return;
+    if (!this.isOwnVoteDurable || this.catchUp !== null || (this.election.won && this.isWhole)) return;
     if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.claim)) return;
     const asker = { ...this.claim, node: this.options.self.node };
     this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);

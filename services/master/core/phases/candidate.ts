@@ -24,8 +24,8 @@ export class Candidate implements Phase {
     const { now, out } = step;
     switch (event.type) {
       case 'promiseSaved':
-        if (!isSameEpoch(candidacy.claim, event.promised)) return;
-        candidacy.recordPromised(now, out);
+        if (!isSameEpoch(candidacy.claim, event.hardState)) return;
+        candidacy.recordOwnVoteDurable(now, out);
         return this.poll(step);
       case 'vote':
         this.recordVote(event, step);

@@ -109,7 +109,7 @@ export class Standby implements Phase {
   private nextEpoch(now: number): number {
     const { log, hardState, listening, force, highestEpochSeen } = this.raft.state;
     const written = force.isBranchForced ? listening.heard.all(now).map(({ end }) => end.epoch) : [];
-    return Math.max(hardState.promised.epoch, highestEpochSeen, log.outline.lastEpoch, ...written) + 1;
+    return Math.max(hardState.current.epoch, highestEpochSeen, log.outline.lastEpoch, ...written) + 1;
   }
 
   private requestPreVotes(random: number, { now, out }: Step): void {
@@ -118,7 +118,7 @@ export class Standby implements Phase {
     if (!hasPreVotes || !broker.hasControl || voters.length < 2 || !includesVoter(voters, self)) return;
     const round = this.preCandidacy.takeRound(now, random);
     if (round === null) return;
-    const { epoch, reign } = hardState.promised;
+    const { epoch, reign } = hardState.current;
     const sender = { epoch, reign, log: hardState.identity, node: self.node };
     const end = saidEnd(log.durableEnd, log.outline.seqAt(log.durableIndex));
     out.push({ do: 'broadcast', message: { type: 'prevote', ...sender, round, end } });
@@ -127,7 +127,7 @@ export class Standby implements Phase {
   /** A standby has heard no master either. It becomes a secondary and votes once it hears the claim. */
   private grantPreVote({ message: { round, log }, replyTo: to }: Addressed<MessageOf<'prevote'>>, step: Step): void {
     const { self, broker, hardState } = this.raft.state;
-    const { epoch, reign } = hardState.promised;
+    const { epoch, reign } = hardState.current;
     if (to === null || !broker.hasControl || log !== hardState.identity) return;
     step.out.push({ do: 'send', to, message: { type: 'prevoted', epoch, reign, log, ...self, round, granted: true } });
   }

@@ -49,7 +49,7 @@ export class Trimming {
     if (trims.all.length === 0) return;
     const { log, hardState } = this.state;
     // A trim that somebody waits for takes effect at once.
-    if (trims.all.some(({ index }) => index > hardState.promised.commit && index <= log.durableCommitIndex))
+    if (trims.all.some(({ index }) => index > hardState.current.commit && index <= log.durableCommitIndex))
       hardState.saveCommit(step);
     if (this.state.isOutOfRoom) {
       const first = log.outline.firstSeqAt(log.durableIndex);

@@ -13,10 +13,11 @@
  * A node learns its log (`identity`) from an elected master, or from a sender of a later branch of
  * the log that it knows, and never forgets it. A blank node learns nothing from a candidate.
  */
+
+import type { HardState } from '#protocol/hard-state';
 import { extendsLog, type Identity, isPrefixOf, longerOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
 import type { ReplicaLog } from '#protocol/log/replica-log';
-import type { Promised } from '#protocol/promised';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { type EpochId, endOf, isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
@@ -51,29 +52,29 @@ export class Ballot {
 
   constructor(
     private readonly parts: BallotParts,
-    private promised: Promised,
+    private hardState: HardState,
   ) {
-    this.savedCommit = promised.commit;
+    this.savedCommit = hardState.commit;
   }
 
   /** The epoch promised (Raft: currentTerm); 0: none. */
   get epoch(): number {
-    return this.promised.epoch;
+    return this.hardState.epoch;
   }
 
   /** The sender fields of every message of this node. */
   get id(): Sender {
-    return { epoch: this.promised.epoch, reign: this.promised.reign, log: this.identity };
+    return { epoch: this.hardState.epoch, reign: this.hardState.reign, log: this.identity };
   }
 
   /** The longest identity that this node knows of its log; null: blank, it may follow any log. */
   get identity(): Identity | null {
-    return longerOf(this.promised.identity, this.parts.log.outline.identity) ?? this.parts.logId;
+    return longerOf(this.hardState.identity, this.parts.log.outline.identity) ?? this.parts.logId;
   }
 
   /** Whether this is the epoch promised. */
   follows(id: EpochId): boolean {
-    return isSameEpoch(id, this.promised);
+    return isSameEpoch(id, this.hardState);
   }
 
   /**
@@ -86,9 +87,9 @@ export class Ballot {
 
   /** Whether this epoch is above the one promised, or its log makes the two incomparable. */
   isAbove({ epoch, log }: Pick<Sender, 'epoch' | 'log'>): boolean {
-    const { identity, promised } = this;
-    if (identity === null) return log !== promised.log || epoch > promised.epoch;
-    return (log !== null && extendsLog(log, identity)) || epoch > promised.epoch;
+    const { identity, hardState } = this;
+    if (identity === null) return log !== hardState.log || epoch > hardState.epoch;
+    return (log !== null && extendsLog(log, identity)) || epoch > hardState.epoch;
   }
 
   /**
@@ -104,20 +105,20 @@ export class Ballot {
    * Follows a higher epoch that is claimed, and votes for the candidate if its log is at least as
    * up to date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the claim.
    */
-  promiseTo(request: VoteRequest, out: SecondaryEffect[]): void {
+  adoptEpochOfCandidate(request: VoteRequest, out: SecondaryEffect[]): void {
     const { claim } = request;
     const { epoch, reign } = claim;
     // A candidate without a log counts as one that looks for this log.
     const log = claim.log ?? this.identity;
     const identity = this.identity === null ? null : log;
     const votedFor = this.isUpToDate(claim, identity) ? voterKey(claim) : null;
-    this.promise({ epoch, reign, votedFor, log, identity }, out);
+    this.save({ epoch, reign, votedFor, log, identity }, out);
     this.waiting = request;
   }
 
   /** Follows a higher epoch that has a master already; there is no vote left to give. */
-  promiseReign({ epoch, reign, log }: Sender, out: SecondaryEffect[]): void {
-    this.promise({ epoch, reign, votedFor: null, log, identity: log }, out);
+  adoptEpochOfLeader({ epoch, reign, log }: Sender, out: SecondaryEffect[]): void {
+    this.save({ epoch, reign, votedFor: null, log, identity: log }, out);
   }
 
   /**
@@ -125,9 +126,9 @@ export class Ballot {
    * @returns false when that is known already
    */
   learnIdentity({ log }: Sender, out: SecondaryEffect[]): boolean {
-    if (log === null || !extendsLog(log, this.promised.identity)) return false;
-    const { epoch, reign, votedFor } = this.promised;
-    this.promise({ epoch, reign, votedFor, log, identity: log }, out);
+    if (log === null || !extendsLog(log, this.hardState.identity)) return false;
+    const { epoch, reign, votedFor } = this.hardState;
+    this.save({ epoch, reign, votedFor, log, identity: log }, out);
     return true;
   }
 
@@ -135,15 +136,15 @@ export class Ballot {
   saveCommit(out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
     const { toSave } = this.parts.log.trimPoint;
-    if (!this.isDurable || (commit <= this.savedCommit && toSave.trimmed === this.promised.trimmed)) return;
+    if (!this.isDurable || (commit <= this.savedCommit && toSave.trimmed === this.hardState.trimmed)) return;
     this.savedCommit = Math.max(commit, this.savedCommit);
-    this.promised = { ...this.promised, commit: this.savedCommit, ...toSave };
-    out.push({ do: 'savePromise', promised: this.promised });
+    this.hardState = { ...this.hardState, commit: this.savedCommit, ...toSave };
+    out.push({ do: 'savePromise', hardState: this.hardState });
   }
 
   /** @returns false for a promise that a higher one has replaced, or that was durable already */
-  recordSaved(saved: Promised): boolean {
-    if (this.isDurable || !this.follows(saved) || saved.identity !== this.promised.identity) return false;
+  recordSaved(saved: HardState): boolean {
+    if (this.isDurable || !this.follows(saved) || saved.identity !== this.hardState.identity) return false;
     this.isDurable = true;
     return true;
   }
@@ -157,7 +158,7 @@ export class Ballot {
 
   /** Whether the candidate has this node's vote in exactly this epoch. */
   grants(claim: MessageOf<'claim'>): boolean {
-    return this.follows(claim) && this.promised.votedFor === voterKey(claim);
+    return this.follows(claim) && this.hardState.votedFor === voterKey(claim);
   }
 
   /**
@@ -196,13 +197,13 @@ export class Ballot {
     return isAtLeastAsUpToDate(theirs, log.outline.last);
   }
 
-  private promise(promised: Omit<Promised, 'commit'>, out: SecondaryEffect[]): void {
+  private save(hardState: Omit<HardState, 'commit'>, out: SecondaryEffect[]): void {
     const commit = this.parts.log.durableCommitIndex;
-    this.promised = { ...promised, commit, ...this.parts.log.trimPoint.toSave };
+    this.hardState = { ...hardState, commit, ...this.parts.log.trimPoint.toSave };
     this.savedCommit = commit;
     this.isDurable = false;
     this.waiting = null;
-    out.push({ do: 'savePromise', promised: this.promised });
+    out.push({ do: 'savePromise', hardState: this.hardState });
   }
 }
 

@@ -16,9 +16,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { extendsLog, type Identity } from '#protocol/identity';
 import type { OutlineFacts, OutlineView } from '#protocol/log/outline';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { removeBeginPermission } from '#storage/begin-permission';
 import type { Abandonment } from '#storage/log-store';
 import { damagedFault, laterVersionFault, unlessDamaged } from '#storage/storage-fault';
@@ -38,7 +38,7 @@ export const STREAMS_FORMAT = 3;
 export const MANIFEST = 'store.json';
 /** File name of the base. */
 export const BASE = 'base.json';
-export const PROMISE = 'promise.json';
+export const HARD_STATE_FILE = 'promise.json';
 /** File name of the synced marker (sync-marker.ts). */
 export const MARKER = 'synced';
 /** File name of the request for a new store id. */
@@ -94,11 +94,11 @@ export async function readManifest({ fileSystem, directory }: StorePlace): Promi
  * Reads promise.json. `identity` is null in the result: the manifest holds it. Rejects with a
  * `StorageError` `damaged` when the file is missing or does not match its checksum.
  */
-export async function readPromise({ fileSystem, directory }: StorePlace): Promise<Promised> {
-  const value = await readSmallFile(fileSystem, { directory, name: PROMISE });
+export async function readHardState({ fileSystem, directory }: StorePlace): Promise<HardState> {
+  const value = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
   if (value === null)
-    throw damagedFault(`${join(directory, PROMISE)} is missing: the epoch and vote of this node are unknown`);
-  const { epoch, reign, votedFor, log, commit, trimmed } = { ...NO_PROMISE, ...(value as Partial<Promised>) };
+    throw damagedFault(`${join(directory, HARD_STATE_FILE)} is missing: the epoch and vote of this node are unknown`);
+  const { epoch, reign, votedFor, log, commit, trimmed } = { ...NO_HARD_STATE, ...(value as Partial<HardState>) };
   return { epoch, reign, votedFor, log, identity: null, commit, ...(trimmed && { trimmed }) };
 }
 
@@ -114,7 +114,7 @@ export async function readRenewal({ fileSystem, directory }: StorePlace): Promis
 
 /** Number of the control records up to the saved commit index. Releases up to 0.5.0 do not save it. */
 export async function readControlCount({ fileSystem, directory }: StorePlace): Promise<number | undefined> {
-  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: PROMISE }));
+  const saved = await unlessDamaged(readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE }));
   return (saved as { readonly controlCount?: number } | null)?.controlCount;
 }
 
@@ -136,12 +136,12 @@ export async function createStore(
   if (names.some((name) => firstIndexOf(name) !== null)) {
     throw damagedFault(`${directory} holds a log but no ${MANIFEST}`);
   }
-  const left = await readSmallFile(fileSystem, { directory, name: PROMISE });
-  if (left !== null && (left as Promised).epoch !== 0)
+  const left = await readSmallFile(fileSystem, { directory, name: HARD_STATE_FILE });
+  if (left !== null && (left as HardState).epoch !== 0)
     throw damagedFault(`${directory} holds hard state (promise.json) but no ${MANIFEST}`);
   const marker = await SyncMarker.open(fileSystem, join(directory, MARKER));
   await marker.close();
-  await writePromise({ fileSystem, directory }, NO_PROMISE);
+  await writeHardState({ fileSystem, directory }, NO_HARD_STATE);
   const format = formatFor((await readSmallFile(fileSystem, { directory, name: BASE })) as Outlined | null);
   const manifest: Manifest = { format, storeId, logName, log: null };
   await writeManifest({ fileSystem, directory }, manifest);
@@ -176,14 +176,14 @@ function formatFor(base: Outlined | null): Manifest['format'] {
  */
 export class StoreFiles {
   /** The promise as it is on disk, with the identity of store.json. */
-  promised: Promised;
+  hardState: HardState;
 
   constructor(
     private readonly place: StorePlace,
     private manifest: Manifest,
-    promised: Promised,
+    hardState: HardState,
   ) {
-    this.promised = { ...promised, identity: manifest.log };
+    this.hardState = { ...hardState, identity: manifest.log };
   }
 
   get storeId(): string {
@@ -204,20 +204,21 @@ export class StoreFiles {
   }
 
   /** Saves the promise. Its identity must equal the saved one or be a later branch of it. */
-  async save(promised: Promised, controlCount?: number): Promise<void> {
-    if (promised.identity !== this.manifest.log)
-      await this.replaceManifest({ ...this.manifest, log: promised.identity });
-    await writePromise(this.place, promised, controlCount);
-    this.promised = promised;
+  async save(hardState: HardState, controlCount?: number): Promise<void> {
+    if (hardState.identity !== this.manifest.log)
+      await this.replaceManifest({ ...this.manifest, log: hardState.identity });
+    await writeHardState(this.place, hardState, controlCount);
+    this.hardState = hardState;
   }
 
   /** Writes a damaged store.json or promise.json again. Resolves with the names of those. */
   async rewriteDamaged(place: StorePlace, outline: OutlineView): Promise<string[]> {
     const names: string[] = [];
     if ((await unlessDamaged(readManifest(place))) === null) names.push(MANIFEST);
-    if ((await unlessDamaged(readPromise(place))) === null) names.push(PROMISE);
+    if ((await unlessDamaged(readHardState(place))) === null) names.push(HARD_STATE_FILE);
     if (names.includes(MANIFEST)) await writeManifest(place, this.manifest);
-    if (names.includes(PROMISE)) await writePromise(place, this.promised, outline.controlCountAt(this.promised.commit));
+    if (names.includes(HARD_STATE_FILE))
+      await writeHardState(place, this.hardState, outline.controlCountAt(this.hardState.commit));
     return names;
   }
 
@@ -239,7 +240,7 @@ export class StoreFiles {
   private async replaceManifest(manifest: Manifest): Promise<void> {
     await writeManifest(this.place, manifest);
     this.manifest = manifest;
-    this.promised = { ...this.promised, identity: manifest.log };
+    this.hardState = { ...this.hardState, identity: manifest.log };
   }
 }
 
@@ -249,10 +250,10 @@ export function writeManifest({ fileSystem, directory }: StorePlace, manifest: M
 }
 
 /** Replaces promise.json durably. */
-export function writePromise(
+export function writeHardState(
   { fileSystem, directory }: StorePlace,
-  { identity: _, ...kept }: Promised,
+  { identity: _, ...kept }: HardState,
   controlCount?: number,
 ): Promise<void> {
-  return replaceSmallFile(fileSystem, { directory, name: PROMISE }, { ...kept, controlCount });
+  return replaceSmallFile(fileSystem, { directory, name: HARD_STATE_FILE }, { ...kept, controlCount });
 }

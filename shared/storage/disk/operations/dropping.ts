@@ -84,7 +84,7 @@ export class Dropping {
   private async dropExactly(index: number): Promise<void> {
     const { log, outline, files, indexes, setAside, keep } = this.parts;
     // Only an operator's purge erases the names of consumers.
-    this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.promised.commit)) || this.hasPurgedNames;
+    this.hasPurgedNames = indexes.consumers.purgeBelow(outline.purgeAt(files.hardState.commit)) || this.hasPurgedNames;
     if (this.hasPurgedNames) {
       await keep('the names of consumers could not be erased', () => this.keepConsumers(log.base.index));
       await this.replaceCheckpoint();
@@ -178,7 +178,7 @@ export class Dropping {
     if (base.index <= log.base.index) return;
     // Merges of many ids take their time, and promises should not wait for them.
     await indexes.flushTo(base.index, flushableIndex);
-    await indexes.ids.forgetTo(forgottenIndexOf(outline, files.promised.commit));
+    await indexes.ids.forgetTo(forgottenIndexOf(outline, files.hardState.commit));
     const encoded = await encodeBase(baseAt(base, outline, indexes.ids.salt));
     await keep('the beginning of the log could not be removed', async () => {
       await files.raiseFormat(TRIMMED_FORMAT);

@@ -55,7 +55,7 @@ export class Snapshotting {
     const install = async (): Promise<boolean> => {
       const base = await this.parts.snapshots.takenBase();
       const index = base?.outline.lastIndex ?? -1;
-      if (index < this.parts.log.base.index || index > this.parts.files.promised.commit) return false;
+      if (index < this.parts.log.base.index || index > this.parts.files.hardState.commit) return false;
       if ((await this.parts.checksumAt(index)) !== base?.running) return false;
       await this.parts.dropping.split(index);
       await this.changes.keep(what, async (files) => {

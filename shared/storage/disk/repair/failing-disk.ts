@@ -7,7 +7,7 @@
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
 import { StorageError } from '#storage/log-store';
-import { IDS, MANIFEST, MARKER, PROMISE, STREAMS, type StorePlace } from '../format/files';
+import { HARD_STATE_FILE, IDS, MANIFEST, MARKER, STREAMS, type StorePlace } from '../format/files';
 import { ifUnreadable } from '../io/bad-sectors';
 import { type OpenFile, withFile } from '../io/file-system';
 import type { ScanProgress } from '../segments/log-scan';
@@ -28,7 +28,7 @@ interface Reading extends StorePlace {
  */
 export async function refuseFailingDisk(reading: Reading): Promise<void> {
   const { fileSystem, directory } = reading;
-  const first = await firstUnreadable(reading, [MANIFEST, PROMISE]);
+  const first = await firstUnreadable(reading, [MANIFEST, HARD_STATE_FILE]);
   if (first === null || !(await fileSystem.list(directory)).includes(MANIFEST)) return;
   const others = (await filesOf(reading)).filter((name) => name !== first);
   const second = await firstUnreadable(reading, others);

@@ -67,7 +67,7 @@ export class Holes {
   }
 
   get trimmedIndex(): number {
-    return trimmedIndexOf(this.parts.outline, this.parts.files.promised);
+    return trimmedIndexOf(this.parts.outline, this.parts.files.hardState);
   }
 
   /** As `LogStore.losses`. */
@@ -256,7 +256,7 @@ export class Holes {
     const found = await reading;
     this.forgetPoints(segment);
     invalidateReads();
-    const { commit } = files.promised;
+    const { commit } = files.hardState;
     const holes = found.filter((stretch, at) => isHole(stretch, { commit, otherHoles: this.open.length + at }));
     const other = found.find((stretch) => !holes.includes(stretch));
     this.add(holes);

@@ -49,9 +49,9 @@ export class Safeguards {
     const { place, files, outline, log, indexes, damagedIndex, flushableIndex } = this.parts;
     this.isQueued = false;
     if (disk !== undefined) this.count = (await readControls(disk, files.storeId)).count;
-    const { promised, storeId } = files;
-    const commit = Math.min(promised.commit, flushableIndex());
-    const trimmed = Math.min(trimmedIndexOf(outline, promised), commit);
+    const { hardState, storeId } = files;
+    const commit = Math.min(hardState.commit, flushableIndex());
+    const trimmed = Math.min(trimmedIndexOf(outline, hardState), commit);
     const count = outline.controlCountAt(commit);
     if (count > Math.max(this.count, outline.controlCountAt(log.base.index))) {
       await writeControls(place, controlsOf(storeId, outline, commit, log.base.index));

@@ -11,9 +11,9 @@
  */
 import { join } from 'node:path';
 import { nullIfMissing } from '#process/system-error';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { longerOf } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE } from '#protocol/promised';
 import { unlessDamaged } from '#storage/storage-fault';
 import { identityOfRecords } from '#storage/store-identity';
 import {
@@ -21,8 +21,8 @@ import {
   IDS,
   isRenewalAsked,
   MANIFEST,
+  readHardState,
   readManifest,
-  readPromise,
   STREAMS,
   StoreFiles,
   type StorePlace,
@@ -71,7 +71,7 @@ export async function beginInstallation(place: StorePlace, now: number): Promise
   if (manifest === null) throw new Error(`${place.directory} holds no store`);
   const { storeId, logName, log } = manifest;
   const what = 'this node was behind the retained log';
-  const kept = { logName, log, promised: await readPromise(place) };
+  const kept = { logName, log, promised: await readHardState(place) };
   await note(place, { phase: 'moving', why: 'snapshot', what, folder: `replaced-${now}`, storeId, kept });
 }
 
@@ -87,9 +87,9 @@ export async function install(place: StorePlace & { readonly logName: string }, 
   await removeFolder(placeOf(place, salvage.folder));
   const outline = new LogOutline();
   outline.restore((await unpackSnapshot(place, storeId)).outline);
-  const files = new StoreFiles(place, await createStore(place, { logName: place.logName, storeId }), NO_PROMISE);
+  const files = new StoreFiles(place, await createStore(place, { logName: place.logName, storeId }), NO_HARD_STATE);
   const identity = longerOf(identityOfRecords(outline), kept.log);
-  await files.save({ ...(kept.promised ?? NO_PROMISE), identity, commit: outline.lastIndex });
+  await files.save({ ...(kept.promised ?? NO_HARD_STATE), identity, commit: outline.lastIndex });
   return true;
 }
 

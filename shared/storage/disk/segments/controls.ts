@@ -2,8 +2,9 @@
  * Reads and writes `controls.json`, a copy of the committed control records after the base. With it, a scan
  * continues the outline of the log across a hole.
  */
+
+import type { HardState } from '#protocol/hard-state';
 import type { LogOutline, OutlineFacts, OutlineView } from '#protocol/log/outline';
-import type { Promised } from '#protocol/promised';
 import { unlessDamaged } from '#storage/storage-fault';
 import { readControlCount, type StorePlace } from '../format/files';
 import { readSmallFile, replaceSmallFile } from '../io/small-file';
@@ -59,7 +60,7 @@ export function bridgeHole(outline: LogOutline, end: HoleEnd, known: KnownContro
 }
 
 /** The last record that the saved hard state calls trimmed; 0: none. */
-export function trimmedIndexOf(outline: OutlineView, { commit, trimmed }: Promised): number {
+export function trimmedIndexOf(outline: OutlineView, { commit, trimmed }: HardState): number {
   const first = Math.max(outline.firstSeqAt(commit), trimmed?.log === outline.identity ? trimmed.first : 1);
   return first === 1 ? 0 : Math.min((outline.indexOf(first) ?? Number.POSITIVE_INFINITY) - 1, commit);
 }

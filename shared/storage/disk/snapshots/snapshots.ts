@@ -40,7 +40,7 @@ export class Snapshots {
   /** As `LogStore.readSnapshot`. All readers of a base share the pass that measures it. */
   async read(baseIndex: number, offset: number): Promise<SnapshotPiece | null> {
     const { files, outline, log, indexes, pieceBytes = PIECE_BYTES } = this.parts;
-    const isTrimmed = baseIndex <= Math.max(log.base.index, trimmedIndexOf(outline, files.promised));
+    const isTrimmed = baseIndex <= Math.max(log.base.index, trimmedIndexOf(outline, files.hardState));
     if (baseIndex === 0 || baseIndex < log.base.index || !isTrimmed) return null;
     const [loss] = indexes.losses;
     if (loss !== undefined) throw indexes.lossFault(loss);

@@ -195,11 +195,11 @@ test('a write that finds no room frees set-aside folders before the core learns 
 });
 
 test('a promise that is durable is an event', async () => {
-  const promised = { ...new MemoryLogStore().promised, epoch: 3 };
-  const { driver, told } = driverOf([{ do: 'savePromise', promised }]);
+  const hardState = { ...new MemoryLogStore().hardState, epoch: 3 };
+  const { driver, told } = driverOf([{ do: 'savePromise', hardState }]);
   driver.dispatch({ type: 'go' });
   await settled();
-  expect(told).toEqual([{ type: 'promiseSaved', promised }]);
+  expect(told).toEqual([{ type: 'promiseSaved', hardState }]);
 });
 
 test('it ticks from the start to the stop, and the broker is left before the store is closed', async () => {

@@ -15,7 +15,7 @@ function soleNode(rereadMs = 0) {
     isReadable: false,
     damage: { holes: [{ keptIndex: 9, next: 10, last: 10, isIndexed: true }], lacksIndex: false },
     baseIndex: 0,
-    promised: { commit: 21 },
+    hardState: { commit: 21 },
     renew: jest.fn(),
     reread: jest.fn(async () => {
       await nextTurn();

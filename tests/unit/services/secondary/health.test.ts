@@ -1,5 +1,5 @@
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE } from '#protocol/promised';
 import { secondaryParts } from '#secondary/core/parts';
 import { SecondaryView } from '#secondary/core/view';
 import { secondaryHealth, secondaryReadiness } from '#secondary/health';
@@ -8,7 +8,7 @@ const SETTINGS = { node: 's1', store: 'A', inMemory: false, logId: null, heartbe
 const BROKER = { blocked: true, consuming: false, redelivered: 1, dropped: 2, malformed: 3, trouble: null };
 
 function partsOf() {
-  return secondaryParts(SETTINGS, { outline: new LogOutline(), promised: NO_PROMISE, checksum: 0 });
+  return secondaryParts(SETTINGS, { outline: new LogOutline(), hardState: NO_HARD_STATE, checksum: 0 });
 }
 
 test('health shows what the machine and the broker edge have counted', () => {

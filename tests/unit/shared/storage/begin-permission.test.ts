@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { createBeginPermission } from '#storage/begin-permission';
 import { openLogStore } from '#storage/open';
 import { writeBeginPermission } from '#storage/write-begin-permission';
@@ -51,7 +51,7 @@ test.each([
   ['a log', async (store: Awaited<ReturnType<typeof open>>) => store.append([new RecordSource().epochRecord()])],
   [
     'an identity and no record',
-    async (store: Awaited<ReturnType<typeof open>>) => store.savePromise({ ...NO_PROMISE, identity: 'aa' }),
+    async (store: Awaited<ReturnType<typeof open>>) => store.savePromise({ ...NO_HARD_STATE, identity: 'aa' }),
   ],
 ])('a folder whose store has %s is refused the permission', async (_, fill) => {
   const store = await open();

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { createBeginPermission } from '#storage/begin-permission';
 import { type FileSystem, nodeFileSystem } from '#storage/disk/io/file-system';
 import { openDiskLogStore } from '#storage/disk/open';
@@ -228,7 +228,7 @@ test('a missing segment, a missing store.json and a lost end are damage', async 
 test('a store that is being replaced says so, and keeps its identity', async () => {
   const { fileSystem } = await written();
   const store = await storeOn(fileSystem);
-  await store.savePromise({ ...NO_PROMISE, identity: `${BRANCH}/cc` });
+  await store.savePromise({ ...NO_HARD_STATE, identity: `${BRANCH}/cc` });
   await store.renew();
   await store.close();
   fileSystem.crashAt = fileSystem.operations + 10;
@@ -259,7 +259,7 @@ test.each([5, 13, 26])(
         fileSystem: nodeFileSystem,
         directory,
       });
-      await store.savePromise({ ...store.promised, commit: 27 });
+      await store.savePromise({ ...store.hardState, commit: 27 });
       let reads = 0;
       const after = async <Result>(read: Promise<Result>): Promise<Result> => {
         const result = await read;

@@ -2,7 +2,7 @@
  * Which log a disk store holds: stores of release 0.1.0, stores of another log, and what a crash
  * leaves of a longer identity.
  */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import { RecordSource } from '#tests/contract/log-records';
@@ -43,7 +43,7 @@ test('a new store writes its log name, and no identity before it knows one', asy
   const fileSystem = CrashingFileSystem.empty();
   const { storeId } = await storeOn(fileSystem);
   expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 1, storeId, logName: 'rlog', log: null });
-  const { identity: _, ...kept } = NO_PROMISE;
+  const { identity: _, ...kept } = NO_HARD_STATE;
   expect(await jsonIn(fileSystem, 'promise.json')).toEqual(kept);
 });
 
@@ -52,7 +52,7 @@ test('a store of release 0.1.0 opens with the identity of its records, and takes
   await makeOld(fileSystem, storeId);
   const store = await storeOn(fileSystem);
   expect(store.storeId).toBe(storeId);
-  expect(store.promised).toEqual({ epoch: 3, reign: 'r', votedFor: 'b/s', log: null, identity: LOG, commit: 0 });
+  expect(store.hardState).toEqual({ epoch: 3, reign: 'r', votedFor: 'b/s', log: null, identity: LOG, commit: 0 });
   expect(plain(await readAll(store))).toEqual(plain(records));
   expect(await jsonIn(fileSystem, 'store.json')).toEqual({ format: 1, storeId, logName: 'rlog', log: LOG });
 });
@@ -62,15 +62,15 @@ test('the identity is in store.json before a promise in it is', async () => {
   for (let crashAt = 1; ; crashAt += 1) {
     const { fileSystem } = await written(2);
     const store = await storeOn(fileSystem);
-    await store.savePromise({ ...NO_PROMISE, epoch: 1, identity: LOG });
+    await store.savePromise({ ...NO_HARD_STATE, epoch: 1, identity: LOG });
     const before = fileSystem.operations;
     fileSystem.crashAt = before + crashAt;
-    const saving = store.savePromise({ ...NO_PROMISE, epoch: 2, log: `${LOG}/bb`, identity: `${LOG}/bb` });
+    const saving = store.savePromise({ ...NO_HARD_STATE, epoch: 2, log: `${LOG}/bb`, identity: `${LOG}/bb` });
     const [{ status } = { status: 'rejected' }] = await Promise.allSettled([saving]);
     for (const kind of ['power loss', 'kill'] as const) {
       const left = await storeOn(fileSystem.afterCrash(kind, randomOf(crashAt)));
-      seen.add(`epoch ${left.promised.epoch}, ${left.promised.identity}`);
-      if (status === 'fulfilled') expect(left.promised).toMatchObject({ epoch: 2, identity: `${LOG}/bb` });
+      seen.add(`epoch ${left.hardState.epoch}, ${left.hardState.identity}`);
+      if (status === 'fulfilled') expect(left.hardState).toMatchObject({ epoch: 2, identity: `${LOG}/bb` });
     }
     if (status === 'fulfilled') break;
   }
@@ -80,16 +80,16 @@ test('the identity is in store.json before a promise in it is', async () => {
 test('a disk without room for a longer identity keeps the old one, and takes it when there is room', async () => {
   const { fileSystem } = await written(2);
   const store = await storeOn(fileSystem);
-  const longer = { ...NO_PROMISE, epoch: 2, identity: `${LOG}/bb` };
+  const longer = { ...NO_HARD_STATE, epoch: 2, identity: `${LOG}/bb` };
   for (const room of [0, 150]) {
     fileSystem.room = room;
     await expect(store.savePromise(longer)).rejects.toMatchObject({ code: 'full', fatal: false });
-    expect(store.promised.epoch).toBe(0);
-    expect((await storeOn(fileSystem.copy())).promised.identity).toBe(store.promised.identity);
+    expect(store.hardState.epoch).toBe(0);
+    expect((await storeOn(fileSystem.copy())).hardState.identity).toBe(store.hardState.identity);
   }
   fileSystem.room = Number.POSITIVE_INFINITY;
   await store.savePromise(longer);
-  expect((await storeOn(fileSystem.copy())).promised).toEqual(longer);
+  expect((await storeOn(fileSystem.copy())).hardState).toEqual(longer);
 });
 
 test('records that are cut leave the identity of a forced list', async () => {
@@ -99,10 +99,10 @@ test('records that are cut leave the identity of a forced list', async () => {
   await store.close();
   const forced = await storeOn(fileSystem);
   const identity = `${LOG}/0000000000000002`;
-  expect(forced.promised.identity).toBe(identity);
+  expect(forced.hardState.identity).toBe(identity);
   await forced.truncateAfter(3);
   await forced.close();
-  expect((await storeOn(fileSystem)).promised.identity).toBe(identity);
+  expect((await storeOn(fileSystem)).hardState.identity).toBe(identity);
 });
 
 test('records of another log than the one of store.json are damage', async () => {
@@ -145,10 +145,10 @@ describe('a store of another log', () => {
   test('is one whose log id differs: its own log id opens it, and so does a node that is blank', async () => {
     const { fileSystem } = await written(4);
     const { opened } = await open(fileSystem, { logId: LOG });
-    await opened.store.savePromise({ ...NO_PROMISE, identity: `${LOG}/bb` });
+    await opened.store.savePromise({ ...NO_HARD_STATE, identity: `${LOG}/bb` });
     await opened.store.close();
-    expect((await open(fileSystem, { logId: LOG })).opened.store.promised.identity).toBe(`${LOG}/bb`);
+    expect((await open(fileSystem, { logId: LOG })).opened.store.hardState.identity).toBe(`${LOG}/bb`);
     const blank = await open(CrashingFileSystem.empty(), { logId: 'ffff' });
-    expect(blank.opened.store.promised.identity).toBeNull();
+    expect(blank.opened.store.hardState.identity).toBeNull();
   });
 });

@@ -1,8 +1,8 @@
 import type { Answer, MasterEffect, MasterEvent } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
 import type { MasterCoreSettings } from '#master/core/settings';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord, type LogRecord } from '#protocol/record';
 import { saidEnd } from '#protocol/wire/messages';
 
@@ -35,18 +35,18 @@ class Lone {
   constructor(
     settings: Partial<MasterCoreSettings> = {},
     records: readonly LogRecord[] = [],
-    kept: Partial<Promised> = {},
+    kept: Partial<HardState> = {},
   ) {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
     this.records.push(...records);
-    const promised = { ...NO_PROMISE, epoch: outline.lastEpoch, ...kept };
+    const hardState = { ...NO_HARD_STATE, epoch: outline.lastEpoch, ...kept };
     const seqOfId = (id: string) => this.records.find((record) => record.id === id)?.seq ?? null;
     this.machine = new MasterMachine(
       { ...SETTINGS, ...settings },
       {
         outline,
-        promised,
+        hardState,
         checksum: 0,
         seqOfId,
         headOf: () => null,
@@ -89,7 +89,7 @@ class Lone {
       this.records.push(...effect.records);
       this.tell({ type: 'stored', generation: effect.generation, checksum: 0 });
     } else if (effect.do === 'savePromise') {
-      this.tell({ type: 'promiseSaved', promised: effect.promised });
+      this.tell({ type: 'promiseSaved', hardState: effect.hardState });
     } else if (effect.do === 'declare' && this.isToldAtOnce) {
       this.tell({ type: 'declared' });
     } else if (effect.do === 'publish') {
@@ -258,7 +258,7 @@ test('what a master saves beside its vote does not change the vote, which it may
   const records = [controlRecord({ index: 1, epoch: 3, seq: 0 }, opening)];
   const lone = new Lone({}, records, { reign: LOG, votedFor: 's1/S1', log: LOG, identity: LOG });
   lone.tell({ type: 'locked' }, announce(4, `${LOG}/cccccccccccccccc`));
-  const saved = lone.effects.flatMap((effect) => (effect.do === 'savePromise' ? [effect.promised] : []));
+  const saved = lone.effects.flatMap((effect) => (effect.do === 'savePromise' ? [effect.hardState] : []));
   expect(saved).toMatchObject([{ epoch: 3, votedFor: 's1/S1', identity: `${LOG}/cccccccccccccccc` }]);
 });
 

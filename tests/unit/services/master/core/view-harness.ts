@@ -5,8 +5,8 @@ import { Raft } from '#master/core/raft';
 import type { MasterCoreSettings } from '#master/core/settings';
 import { MasterState } from '#master/core/state';
 import { MasterView } from '#master/core/view';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord, entryRecord, type Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import { beat, REIGN, SELF, SETTINGS } from './reign-harness';
@@ -34,7 +34,7 @@ interface Kept {
   /** Voters of the log; empty: there is no log. */
   readonly voters?: readonly Voter[];
   readonly removed?: readonly string[];
-  readonly promised?: Partial<Promised>;
+  readonly hardState?: Partial<HardState>;
 }
 
 /** A master with a log of three members, and what it hears. */
@@ -43,11 +43,11 @@ export class ViewHarness {
   readonly raft: Raft;
   readonly view: MasterView;
 
-  constructor({ settings = {}, voters = VOTERS, removed = [], promised = {} }: Kept = {}) {
+  constructor({ settings = {}, voters = VOTERS, removed = [], hardState = {} }: Kept = {}) {
     const outline = voters.length === 0 ? new LogOutline() : outlineOf(voters, removed);
     const start = {
       outline,
-      promised: { ...NO_PROMISE, ...promised },
+      hardState: { ...NO_HARD_STATE, ...hardState },
       checksum: 0,
       seqOfId: () => null,
       headOf: () => null,
@@ -82,7 +82,7 @@ export class ViewHarness {
     const claim = { epoch: 2, reign: REIGN, log: this.view.identity };
     const options = { claim, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
     this.raft.becomeCandidate(new Candidacy(log, options));
-    this.candidate.candidacy.recordPromised(now, []);
+    this.candidate.candidacy.recordOwnVoteDurable(now, []);
     return this;
   }
 

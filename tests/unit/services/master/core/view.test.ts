@@ -259,9 +259,9 @@ describe('what if nodes were lost', () => {
 });
 
 test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
-  ['recovering', () => new ViewHarness({ promised: { epoch: 9 } }), 9],
-  ['recovering', () => new ViewHarness({ promised: { epoch: 9 } }).up().reign(), 2],
-  ['reigning', () => openMaster({ promised: { epoch: 9 } }), 2],
+  ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }), 9],
+  ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().reign(), 2],
+  ['reigning', () => openMaster({ hardState: { epoch: 9 } }), 2],
 ])('a master is %s, in the epoch of its reign or the one promised last', (phase, create, epoch) => {
   const { view } = create();
   expect([view.phaseName, view.epoch.epoch]).toEqual([phase, epoch]);
@@ -289,9 +289,9 @@ test('a master that another process locks out is a standby, though its reign goe
 test.each<[what: string, kept: ConstructorParameters<typeof ViewHarness>[0], identity: string | null]>([
   ['nothing at all', { voters: [] }, null],
   ['the settings', { voters: [], settings: { logId: 'r8' } }, 'r8'],
-  ['its promise', { voters: [], promised: { identity: 'r7' }, settings: { logId: 'r8' } }, 'r7'],
-  ['its records', { promised: {} }, LOG],
-  ['a promise of a later branch', { promised: { identity: 'r1/r2' } }, 'r1/r2'],
+  ['its promise', { voters: [], hardState: { identity: 'r7' }, settings: { logId: 'r8' } }, 'r7'],
+  ['its records', { hardState: {} }, LOG],
+  ['a promise of a later branch', { hardState: { identity: 'r1/r2' } }, 'r1/r2'],
 ])('a master knows its log by %s', (_, kept, identity) => {
   expect(new ViewHarness(kept).view.identity).toBe(identity);
 });

@@ -4,8 +4,8 @@ import { MasterState } from '#master/core/state';
 import { MasterView } from '#master/core/view';
 import { masterHealth } from '#master/status/health';
 import type { Environment } from '#process/settings';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE } from '#protocol/promised';
 
 const counted = { fetches: 1, dropped: 2, malformed: 3 };
 
@@ -14,7 +14,7 @@ function healthOf(environment: Environment, hindrances: readonly string[] = []) 
   const self = { node: 'm', store: 'A', birth: 'auto', logId: null, inMemory: false } as const;
   const start = {
     outline: new LogOutline(),
-    promised: NO_PROMISE,
+    hardState: NO_HARD_STATE,
     checksum: 0,
     seqOfId: () => null,
     headOf: () => null,

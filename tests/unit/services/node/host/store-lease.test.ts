@@ -33,9 +33,9 @@ function holdSave() {
     release = resolve;
   });
   const { save } = StoreFiles.prototype;
-  jest.spyOn(StoreFiles.prototype, 'save').mockImplementationOnce(async function (promised) {
+  jest.spyOn(StoreFiles.prototype, 'save').mockImplementationOnce(async function (hardState) {
     await held;
-    return save.call(this, promised);
+    return save.call(this, hardState);
   });
   return release;
 }
@@ -57,7 +57,7 @@ afterEach(async () => {
 test('the next role has what the former one was writing, and the change costs no sync', async () => {
   const writes = [store.append([RECORD]), store.savePromise(VOTE)];
   await changeRole();
-  expect([store.opened.lastIndex, store.durableIndex, store.promised]).toEqual([1, 1, VOTE]);
+  expect([store.opened.lastIndex, store.durableIndex, store.hardState]).toEqual([1, 1, VOTE]);
   await Promise.all(writes);
   const { syncCount, syncs } = store;
   await changeRole();
@@ -77,7 +77,7 @@ test('the former role can neither write nor read, nor close the store of the nex
     await expect(work).rejects.toMatchObject({ code: 'closed' });
   await former.close();
   await store.append([RECORD]);
-  expect(store.promised.epoch).toBe(0);
+  expect(store.hardState.epoch).toBe(0);
 });
 
 test('a slow save of the commit index delays no role, and does not overwrite the next vote', async () => {
@@ -86,11 +86,11 @@ test('a slow save of the commit index delays no role, and does not overwrite the
   const release = holdSave();
   const saving = store.savePromise({ ...VOTE, commit: 1 });
   await changeRole();
-  expect(store.promised).toEqual(VOTE);
+  expect(store.hardState).toEqual(VOTE);
   const voting = store.savePromise({ ...VOTE, epoch: 2 });
   release();
   await Promise.all([saving, voting]);
-  expect(store.promised.epoch).toBe(2);
+  expect(store.hardState.epoch).toBe(2);
 });
 
 test('a renewal that the former role has asked for is carried out', async () => {

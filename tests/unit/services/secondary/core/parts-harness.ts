@@ -1,6 +1,7 @@
 /** The parts of a secondary's machine for the tests, with a log of one epoch. */
+
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
@@ -50,13 +51,13 @@ export class PartsHarness {
   readonly view: SecondaryView;
   readonly replication: Replication;
 
-  constructor(promised: Partial<Promised> = {}, logId: string | null = null) {
+  constructor(hardState: Partial<HardState> = {}, logId: string | null = null) {
     const outline = new LogOutline();
     for (const record of recordsAfter(0, LENGTH)) outline.append(record);
     const settings = { node: 's1', store: 'A', inMemory: false, logId, heartbeatIntervalMs: INTERVAL_MS };
     this.parts = secondaryParts(
       { ...settings, gapTimeoutMs: GAP_MS },
-      { outline, promised: { ...NO_PROMISE, ...SENDER, identity: 'r1', ...promised }, checksum: CHECKSUM },
+      { outline, hardState: { ...NO_HARD_STATE, ...SENDER, identity: 'r1', ...hardState }, checksum: CHECKSUM },
     );
     this.view = new SecondaryView(this.parts);
     this.replication = new Replication(this.parts, this.view);
@@ -82,9 +83,9 @@ export class PartsHarness {
   }
 
   /** A higher epoch is promised, and the promise is not durable yet. */
-  promise(): void {
+  adoptEpoch(): void {
     this.parts.placement.becomeUnchecked();
-    this.parts.ballot.promiseReign(NEXT, []);
+    this.parts.ballot.adoptEpochOfLeader(NEXT, []);
   }
 
   /** The log is found to differ from the master's. */

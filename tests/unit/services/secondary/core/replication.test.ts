@@ -94,7 +94,7 @@ describe('a delivery without records to append', () => {
     ['of another log', none, batch(LENGTH, 1, { log: 'r9' }), ['settle 7']],
     ['for a node that differs', (node) => node.differ(), batch(LENGTH, 1), ['settle 7']],
     ['of an epoch that was not announced', none, batch(LENGTH, 1, { ...NEXT }), ['settle 7', 'ack']],
-    ['of a stale epoch tells its sender', (node) => node.promise(), batch(LENGTH, 1), ['heartbeat', 'settle 7']],
+    ['of a stale epoch tells its sender', (node) => node.adoptEpoch(), batch(LENGTH, 1), ['heartbeat', 'settle 7']],
     [
       'that contradicts the log',
       none,
@@ -127,7 +127,7 @@ describe('a delivery without records to append', () => {
 
   test('of a stale epoch is counted each time, and its sender is told once an interval', () => {
     const node = follower();
-    node.promise();
+    node.adoptEpoch();
     const fenced = [0, INTERVAL_MS - 1, INTERVAL_MS].map(
       (now) => sentIn(node.deliver(7, batch(LENGTH, 1), { now }), 'heartbeat').length,
     );
@@ -204,7 +204,7 @@ describe('a log that is not checked against the epoch followed', () => {
 
   test('is not checked before the promise is durable', () => {
     const node = follower();
-    node.promise();
+    node.adoptEpoch();
     node.deliver(7, batch(LENGTH, 1, NEXT));
     expect(node.view.isSynced).toBe(false);
   });
@@ -245,7 +245,7 @@ describe('an answer that the logs part', () => {
 
   test('changes nothing before the promise is durable', () => {
     const node = follower();
-    node.promise();
+    node.adoptEpoch();
     expect([receive(node), node.view.outline.lastIndex]).toEqual([[], LENGTH]);
   });
 

@@ -1,6 +1,6 @@
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
-import { NO_PROMISE } from '#protocol/promised';
 import { controlRecord, entryRecord, type LogRecord } from '#protocol/record';
 import { decodeWire, encodeWire } from '#protocol/wire/codec';
 import type { WireMessage } from '#protocol/wire/messages';
@@ -28,8 +28,8 @@ function reporterOf({ isBlank = false, inMemory = false, promotable = false } = 
   const outline = new LogOutline();
   for (const record of isBlank ? [] : RECORDS) outline.append(record);
   const log = new ReplicaLog({ outline, checksum: CHECKSUM, commit: 0 });
-  const promised = isBlank ? NO_PROMISE : { ...NO_PROMISE, epoch: 2, reign: 'r2', log: 'r1', identity: 'r1' };
-  const ballot = new Ballot({ self: SELF, inMemory, logId: null, log }, promised);
+  const hardState = isBlank ? NO_HARD_STATE : { ...NO_HARD_STATE, epoch: 2, reign: 'r2', log: 'r1', identity: 'r1' };
+  const ballot = new Ballot({ self: SELF, inMemory, logId: null, log }, hardState);
   const reporter = new Reporter(
     { self: SELF, inMemory, log, following: ballot, master: { queue: null }, promotable },
     INTERVAL_MS,

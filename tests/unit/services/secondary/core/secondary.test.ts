@@ -1,6 +1,7 @@
 /** What the machine makes of messages in an order that a broker may bring them in. */
+
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
-import { NO_PROMISE } from '#protocol/promised';
 import { controlRecord, entryRecord } from '#protocol/record';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
@@ -38,9 +39,9 @@ describe('a node whose log differs', () => {
   }
 
   test('names the first entry that differs, though each answer comes again, after the next question', () => {
-    const promised = { ...NO_PROMISE, epoch: 3, reign: 'r3', log: 'r1', identity: 'r1' };
+    const hardState = { ...NO_HARD_STATE, epoch: 3, reign: 'r3', log: 'r1', identity: 'r1' };
     const machine = new SecondaryMachine(
-      secondaryParts(SETTINGS, { outline: outlineOf(13), promised, checksum: LENGTH }),
+      secondaryParts(SETTINGS, { outline: outlineOf(13), hardState, checksum: LENGTH }),
     );
     const receive = (message: WireMessage) => machine.step(0, { type: 'wire', message, replyTo: null, fail: false });
     machine.step(0, { type: 'up' });
@@ -63,7 +64,7 @@ describe('a node whose log differs', () => {
 
 test('a node whose queue the master cannot make joins once an interval, however often it looks for it', () => {
   const machine = new SecondaryMachine(
-    secondaryParts(SETTINGS, { outline: new LogOutline(), promised: NO_PROMISE, checksum: 0 }),
+    secondaryParts(SETTINGS, { outline: new LogOutline(), hardState: NO_HARD_STATE, checksum: 0 }),
   );
   machine.step(0, { type: 'up' });
   const missing = (now: number) => machine.step(now, { type: 'entriesMissing' });
@@ -72,8 +73,8 @@ test('a node whose queue the master cannot make joins once an interval, however 
 });
 
 test('an announcement that asks is answered at once, while no higher epoch is promised', () => {
-  const promised = { ...NO_PROMISE, epoch: 3, reign: 'r3', identity: 'r1' };
-  const machine = new SecondaryMachine(secondaryParts(SETTINGS, { outline: outlineOf(6), promised, checksum: 0 }));
+  const hardState = { ...NO_HARD_STATE, epoch: 3, reign: 'r3', identity: 'r1' };
+  const machine = new SecondaryMachine(secondaryParts(SETTINGS, { outline: outlineOf(6), hardState, checksum: 0 }));
   machine.step(0, { type: 'up' });
   const receive = (message: WireMessage) =>
     machine

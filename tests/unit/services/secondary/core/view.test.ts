@@ -118,6 +118,6 @@ test('one line says who it is, whether the log is checked, and whether it consum
   expect(`${node.view}`).toMatch(/^s1 synced e1 .*buffered 0 whole$/);
   node.replication.consume([]);
   expect(`${node.view}`).toMatch(/^s1 synced consuming e1 /);
-  node.promise();
+  node.adoptEpoch();
   expect(`${node.view}`).toMatch(/^s1 unchecked consuming e3 /);
 });

@@ -1,16 +1,16 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { TrimPoint } from '#protocol/log/trim-point';
-import { NO_PROMISE } from '#protocol/promised';
 import { openLogStore } from '#storage/open';
 
 test('a trim point hides entries once it is saved, and never moves back', () => {
   const point = new TrimPoint(undefined);
   expect([point.learn('a'), point.learn('a', 83), point.learn('a', 78)]).toEqual([false, true, false]);
   expect([point.isSaved, point.firstSeqOf('a')]).toEqual([false, 1]);
-  point.recordSaved({ ...NO_PROMISE, ...point.toSave });
-  point.recordSaved({ ...NO_PROMISE, trimmed: { log: 'a', first: 78 } });
+  point.recordSaved({ ...NO_HARD_STATE, ...point.toSave });
+  point.recordSaved({ ...NO_HARD_STATE, trimmed: { log: 'a', first: 78 } });
   expect([point.isSaved, point.firstSeqOf('a')]).toEqual([true, 83]);
 });
 
@@ -25,11 +25,11 @@ test('a disk store keeps it over a restart', async () => {
   try {
     const trimmed = { log: 'a', first: 83 };
     const store = await open();
-    await store.savePromise({ ...NO_PROMISE, trimmed });
+    await store.savePromise({ ...NO_HARD_STATE, trimmed });
     await store.close();
     const reopened = await open();
     await reopened.close();
-    expect(reopened.promised.trimmed).toEqual(trimmed);
+    expect(reopened.hardState.trimmed).toEqual(trimmed);
   } finally {
     await rm(dataDir, { recursive: true });
   }

@@ -2,7 +2,7 @@
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { type BackupFile, readBackup, readBackups } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
@@ -47,7 +47,7 @@ async function append(count: number, isUnit = false): Promise<void> {
 
 async function dropUpTo(index: number): Promise<void> {
   const { store } = log;
-  await store.savePromise({ ...NO_PROMISE, identity: store.opened.identity, commit: store.durableIndex });
+  await store.savePromise({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
   await store.dropUpTo(index, true);
   expect(store.baseIndex).toBe(index);
 }

@@ -87,7 +87,7 @@ test('a new log has the seqs, ids, times and messages, and this node as its only
     const { log: identity } = restored;
     const votedFor = `master/${store.storeId}`;
     const reign = backups.store.opened.lastReign;
-    expect(store.promised).toEqual({ epoch: 3, reign, votedFor, log: identity, identity, commit: 8 });
+    expect(store.hardState).toEqual({ epoch: 3, reign, votedFor, log: identity, identity, commit: 8 });
     expect(store.opened.newestConfiguration().members).toEqual({ control: 'members', voters: [self], members: [] });
     // Ids that the former masters gave are known as well as those of clients.
     expect([generatedId(`${'0'.repeat(15)}1`, 2), 'order-1'].map((id) => store.seqOfId(id))).toEqual([2, 4]);
@@ -115,7 +115,7 @@ test('the same log has the records as they were, in a store that no one has coun
       records.map(({ bytes }) => Buffer.from(bytes)),
     );
     expect(store.checksum).toBe(backups.store.checksum);
-    expect(store.promised).toMatchObject({ epoch: 2, votedFor: 'master/s1', commit: 7 });
+    expect(store.hardState).toMatchObject({ epoch: 2, votedFor: 'master/s1', commit: 7 });
     expect(store.opened.newestConfiguration().members?.voters).not.toContainEqual(
       expect.objectContaining({ store: store.storeId }),
     );

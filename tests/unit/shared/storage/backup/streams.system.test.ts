@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { summaryOf } from '#cli/inspect/summary';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, entryOf, entryRecord } from '#protocol/record';
 import { readBackup } from '#storage/backup/file';
 import { restoreStore } from '#storage/backup/restore';
@@ -59,7 +59,7 @@ afterEach(async () => {
 async function trimInsideUnit() {
   const { store } = log;
   await log.append(source.trimRecord(50));
-  await store.savePromise({ ...NO_PROMISE, identity: store.opened.identity, commit: store.durableIndex });
+  await store.savePromise({ ...NO_HARD_STATE, identity: store.opened.identity, commit: store.durableIndex });
   await store.dropUpTo(store.opened.indexOf(49));
   expect(store.opened.seqAt(store.baseIndex)).toBeGreaterThan(4);
 }

@@ -1,5 +1,5 @@
 /** A log on a small disk that has lost its beginning, of which backups are made. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { RecordSource } from '#tests/contract/log-records';
 import { FakeBackups } from '#tests/support/fakes/backups';
@@ -53,7 +53,7 @@ export class TrimmedLog {
     const { store } = this.backups;
     await this.append(this.source.trimRecord(first, idsFrom));
     const identity = store.opened.identity;
-    await store.savePromise({ ...NO_PROMISE, identity, commit: store.durableIndex });
+    await store.savePromise({ ...NO_HARD_STATE, identity, commit: store.durableIndex });
     await store.dropUpTo((store.opened.indexOf(first) ?? 0) - 1);
   }
 

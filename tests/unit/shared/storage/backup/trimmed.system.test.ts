@@ -86,7 +86,7 @@ test('a new log begins where the backup does, and knows the ids of all entries b
       false,
     ]);
     expect(store.opened.identity).toBe(restored.log);
-    expect(store.promised).toMatchObject({ identity: restored.log, commit: store.durableIndex, epoch: 3 });
+    expect(store.hardState).toMatchObject({ identity: restored.log, commit: store.durableIndex, epoch: 3 });
     const voters = [{ node: 'master', store: store.storeId }];
     expect(store.opened.newestConfiguration().members).toEqual({ control: 'members', voters, members: [] });
   });
@@ -105,9 +105,9 @@ test('a reign that had no entry yet where the backup begins is known by its reig
     const { store } = log.backups;
     lastBefore.add(log.records[store.baseIndex - 1]?.control?.control ?? 'entry');
     await restore([await keep('all', await backupBytes(log.backups))]);
-    await opened(async ({ opened: outline, promised }) => {
+    await opened(async ({ opened: outline, hardState }) => {
       expect(outline.factsUpTo(outline.lastIndex).epochs.map(({ reign }) => reign)).not.toContain('');
-      expect(promised.reign).toBe(store.opened.lastReign);
+      expect(hardState.reign).toBe(store.opened.lastReign);
     });
     await opened(async (restored) => expect(seqsOfIds(restored)).toEqual(allSeqs()));
     await rm(join(parent, 'master'), { recursive: true });
@@ -125,7 +125,7 @@ test('the restored log is trimmed, copied by other nodes and backed up again, an
       await store.append(records);
       for (const record of records) outline.append(record);
     }
-    await store.savePromise({ ...store.promised, commit: store.durableIndex });
+    await store.savePromise({ ...store.hardState, commit: store.durableIndex });
     await store.dropUpTo(store.durableIndex);
     expect(outline.seqAt(store.baseIndex)).toBe(100);
     await snapshotInto('another', store);
@@ -145,7 +145,7 @@ test('the same log has its records, epochs and checksums as they were', async ()
     const { lastIndex } = former.opened;
     expect(store.opened.factsUpTo(lastIndex)).toEqual(former.opened.factsUpTo(lastIndex));
     expect([store.baseIndex, store.checksum]).toEqual([former.baseIndex, former.checksum]);
-    expect(store.promised).toMatchObject({ epoch: 2, votedFor: 'master/s1', commit: lastIndex });
+    expect(store.hardState).toMatchObject({ epoch: 2, votedFor: 'master/s1', commit: lastIndex });
     expect(seqsOfIds(store)).toEqual(allSeqs());
   });
 });

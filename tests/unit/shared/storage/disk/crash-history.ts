@@ -5,8 +5,8 @@
  * beginning, as far as was asked for, and its ids are known all the same.
  */
 
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { branchOf, type Identity, isPrefixOf, longerOf } from '#protocol/identity';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import type { LogRecord } from '#protocol/record';
 import type { LogStore } from '#storage/log-store';
 import { RecordSource } from '#tests/contract/log-records';
@@ -23,8 +23,8 @@ export class CrashHistory {
   readonly operations: LogOperation[] = [];
   /** Log operations that resolved, from the first on. */
   resolved = 0;
-  readonly promises: Promised[] = [NO_PROMISE];
-  promisesResolved = 1;
+  readonly hardStates: HardState[] = [NO_HARD_STATE];
+  hardStatesResolved = 1;
   /** Of the last promise, and the index that no truncation may pass. */
   private identity: Identity | null = null;
   private commit = 0;
@@ -69,9 +69,9 @@ export class CrashHistory {
     const { durableIndex, checksum, opened } = store;
     if (durableIndex !== found.length || opened.lastIndex !== found.length) throw new Error(`ends at ${durableIndex}`);
     if (checksum !== checksumOf(found)) throw new Error('another checksum');
-    const allowed = this.promises.slice(this.promisesResolved - 1);
-    if (!allowed.some((promised) => withoutIdentity(promised) === withoutIdentity(store.promised)))
-      throw new Error(`promised ${JSON.stringify(store.promised)}`);
+    const allowed = this.hardStates.slice(this.hardStatesResolved - 1);
+    if (!allowed.some((hardState) => withoutIdentity(hardState) === withoutIdentity(store.hardState)))
+      throw new Error(`promised ${JSON.stringify(store.hardState)}`);
     this.checkIdentity(store, allowed);
     this.checkIds(store, found);
     if (this.hasStreams) checkStreams(store, found);
@@ -83,10 +83,10 @@ export class CrashHistory {
     [this.dropAsked, this.dropResolved] = [store.baseIndex, store.baseIndex];
     this.operations.splice(0, this.operations.length, { append: [...this.log] });
     this.resolved = 1;
-    this.promises.splice(0, this.promises.length, store.promised);
-    this.promisesResolved = 1;
-    this.identity = store.promised.identity;
-    this.commit = store.promised.commit;
+    this.hardStates.splice(0, this.hardStates.length, store.hardState);
+    this.hardStatesResolved = 1;
+    this.identity = store.hardState.identity;
+    this.commit = store.hardState.commit;
     this.backTo(this.log.at(-1) ?? null);
     // A truncation of the whole log may not have come to the disk.
     this.source.epoch = Math.max(this.source.epoch, this.log.at(-1)?.epoch ?? 0);
@@ -112,8 +112,8 @@ export class CrashHistory {
   /**
    * At least what was resolved and what the records say, at most what was asked or what they say.
    */
-  private checkIdentity(store: LogStore, allowed: readonly Promised[]): void {
-    const { identity } = store.promised;
+  private checkIdentity(store: LogStore, allowed: readonly HardState[]): void {
+    const { identity } = store.hardState;
     const least = longerOf(allowed[0]?.identity ?? null, store.opened.identity);
     const most = longerOf(allowed.at(-1)?.identity ?? null, store.opened.identity);
     if (!isPrefixOf(least, identity) || !isPrefixOf(identity, most)) {
@@ -141,7 +141,7 @@ export class CrashHistory {
     const what = this.random();
     if (what < 0.15) return this.savePromise(store);
     if (what < 0.27 && this.log.length > 0) return this.truncate(store);
-    if (what < 0.34 && store.promised.commit > store.baseIndex) return this.drop(store);
+    if (what < 0.34 && store.hardState.commit > store.baseIndex) return this.drop(store);
     const records = this.nextRecords();
     this.log.push(...records);
     return this.follow({ append: records }, store.append(records));
@@ -168,7 +168,7 @@ export class CrashHistory {
   }
 
   private async drop(store: LogStore): Promise<void> {
-    const index = store.promised.commit;
+    const index = store.hardState.commit;
     this.dropAsked = Math.max(this.dropAsked, index);
     await store.dropUpTo(index);
     this.dropResolved = Math.max(this.dropResolved, store.baseIndex);
@@ -183,14 +183,21 @@ export class CrashHistory {
   private async savePromise(store: LogStore): Promise<void> {
     const votedFor = this.random() < 0.5 ? null : 'a/s';
     if (this.random() < 0.25)
-      this.identity = this.identity === null ? LOG_ID : branchOf(this.identity, `b${this.promises.length}`);
+      this.identity = this.identity === null ? LOG_ID : branchOf(this.identity, `b${this.hardStates.length}`);
     const isSettled = this.resolved === this.operations.length;
     if (isSettled && this.random() < 0.5) this.commit = this.log.length;
     const { identity, commit } = this;
-    const promised: Promised = { epoch: this.promises.length, reign: 'r', votedFor, log: identity, identity, commit };
-    const place = this.promises.push(promised);
-    await store.savePromise(promised);
-    this.promisesResolved = Math.max(this.promisesResolved, place);
+    const hardState: HardState = {
+      epoch: this.hardStates.length,
+      reign: 'r',
+      votedFor,
+      log: identity,
+      identity,
+      commit,
+    };
+    const place = this.hardStates.push(hardState);
+    await store.savePromise(hardState);
+    this.hardStatesResolved = Math.max(this.hardStatesResolved, place);
   }
 
   private async follow(operation: LogOperation, done: Promise<void>): Promise<void> {
@@ -200,7 +207,7 @@ export class CrashHistory {
   }
 }
 
-function withoutIdentity({ identity: _, ...others }: Promised): string {
+function withoutIdentity({ identity: _, ...others }: HardState): string {
   return JSON.stringify(others);
 }
 

@@ -1,4 +1,4 @@
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { StorageError } from '#storage/log-store';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
@@ -6,7 +6,7 @@ import { CrashingFileSystem } from './crashing-file-system';
 import { DIRECTORY, randomOf, storeOn } from './disk-harness';
 
 const LOG = '0000000000000001';
-const PROMISED = { ...NO_PROMISE, epoch: 3, reign: 'r', votedFor: 'b/s', identity: LOG, commit: 0 };
+const HARD_STATE = { ...NO_HARD_STATE, epoch: 3, reign: 'r', votedFor: 'b/s', identity: LOG, commit: 0 };
 const LAST_SEGMENT = /\.log$/;
 
 /** A closed store of several segments and runs, and what is in it. */
@@ -21,7 +21,7 @@ async function written(): Promise<{ fileSystem: CrashingFileSystem; records: unk
     for (const { id, seq } of records) ids.set(id ?? '', seq);
     await store.append(records);
   }
-  await store.savePromise(PROMISED);
+  await store.savePromise(HARD_STATE);
   const records = plain(await readAll(store));
   await store.close();
   return { fileSystem, records, ids };
@@ -71,7 +71,7 @@ async function expectEqual(
   ids: Map<string, number>,
 ): Promise<void> {
   expect(plain(await readAll(store))).toEqual(records);
-  expect(store.promised).toEqual(PROMISED);
+  expect(store.hardState).toEqual(HARD_STATE);
   expect([...ids].filter(([id, seq]) => store.seqOfId(id) !== seq)).toEqual([]);
 }
 

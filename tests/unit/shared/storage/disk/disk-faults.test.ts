@@ -1,4 +1,4 @@
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
 import { plain, readAll } from '#tests/contract/log-store';
 import { CrashingFileSystem } from './crashing-file-system';
@@ -97,15 +97,15 @@ describe('a disk without room', () => {
   test('keeps the old promise', async () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
-    const kept = { ...NO_PROMISE, epoch: 1, reign: 'r' };
+    const kept = { ...NO_HARD_STATE, epoch: 1, reign: 'r' };
     await store.savePromise(kept);
     fileSystem.room = 5;
     expect(await Promise.allSettled([store.savePromise({ ...kept, epoch: 2 })])).toMatchObject([FULL]);
-    expect(store.promised).toEqual(kept);
+    expect(store.hardState).toEqual(kept);
     fileSystem.room = Number.POSITIVE_INFINITY;
-    expect((await storeOn(fileSystem.copy())).promised).toEqual(kept);
+    expect((await storeOn(fileSystem.copy())).hardState).toEqual(kept);
     await store.savePromise({ ...kept, epoch: 3 });
-    expect((await storeOn(fileSystem.copy())).promised.epoch).toBe(3);
+    expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(3);
   });
 
   test('keeps the ids in memory until there is room for a run', async () => {
@@ -131,7 +131,7 @@ describe('a sync that fails', () => {
     const appends = [store.append(source.entries(1)), store.append(source.entries(1)), store.truncateAfter(1)];
     expect(await Promise.allSettled(appends)).toMatchObject([FAILED, FAILED, FAILED]);
     fileSystem.failing = null;
-    const later = [store.append([]), store.truncateAfter(0), store.savePromise({ ...NO_PROMISE, epoch: 1 })];
+    const later = [store.append([]), store.truncateAfter(0), store.savePromise({ ...NO_HARD_STATE, epoch: 1 })];
     expect(await Promise.allSettled(later)).toMatchObject([FAILED, FAILED, FAILED]);
     expect(store.durableIndex).toBe(2);
     expect(await store.read(1, NO_LIMITS)).toHaveLength(1);
@@ -141,7 +141,7 @@ describe('a sync that fails', () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     fileSystem.failing = operation;
-    expect(await Promise.allSettled([store.savePromise({ ...NO_PROMISE, epoch: 1 })])).toMatchObject([FAILED]);
+    expect(await Promise.allSettled([store.savePromise({ ...NO_HARD_STATE, epoch: 1 })])).toMatchObject([FAILED]);
     fileSystem.failing = null;
     expect(await Promise.allSettled([store.append([])])).toMatchObject([FAILED]);
   });
@@ -243,13 +243,13 @@ describe('a process without a free file descriptor', () => {
     const fileSystem = CrashingFileSystem.empty();
     const store = await storeOn(fileSystem);
     fileSystem.descriptors = left;
-    const promised = { ...NO_PROMISE, epoch: 2 };
-    expect(await Promise.allSettled([store.savePromise(promised)])).toMatchObject([NO_DESCRIPTOR]);
-    expect(store.promised.epoch).toBe(0);
+    const hardState = { ...NO_HARD_STATE, epoch: 2 };
+    expect(await Promise.allSettled([store.savePromise(hardState)])).toMatchObject([NO_DESCRIPTOR]);
+    expect(store.hardState.epoch).toBe(0);
     expect(fileSystem.descriptors).toBe(left);
     fileSystem.descriptors = 2;
-    await store.savePromise(promised);
-    expect((await storeOn(fileSystem.copy())).promised.epoch).toBe(2);
+    await store.savePromise(hardState);
+    expect((await storeOn(fileSystem.copy())).hardState.epoch).toBe(2);
   });
 
   test('says so to a reader, and is not broken by it', async () => {

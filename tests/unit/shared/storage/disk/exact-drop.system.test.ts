@@ -1,5 +1,5 @@
 /** An exact drop: the dropped records leave every file, with little room, and a crash costs no other record. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { TrimmedError } from '#storage/log-store';
 import { NO_LIMITS, RecordSource } from '#tests/contract/log-records';
 import { checksumOf, plain, readAll } from '#tests/contract/log-store';
@@ -22,7 +22,7 @@ async function written(sizes: SmallSizes = {}, padding = 0) {
     records.push(...entries);
     await store.append(entries);
   }
-  await store.savePromise({ ...NO_PROMISE, identity: LOG, commit: records.length });
+  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
   return { fileSystem, store, source, records };
 }
 

@@ -1,5 +1,5 @@
 /** What grows with a log's size and age: its indexes and its control records. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { type Room, UNLIMITED } from '#storage/disk/io/room';
 import { verifySnapshot } from '#storage/disk/snapshots/snapshot';
 import type { DiskLogStore } from '#storage/disk/store';
@@ -11,7 +11,8 @@ const LOG = '0000000000000001';
 const END = Number.MAX_SAFE_INTEGER;
 const SIZES = { segmentBytes: 2 ** 20, runIds: 1_000 };
 
-const commit = (store: DiskLogStore) => store.savePromise({ ...NO_PROMISE, identity: LOG, commit: store.durableIndex });
+const commit = (store: DiskLogStore) =>
+  store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: store.durableIndex });
 const runsOf = (fileSystem: CrashingFileSystem) =>
   fileSystem.paths().filter((path) => path.startsWith(`${DIRECTORY}/ids/`));
 

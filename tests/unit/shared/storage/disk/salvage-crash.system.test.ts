@@ -2,7 +2,7 @@
  * A store that is replaced while the machine crashes, at every operation: nothing good of it is
  * lost on the way.
  */
-import { NO_PROMISE, type Promised } from '#protocol/promised';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { replaceSmallFile } from '#storage/disk/io/small-file';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
@@ -13,14 +13,14 @@ import { Crashed, CrashingFileSystem } from './crashing-file-system';
 import { belongingOptions, DIRECTORY, randomOf, storeOn } from './disk-harness';
 
 const IDENTITY = '0000000000000001/bb';
-const PROMISED: Promised = { ...NO_PROMISE, epoch: 4, reign: 'r', log: IDENTITY, identity: IDENTITY, commit: 20 };
+const HARD_STATE: HardState = { ...NO_HARD_STATE, epoch: 4, reign: 'r', log: IDENTITY, identity: IDENTITY, commit: 20 };
 const ENTRIES = 40;
 
 interface Bad {
   readonly fileSystem: CrashingFileSystem;
   readonly storeId: string;
   readonly kept: readonly unknown[];
-  readonly promised: Promised;
+  readonly hardState: HardState;
 }
 
 /** A closed store of several segments and runs of ids. */
@@ -30,7 +30,7 @@ async function written() {
   const source = new RecordSource();
   await store.append([source.epochRecord()]);
   for (let at = 0; at < ENTRIES; at += 5) await store.append(source.entries(5, (each) => ({ id: `id-${at + each}` })));
-  await store.savePromise(PROMISED);
+  await store.savePromise(HARD_STATE);
   const records = plain(await readAll(store));
   return { fileSystem, store, records };
 }
@@ -42,7 +42,7 @@ async function damaged(): Promise<Bad> {
   fileSystem.flipBit(second, fileSystem.sizeOf(second) - 3, 1);
   const good = Number(/([0-9]+)\.log$/.exec(second)?.[1]) - 1;
   const kept = records.slice(0, good + framesIn(fileSystem, second) - 1);
-  return { fileSystem, storeId: store.storeId, kept, promised: { ...PROMISED, commit: Math.min(20, kept.length) } };
+  return { fileSystem, storeId: store.storeId, kept, hardState: { ...HARD_STATE, commit: Math.min(20, kept.length) } };
 }
 
 /** Records in the segment, by the magic of their frames. */
@@ -56,9 +56,9 @@ function framesIn(fileSystem: CrashingFileSystem, path: string): number {
 
 async function rolledBack(): Promise<Bad> {
   const { fileSystem, store, records } = await written();
-  await store.savePromise({ ...PROMISED, commit: records.length });
+  await store.savePromise({ ...HARD_STATE, commit: records.length });
   const promise = await fileSystem.readAll(`${DIRECTORY}/promise.json`);
-  await store.savePromise({ ...PROMISED, commit: 0 });
+  await store.savePromise({ ...HARD_STATE, commit: 0 });
   await store.truncateAfter(23);
   await store.close();
   const file = await fileSystem.open(`${DIRECTORY}/promise.json`, 'create');
@@ -68,25 +68,25 @@ async function rolledBack(): Promise<Bad> {
     fileSystem: left,
     storeId: store.storeId,
     kept: records.slice(0, 23),
-    promised: { ...PROMISED, commit: 23 },
+    hardState: { ...HARD_STATE, commit: 23 },
   };
 }
 
 /** As `toRenew`; the log begins with a base. */
 async function withoutBeginning(): Promise<Bad> {
   const { fileSystem, store, records } = await written();
-  await store.dropUpTo(PROMISED.commit);
+  await store.dropUpTo(HARD_STATE.commit);
   expect(store.baseIndex).toBeGreaterThan(0);
   await store.renew();
   await store.close();
-  return { fileSystem, storeId: store.storeId, kept: records, promised: PROMISED };
+  return { fileSystem, storeId: store.storeId, kept: records, hardState: HARD_STATE };
 }
 
 async function toRenew(): Promise<Bad> {
   const { fileSystem, store, records } = await written();
   await store.renew();
   await store.close();
-  return { fileSystem, storeId: store.storeId, kept: records, promised: PROMISED };
+  return { fileSystem, storeId: store.storeId, kept: records, hardState: HARD_STATE };
 }
 
 describe.each([
@@ -96,13 +96,13 @@ describe.each([
   ['renewal-asked', withoutBeginning],
 ])('a store that is %s (%p)', (why, make) => {
   test('is replaced by one with its good records, its promise and its identity', async () => {
-    const { fileSystem, storeId, kept, promised } = await make();
+    const { fileSystem, storeId, kept, hardState } = await make();
     const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
     expect(replaced).toMatchObject({ why, keptIndex: kept.length, keptSeq: kept.length - 1 });
     expect(replaced?.setAsideIn).toMatch(why === 'damaged' ? /\/damaged-1000$/ : /\/replaced-1000$/);
     expect(fileSystem.paths()).toContain(`${replaced?.setAsideIn}/set-aside.json`);
     expect(opened.store.storeId).not.toBe(storeId);
-    expect(opened.store.promised).toEqual(promised);
+    expect(opened.store.hardState).toEqual(hardState);
     await expectKept(opened.store, kept);
     await opened.store.close();
     const again = await openOrSalvage(belongingOptions(fileSystem));
@@ -114,7 +114,7 @@ describe.each([
     async (kind) => {
       let points = 0;
       for (let crashAt = 1; ; crashAt += 1) {
-        const { fileSystem: before, storeId, kept, promised } = await make();
+        const { fileSystem: before, storeId, kept, hardState } = await make();
         const fileSystem = before.copy();
         fileSystem.crashAt = crashAt;
         const isDone = await openOrSalvage(belongingOptions(fileSystem)).then(
@@ -126,7 +126,7 @@ describe.each([
         );
         const left = fileSystem.afterCrash(kind, randomOf(crashAt));
         const { opened } = await openOrSalvage({ ...belongingOptions(left), now: 2_000 });
-        expect(opened.store.promised).toEqual(promised);
+        expect(opened.store.hardState).toEqual(hardState);
         expect(opened.store.storeId).not.toBe(storeId);
         await expectKept(opened.store, kept);
         expect(left.paths().filter((path) => path.includes('salvage'))).toEqual([]);
@@ -157,14 +157,14 @@ test('a store whose records are of another log than store.json says keeps that i
   await replaceSmallFile(fileSystem, { directory: DIRECTORY, name: 'store.json' }, manifest);
   const { opened, replaced } = await openOrSalvage(belongingOptions(fileSystem));
   expect(replaced).toMatchObject({ why: 'damaged', keptIndex: 0, what: expect.stringContaining('ffff/cc') });
-  expect(opened.store.promised).toEqual({ ...PROMISED, identity: 'ffff/cc', commit: 0 });
+  expect(opened.store.hardState).toEqual({ ...HARD_STATE, identity: 'ffff/cc', commit: 0 });
   await opened.store.close();
   const again = await openOrSalvage(belongingOptions(fileSystem));
-  expect(again).toMatchObject({ replaced: null, opened: { store: { promised: { identity: 'ffff/cc' } } } });
+  expect(again).toMatchObject({ replaced: null, opened: { store: { hardState: { identity: 'ffff/cc' } } } });
 });
 
 test('a salvage that has no room goes on at the next start', async () => {
-  const { fileSystem, kept, promised } = await toRenew();
+  const { fileSystem, kept, hardState } = await toRenew();
   const { room } = fileSystem;
   // Also what it frees is taken at once.
   const remove = jest.spyOn(fileSystem, 'remove').mockResolvedValue();
@@ -174,6 +174,6 @@ test('a salvage that has no room goes on at the next start', async () => {
   fileSystem.room = room;
   const { opened, replaced } = await openOrSalvage({ ...belongingOptions(fileSystem), now: 2_000 });
   expect(replaced).toMatchObject({ why: 'renewal-asked', keptIndex: kept.length });
-  expect(opened.store.promised).toEqual(promised);
+  expect(opened.store.hardState).toEqual(hardState);
   expect(plain(await readAll(opened.store))).toEqual(kept);
 });

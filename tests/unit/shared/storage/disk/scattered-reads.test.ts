@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { spacingFor } from '#storage/disk/format/read-points';
 import { Segment } from '#storage/disk/format/segment';
@@ -32,7 +32,7 @@ function realStores(sizes) {
 }
 
 async function drop(store, index: number, isExact = false) {
-  await store.savePromise({ ...NO_PROMISE, identity: '0000000000000001', commit: index });
+  await store.savePromise({ ...NO_HARD_STATE, identity: '0000000000000001', commit: index });
   await store.dropUpTo(index, isExact);
 }
 
@@ -121,7 +121,7 @@ test('reads of many segments keep 32 descriptors, and none of a dropped segment'
 test.each([
   ['a read of another segment', (store) => store.readAt([9], 1e9)],
   ['an append that needs a new segment', (store, source) => store.append(source.entries(1))],
-  ['a vote', (store) => store.savePromise({ ...NO_PROMISE, epoch: 2 })],
+  ['a vote', (store) => store.savePromise({ ...NO_HARD_STATE, epoch: 2 })],
 ])('kept descriptors are released when %s finds none free', async (_, work) => {
   const [fileSystem, source] = [CrashingFileSystem.empty(), new RecordSource()];
   const store = await storeOn(fileSystem, { segmentBytes: 100, cacheBytes: 0, runIds: 1_000 });

@@ -194,7 +194,7 @@ describe('a claimant', () => {
     const options = { claim, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
     const replica = new ReplicaLog({ outline, checksum: 0, commit: 0 });
     const candidacy = new Candidacy(replica, { ...options, heartbeatIntervalMs: 500 });
-    candidacy.recordPromised(0, []);
+    candidacy.recordOwnVoteDurable(0, []);
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const store = { storeKind: 'disk', voters: [] as MessageOf<'vote'>['voters'] } as const;
     const voter = { node: 's2', store: 'B', granted: true, claimed: 2 };

@@ -58,8 +58,8 @@ export class Candidate {
     this.candidacy = new Candidacy(this.log, { ...options, heartbeatIntervalMs: INTERVAL_MS });
   }
 
-  promised(): this {
-    this.candidacy.recordPromised(0, []);
+  hardState(): this {
+    this.candidacy.recordOwnVoteDurable(0, []);
     return this;
   }
 
@@ -115,7 +115,7 @@ export const FOLLOWING = {
 
 /** A candidate whose vote s1 has refused, as its log has two entries more. */
 export function behind(given: Given = {}): Candidate {
-  const candidate = new Candidate(given).promised();
+  const candidate = new Candidate(given).hardState();
   candidate.hear(S1, BEHIND);
   return candidate;
 }

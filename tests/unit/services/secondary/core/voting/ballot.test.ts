@@ -1,7 +1,7 @@
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import type { Identity } from '#protocol/identity';
 import { LogOutline } from '#protocol/log/outline';
 import { TrimPoint } from '#protocol/log/trim-point';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
 import { controlRecord } from '#protocol/record';
 import type { MessageOf, Sender } from '#protocol/wire/messages';
 import type { SecondaryEffect } from '#secondary/core/events';
@@ -28,10 +28,10 @@ function outlineOf(epochs: readonly number[]): LogOutline {
 interface Given extends Partial<Omit<BallotParts, 'log'>> {
   readonly epochs?: readonly number[];
   readonly commit?: number;
-  readonly promised?: Partial<Promised>;
+  readonly hardState?: Partial<HardState>;
 }
 
-function ballotOf({ epochs = [], commit = 0, promised = {}, ...parts }: Given = {}): Ballot {
+function ballotOf({ epochs = [], commit = 0, hardState = {}, ...parts }: Given = {}): Ballot {
   const outline = outlineOf(epochs);
   const log = {
     outline,
@@ -41,7 +41,7 @@ function ballotOf({ epochs = [], commit = 0, promised = {}, ...parts }: Given = 
     saidFirst: {},
   };
   const given = { self: SELF, inMemory: false, logId: null, log, ...parts };
-  return new Ballot(given, { ...NO_PROMISE, commit, ...promised });
+  return new Ballot(given, { ...NO_HARD_STATE, commit, ...hardState });
 }
 
 interface Claimed {
@@ -63,12 +63,12 @@ function claim({ epoch = 9, log = 'r1', lastLog = log, ...end }: Claimed = {}): 
 const BLANK_CLAIM = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '' } as const;
 
 /** What is made durable when the claim is promised. */
-function promiseTo(ballot: Ballot, asked: MessageOf<'claim'>): Promised {
+function promiseTo(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
-  ballot.promiseTo({ claim: asked, replyTo: 'q' }, out);
+  ballot.adoptEpochOfCandidate({ claim: asked, replyTo: 'q' }, out);
   const [effect] = out;
   if (out.length !== 1 || effect?.do !== 'savePromise') throw new Error(`unexpected: ${JSON.stringify(out)}`);
-  return effect.promised;
+  return effect.hardState;
 }
 
 function grants(ballot: Ballot, asked: MessageOf<'claim'>): boolean {
@@ -84,12 +84,12 @@ describe('a node can follow', () => {
     ['its own log', { epochs: [1, 2] }, 'r1', true],
     ['a later branch of it', { epochs: [1, 2] }, 'r1/r7', true],
     ['no other log', { epochs: [1, 2] }, 'r9', false],
-    ['no earlier branch', { epochs: [1], promised: { identity: 'r1/r7' } }, 'r1', false],
-    ['no other branch', { epochs: [1], promised: { identity: 'r1/r7' } }, 'r1/r8', false],
+    ['no earlier branch', { epochs: [1], hardState: { identity: 'r1/r7' } }, 'r1', false],
+    ['no other branch', { epochs: [1], hardState: { identity: 'r1/r7' } }, 'r1/r8', false],
     ['one who looks for a log, and may find it here', { epochs: [1, 2] }, null, true],
     [
       'no other log than it once followed, though none of its records is here',
-      { promised: { identity: 'r1' } },
+      { hardState: { identity: 'r1' } },
       'r9',
       false,
     ],
@@ -104,9 +104,9 @@ describe('a node can follow', () => {
 test.each<[what: string, given: Given, expected: Identity | null]>([
   ['nothing', {}, null],
   ['its records', { epochs: [1, 2] }, 'r1'],
-  ['what it has followed', { promised: { identity: 'r1' } }, 'r1'],
-  ['the longer one of both', { epochs: [1], promised: { identity: 'r1/r7' } }, 'r1/r7'],
-  ['its records where they go farther', { epochs: [1], promised: { identity: null } }, 'r1'],
+  ['what it has followed', { hardState: { identity: 'r1' } }, 'r1'],
+  ['the longer one of both', { epochs: [1], hardState: { identity: 'r1/r7' } }, 'r1/r7'],
+  ['its records where they go farther', { epochs: [1], hardState: { identity: null } }, 'r1'],
   ['its records before the settings', { epochs: [1], logId: 'r5' }, 'r1'],
   ['the settings where there is nothing else', { logId: 'r5' }, 'r5'],
 ])('a node knows its log by %s', (_, given, expected) => {
@@ -115,8 +115,8 @@ test.each<[what: string, given: Given, expected: Identity | null]>([
 });
 
 describe('an epoch is above the promised one', () => {
-  const own: Given = { epochs: [1, 2], promised: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } };
-  const blank: Given = { promised: { epoch: 50, reign: 'r50', log: 'r9' } };
+  const own: Given = { epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } };
+  const blank: Given = { hardState: { epoch: 50, reign: 'r50', log: 'r9' } };
   test.each<[what: string, given: Given, epoch: number, log: Identity | null, expected: boolean]>([
     ['by its number', own, 6, 'r1', true],
     ['not when it is the same number', own, 5, 'r1', false],
@@ -165,7 +165,7 @@ describe('a claim gets the vote', () => {
     ],
     [
       'not when its records do not reach the branch that this node has followed',
-      { ...own, promised: { identity: 'r1/r7' } },
+      { ...own, hardState: { identity: 'r1/r7' } },
       { log: 'r1/r7', lastLog: 'r1', lastIndex: 9 },
       false,
     ],
@@ -221,8 +221,8 @@ describe('what is promised to a claim', () => {
   });
 
   test('of one who looks for a log is promised in the own one', () => {
-    const promised = promiseTo(ballotOf({ epochs: [1, 2] }), claim(BLANK_CLAIM));
-    expect(promised).toMatchObject({ epoch: 9, votedFor: null, log: 'r1', identity: 'r1' });
+    const hardState = promiseTo(ballotOf({ epochs: [1, 2] }), claim(BLANK_CLAIM));
+    expect(hardState).toMatchObject({ epoch: 9, votedFor: null, log: 'r1', identity: 'r1' });
   });
 });
 
@@ -244,10 +244,10 @@ describe('a promise', () => {
   test.each([49, 50, 51])(
     'to a claimant binds a blank node to no reign of that log that is announced (epoch %i)',
     (epoch) => {
-      const ballot = ballotOf({ promised: { epoch: 50, reign: 'r50', log: 'r1' } });
+      const ballot = ballotOf({ hardState: { epoch: 50, reign: 'r50', log: 'r1' } });
       expect(ballot.isToFollow({ epoch, reign: 'other', log: 'r1' })).toBe(true);
       expect(
-        ballotOf({ epochs: [1], promised: { epoch: 50, reign: 'r50', log: 'r1', identity: 'r1' } }).isToFollow({
+        ballotOf({ epochs: [1], hardState: { epoch: 50, reign: 'r50', log: 'r1', identity: 'r1' } }).isToFollow({
           epoch,
           reign: 'other',
           log: 'r1',
@@ -259,9 +259,9 @@ describe('a promise', () => {
   test('to a reign makes a blank node one of its log, and gives nobody the vote', () => {
     const ballot = ballotOf();
     const out: SecondaryEffect[] = [];
-    ballot.promiseReign(sender(4, 'r1'), out);
-    const promised = { epoch: 4, reign: 'r4', votedFor: null, log: 'r1', identity: 'r1', commit: 0 };
-    expect(out).toEqual([{ do: 'savePromise', promised }]);
+    ballot.adoptEpochOfLeader(sender(4, 'r1'), out);
+    const hardState = { epoch: 4, reign: 'r4', votedFor: null, log: 'r1', identity: 'r1', commit: 0 };
+    expect(out).toEqual([{ do: 'savePromise', hardState }]);
     expect(ballot.accepts({ log: 'r5' })).toBe(false);
     expect(ballot.takeWaiting()).toBeNull();
   });
@@ -275,7 +275,7 @@ describe('when who was promised to is elected', () => {
     const out: SecondaryEffect[] = [];
     expect(ballot.learnIdentity(sender(9, 'r1'), out)).toBe(true);
     const learnt = { ...before, identity: 'r1' };
-    expect(out).toEqual([{ do: 'savePromise', promised: learnt }]);
+    expect(out).toEqual([{ do: 'savePromise', hardState: learnt }]);
     expect(ballot.recordSaved(before)).toBe(false);
     expect(ballot.recordSaved(learnt)).toBe(true);
     expect(ballot.grants(claim())).toBe(true);
@@ -283,7 +283,7 @@ describe('when who was promised to is elected', () => {
   });
 
   test('nothing is learnt of a log that is known, of none, or of another one', () => {
-    const ballot = ballotOf({ promised: { epoch: 9, reign: 'r9', log: 'r1', identity: 'r1' } });
+    const ballot = ballotOf({ hardState: { epoch: 9, reign: 'r9', log: 'r1', identity: 'r1' } });
     const out: SecondaryEffect[] = [];
     for (const log of ['r1', null, 'r5']) expect(ballot.learnIdentity(sender(9, log), out)).toBe(false);
     expect(out).toEqual([]);
@@ -300,23 +300,23 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
     saidFirst: {},
   };
   const parts = { self: SELF, inMemory: false, logId: null, log };
-  const ballot = new Ballot(parts, { ...NO_PROMISE, commit: 1 });
+  const ballot = new Ballot(parts, { ...NO_HARD_STATE, commit: 1 });
   const saved = (): number[] => {
     const out: SecondaryEffect[] = [];
     ballot.saveCommit(out);
-    return out.map((effect) => (effect.do === 'savePromise' ? effect.promised.commit : -1));
+    return out.map((effect) => (effect.do === 'savePromise' ? effect.hardState.commit : -1));
   };
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 2;
   expect(saved()).toEqual([2]);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 3;
-  const promised = promiseTo(ballot, claim());
-  expect(promised.commit).toBe(3);
+  const hardState = promiseTo(ballot, claim());
+  expect(hardState.commit).toBe(3);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 4;
   expect(saved()).toEqual([]);
-  ballot.recordSaved(promised);
+  ballot.recordSaved(hardState);
   expect(saved()).toEqual([4]);
 });
 
@@ -345,7 +345,7 @@ describe('the answer to a claim', () => {
   });
 
   test('to a claim of another log is a refusal that names the log held here, and changes nothing', () => {
-    const ballot = ballotOf({ epochs: [1, 2], promised: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } });
+    const ballot = ballotOf({ epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } });
     const refusal = { granted: false, claimed: 9, epoch: 5, reign: 'r5', log: 'r1', lastIndex: 3, voters: VOTERS };
     expect(voteOf(ballot, claim({ log: 'r9' }))).toMatchObject({ message: refusal });
     expect(ballot.id).toEqual({ epoch: 5, reign: 'r5', log: 'r1' });

@@ -1,5 +1,5 @@
 /** The stream index of a disk store through trims, snapshots, failed writes and corruption. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import type { LogRecord } from '#protocol/record';
 import { readManifest } from '#storage/disk/format/files';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
@@ -19,7 +19,7 @@ const snapshotOf = async (store: LogStore) => (await store.readSnapshot(store.ba
 const magicOf = ({ bytes }: SnapshotPiece) => Buffer.from(bytes).toString('latin1', 0, 8);
 
 async function drop(store: LogStore, commit: number) {
-  await store.savePromise({ ...NO_PROMISE, identity: '0000000000000001', commit });
+  await store.savePromise({ ...NO_HARD_STATE, identity: '0000000000000001', commit });
   await store.dropUpTo(commit);
 }
 
@@ -48,7 +48,7 @@ test.each(['memory', 'disk'])('%s: lookups equal the filtered log through random
     const writes = [store.append([...log])];
     for (let step = 0; step < 120; step += 1) {
       const choice = random();
-      const near = Math.max(2, store.promised.commit, log.length - Math.floor(random() * 15));
+      const near = Math.max(2, store.hardState.commit, log.length - Math.floor(random() * 15));
       if (choice < 0.7) {
         const entries = streamEntries(source, log, 1 + Math.floor(random() * 12), random);
         log.push(...entries);

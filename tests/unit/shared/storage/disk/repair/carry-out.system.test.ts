@@ -96,7 +96,7 @@ test('without the base and its spare, the entries are set aside with the indexes
   const runs = fileSystem.paths().filter((path) => path.endsWith('.ids')).length;
   for (const name of ['base.json', 'base.spare.json']) fileSystem.flipBit(`${DIRECTORY}/${name}`, 5, 0);
   const store = await repaired(fileSystem);
-  expect([store.durableIndex, store.promised.identity, store.losses.length]).toEqual([0, LOG, 1]);
+  expect([store.durableIndex, store.hardState.identity, store.losses.length]).toEqual([0, LOG, 1]);
   expect(await readableSeqs(fileSystem)).toEqual(seqsFrom(11));
   expect(fileSystem.paths().filter((path) => /damaged-.*\.ids$/.test(path))).toHaveLength(runs);
 });
@@ -104,7 +104,7 @@ test('without the base and its spare, the entries are set aside with the indexes
 test.each(KINDS)('the partial copy with which release 0.3 filled the disk is undone (%s)', async (kind) => {
   const { fileSystem, storeId } = await written(LARGE);
   flipEntry(fileSystem, 30);
-  const { promised } = await repaired(fileSystem.copy());
+  const { hardState } = await repaired(fileSystem.copy());
   for (const name of await fileSystem.list(DIRECTORY))
     await fileSystem.rename(`/log/${name}`, `/log/damaged-7/${name}`);
   const partial = await storeOn(fileSystem);
@@ -115,13 +115,13 @@ test.each(KINDS)('the partial copy with which release 0.3 filled the disk is und
     why: 'damaged',
     what: 'a bit',
     folder: 'damaged-7',
-    kept: { logName: 'rlog', log: LOG, promised },
+    kept: { logName: 'rlog', log: LOG, promised: hardState },
   };
   await replaceSmallFile(fileSystem, { directory: DIRECTORY, name: 'salvage.json' }, salvage);
   fileSystem.room = 0;
   for await (const { left } of crashesOf(fileSystem, kind, repaired)) {
     const store = await repaired(left);
-    expect([store.storeId === storeId, store.opened.lastSeq, store.promised]).toEqual([false, 40, promised]);
+    expect([store.storeId === storeId, store.opened.lastSeq, store.hardState]).toEqual([false, 40, hardState]);
     expect(await readableSeqs(left)).toEqual(seqsFrom(1, 30));
   }
 });

@@ -1,5 +1,5 @@
 /** Writes, damages and repairs stores on a `CrashingFileSystem`. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { controlRecord, type LogRecord } from '#protocol/record';
 import { type BelongingOptions, openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
@@ -55,7 +55,7 @@ export async function written({
     records.push(entry);
     await store.append([entry]);
   }
-  await store.savePromise({ ...NO_PROMISE, epoch: 1, log: LOG, identity: LOG, commit: records.length });
+  await store.savePromise({ ...NO_HARD_STATE, epoch: 1, log: LOG, identity: LOG, commit: records.length });
   if (trimmed > 0) await store.dropUpTo(CONTROLS + trimmed, true);
   await store.close();
   return { fileSystem: fileSystem.copy(), storeId: store.storeId, source, records };

@@ -1,5 +1,5 @@
 /** Damage to the index of trimmed entries: the log stays, and a lookup is right or refused. */
-import { NO_PROMISE } from '#protocol/promised';
+import { NO_HARD_STATE } from '#protocol/hard-state';
 import { inspectStore } from '#storage/inspect';
 import type { CrashingFileSystem } from '../crashing-file-system';
 import { DIRECTORY } from '../disk-harness';
@@ -27,7 +27,7 @@ async function withDamagedBlock(index: 'ids' | 'streams', voters = ['a']) {
 
 test('a sole voter keeps its id and its entries, and refuses only what the damaged block held', async () => {
   const { store, storeId, fileSystem } = await withDamagedBlock('streams');
-  expect([store.storeId, store.opened.lastSeq, store.promised.commit]).toEqual([storeId, ENTRIES, CONTROLS + ENTRIES]);
+  expect([store.storeId, store.opened.lastSeq, store.hardState.commit]).toEqual([storeId, ENTRIES, CONTROLS + ENTRIES]);
   expect(() => store.streamAt('old', END)).toThrow(/cannot tell the version of the stream "old"/);
   expect([store.streamAt('busy', END)?.version, store.streamAt('busy', store.baseIndex)?.version]).toEqual([35, 5]);
   expect([store.streamAt('new', END), store.seqOfId('id-3')]).toEqual([null, 3]);
@@ -46,7 +46,7 @@ test('a lossy run outlives merges, trims and a renewal', async () => {
     await store.append([source.entry({ id: `later-${count}` })]);
     await store.settled();
   }
-  await store.savePromise({ ...store.promised, commit: source.index });
+  await store.savePromise({ ...store.hardState, commit: source.index });
   await store.dropUpTo(source.index - 5, true);
   await store.renew();
   await store.close();
@@ -58,7 +58,7 @@ test('a lossy run outlives merges, trims and a renewal', async () => {
 test('lost ids are no loss once they have expired', async () => {
   const { store, source } = await withDamagedBlock('ids');
   await store.append([source.trimRecord(21, 15)]);
-  await store.savePromise({ ...NO_PROMISE, identity: LOG, commit: source.index });
+  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: source.index });
   await store.dropUpTo(CONTROLS + 20, true);
   expect([store.seqOfId('id-3'), store.seqOfId('id-16'), store.losses]).toEqual([null, 16, []]);
   expect(await store.readSnapshot(store.baseIndex, 0)).toMatchObject({ offset: 0 });

@@ -10,7 +10,7 @@ import type { LogStore } from '#storage/log-store';
 import { openLogStore } from '#storage/open';
 
 const REIGN = '00112233445566aa';
-const PROMISED = {
+const HARD_STATE = {
   epoch: 3,
   reign: REIGN,
   votedFor: 'master/one',
@@ -53,12 +53,12 @@ function open(segmentBytes?: number) {
 }
 
 /** A closed store of 100 records; its id. */
-async function make(segmentBytes?: number, commit = PROMISED.commit): Promise<string> {
+async function make(segmentBytes?: number, commit = HARD_STATE.commit): Promise<string> {
   const { store } = await open(segmentBytes);
   for (let group = 0; group < GROUPS; group += 1) {
     await store.append(Array.from({ length: GROUP_RECORDS }, (_, at) => record(group * GROUP_RECORDS + at + 1)));
   }
-  await store.savePromise({ ...PROMISED, commit });
+  await store.savePromise({ ...HARD_STATE, commit });
   await store.close();
   return store.storeId;
 }
@@ -88,7 +88,7 @@ test.each([
   expect(report.replaced).toMatchObject({ why: 'damaged', keptIndex: seq, keptSeq: seq - 1 });
   expect(report.replaced?.what).toContain(`record ${seq + 1}`);
   expect(store.storeId).not.toBe(former);
-  expect(store.promised).toEqual({ ...PROMISED, commit: Math.min(70, seq) });
+  expect(store.hardState).toEqual({ ...HARD_STATE, commit: Math.min(70, seq) });
   expect(store.opened.lastIndex).toBe(seq);
   const kept = await store.read(1, { to: seq, maxBytes: 1_000_000, maxRecords: 1_000 });
   expect(kept.map(({ bytes }) => Buffer.from(bytes).toString())).toEqual(
@@ -141,7 +141,7 @@ test('older files put in the place of its own are noticed: the store is another 
   for (const name of (await readdir(dataDir)).filter(isOfLog)) await copyFile(join(dataDir, name), join(copy, name));
   const { store: grown } = await open();
   await grown.append([record(101), record(102)]);
-  await grown.savePromise({ ...PROMISED, commit: 102 });
+  await grown.savePromise({ ...HARD_STATE, commit: 102 });
   await grown.close();
   await writeFile(join(dataDir, 'notes.txt'), 'not ours');
   for (const name of await readdir(copy)) await copyFile(join(copy, name), join(dataDir, name));
@@ -155,7 +155,7 @@ test('older files put in the place of its own are noticed: the store is another 
     keptSeq: 99,
   });
   expect(store.storeId).not.toBe(former);
-  expect(store.promised).toEqual({ ...PROMISED, commit: 100 });
+  expect(store.hardState).toEqual({ ...HARD_STATE, commit: 100 });
   expect(await readdir(report.replaced?.setAsideIn ?? '')).toEqual(['set-aside.json']);
   expect(store.losses).toEqual([expect.stringContaining('entries 100 to 101')]);
   expect(await readdir(dataDir)).toContain('notes.txt');
@@ -172,7 +172,7 @@ test('a damaged store.json costs the store its id, and not the log name or the i
   await writeFile(join(dataDir, 'store.json'), bytes);
   const { store, report } = await open();
   expect(report.replaced?.what).toContain('store.json');
-  expect(store.promised).toEqual({ ...PROMISED, identity: REIGN });
+  expect(store.hardState).toEqual({ ...HARD_STATE, identity: REIGN });
   await store.close();
   const other = openLogStore({ kind: 'disk', dataDir, logName: 'other', logId: null });
   await expect(other).rejects.toMatchObject({ name: 'ForeignStoreError' });
@@ -230,12 +230,12 @@ test('damage inside an uncommitted unit sets aside the whole unit', async () => 
     entryRecord(seq + 2, { seq, epoch: 3, id: `id-${seq}`, ts: '', part: [seq, 3], message: `m${seq}` }),
   );
   await former.append([record(1), format, ...unit]);
-  await former.savePromise({ ...PROMISED, commit: 2 });
+  await former.savePromise({ ...HARD_STATE, commit: 2 });
   await former.close();
   await flip('"message":"m3"');
 
   const { store } = await open();
   closing.push(store);
-  expect([store.durableIndex, store.promised.commit, store.openedPart]).toEqual([2, 2, undefined]);
+  expect([store.durableIndex, store.hardState.commit, store.openedPart]).toEqual([2, 2, undefined]);
   expect(store.losses).toEqual([expect.stringContaining('entries 1 to 3')]);
 });

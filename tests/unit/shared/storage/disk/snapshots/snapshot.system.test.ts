@@ -1,5 +1,5 @@
 /** A store that ends before another one's base: it takes a snapshot, and goes on from there. */
-import { NO_PROMISE, type Promised } from '#protocol/promised';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { openOrSalvage } from '#storage/disk/open-or-salvage';
 import type { DiskLogStore } from '#storage/disk/store';
 import type { SnapshotPiece } from '#storage/log-store';
@@ -22,7 +22,7 @@ async function trimmed(count = 60) {
     records.push(...entries);
     await store.append(entries);
   }
-  await store.savePromise({ ...NO_PROMISE, identity: LOG, commit: records.length });
+  await store.savePromise({ ...NO_HARD_STATE, identity: LOG, commit: records.length });
   await store.dropUpTo(records.length - 10);
   return { fileSystem, store, source, records };
 }
@@ -32,9 +32,9 @@ async function behind(records: Awaited<ReturnType<typeof trimmed>>['records']) {
   const fileSystem = CrashingFileSystem.empty();
   const store = await storeOn(fileSystem);
   await store.append(records.slice(0, 8));
-  const promised: Promised = { epoch: 3, reign: 'r', votedFor: 'a/s', log: LOG, identity: LOG, commit: 4 };
-  await store.savePromise(promised);
-  return { fileSystem, store, promised };
+  const hardState: HardState = { epoch: 3, reign: 'r', votedFor: 'a/s', log: LOG, identity: LOG, commit: 4 };
+  await store.savePromise(hardState);
+  return { fileSystem, store, hardState };
 }
 
 async function transfer(from: DiskLogStore, to: DiskLogStore) {
@@ -46,7 +46,7 @@ async function transfer(from: DiskLogStore, to: DiskLogStore) {
 
 test('the follower has the log from the base on, the ids before it, its store id and its promise', async () => {
   const { store: master, records } = await trimmed();
-  const { fileSystem, store, promised } = await behind(records);
+  const { fileSystem, store, hardState } = await behind(records);
   const outline = await transfer(master, store);
   const { baseIndex } = master;
   expect(outline.last).toEqual({ index: baseIndex, epoch: 1, reign: LOG, log: LOG });
@@ -56,7 +56,7 @@ test('the follower has the log from the base on, the ids before it, its store id
   const after = opened.store;
   expect(replaced).toMatchObject({ why: 'snapshot', keptIndex: baseIndex });
   expect(after.storeId).toBe(store.storeId);
-  expect(after.promised).toEqual({ ...promised, commit: baseIndex });
+  expect(after.hardState).toEqual({ ...hardState, commit: baseIndex });
   expect([after.baseIndex, after.durableIndex, after.checksum]).toEqual([
     baseIndex,
     baseIndex,
@@ -87,13 +87,13 @@ test('a store that lacks what it has acknowledged gets a new id first', async ()
 test('a snapshot that is damaged before it is installed leaves the log as it was', async () => {
   const { store: master, records } = await trimmed();
   for (const byte of [0, 20, 400]) {
-    const { fileSystem, store, promised } = await behind(records);
+    const { fileSystem, store, hardState } = await behind(records);
     await transfer(master, store);
     await store.installSnapshot();
     await store.close();
     fileSystem.flipBit(`${DIRECTORY}/snapshot-in`, byte, 1);
     const { store: after } = (await openOrSalvage(belongingOptions(fileSystem))).opened;
-    expect([after.baseIndex, after.promised]).toEqual([0, promised]);
+    expect([after.baseIndex, after.hardState]).toEqual([0, hardState]);
     expect(plain(await readAll(after))).toEqual(plain(records.slice(0, 8)));
   }
 });
@@ -127,7 +127,7 @@ test('pieces that are lost, repeated, damaged or of another snapshot do no harm'
   expect(await master.readSnapshot(master.baseIndex - 1, next)).toBeNull();
   for (let group = 0; group < 2; group += 1) await master.append(source.entries(20));
   const commit = master.durableIndex;
-  await master.savePromise({ ...master.promised, commit });
+  await master.savePromise({ ...master.hardState, commit });
   await master.dropUpTo(commit);
   expect(await master.readSnapshot(second.baseIndex, next)).toBeNull();
   expect((await transfer(master, store)).lastIndex).toBe(master.baseIndex);
@@ -152,7 +152,7 @@ test.each(['power loss', 'kill'] as const)(
     const { baseIndex } = master;
     const seen = new Set<number>();
     for (let crashAt = 1; ; crashAt += 1) {
-      const { fileSystem, store, promised } = await behind(records);
+      const { fileSystem, store, hardState } = await behind(records);
       fileSystem.crashAt = fileSystem.operations + crashAt;
       const isDone = await installed(master, store, fileSystem).then(
         () => true,
@@ -167,7 +167,7 @@ test.each(['power loss', 'kill'] as const)(
       seen.add(after.baseIndex);
       expect(after.storeId).toBe(store.storeId);
       const isInstalled = after.baseIndex === baseIndex;
-      expect(after.promised).toEqual({ ...promised, commit: isInstalled ? baseIndex : 4 });
+      expect(after.hardState).toEqual({ ...hardState, commit: isInstalled ? baseIndex : 4 });
       expect(after.durableIndex).toBe(isInstalled ? baseIndex : 8);
       expect(after.seqOfId('id-1')).toBe(2);
       if (isDone) break;

@@ -1,10 +1,10 @@
 import pino from 'pino';
-import { PromiseKeeper } from '#process/promise-keeper';
-import { NO_PROMISE, type Promised } from '#protocol/promised';
+import { HardStateKeeper } from '#process/hard-state-keeper';
+import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { StorageError } from '#storage/log-store';
 import { MemoryLogStore } from '#storage/memory';
 
-const promised = (epoch: number): Promised => ({ ...NO_PROMISE, epoch, reign: `r${epoch}` });
+const hardState = (epoch: number): HardState => ({ ...NO_HARD_STATE, epoch, reign: `r${epoch}` });
 const full = new StorageError('no space left', { code: 'full', fatal: false });
 const broken = new StorageError('fsync failed', { code: 'failed', fatal: true });
 
@@ -13,7 +13,7 @@ class HeldStore extends MemoryLogStore {
   readonly attempts: number[] = [];
   private ends: ((error: Error | null) => void)[] = [];
 
-  override savePromise(wanted: Promised): Promise<void> {
+  override savePromise(wanted: HardState): Promise<void> {
     this.attempts.push(wanted.epoch);
     return new Promise((resolve, reject) => {
       this.ends.push((error) => (error === null ? resolve() : reject(error)));
@@ -30,7 +30,7 @@ function keeperOf() {
   const store = new HeldStore();
   const saved: number[] = [];
   const failures: unknown[] = [];
-  const keeper = new PromiseKeeper({
+  const keeper = new HardStateKeeper({
     store,
     logger: pino({ level: 'silent' }),
     saved: ({ epoch }) => saved.push(epoch),
@@ -48,7 +48,7 @@ afterEach(() => {
 
 test('a promise is kept when the store has it, and not before', async () => {
   const { store, keeper, saved } = keeperOf();
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   expect(saved).toEqual([]);
   await store.end();
   expect(saved).toEqual([1]);
@@ -57,7 +57,7 @@ test('a promise is kept when the store has it, and not before', async () => {
 test('one promise after the other is kept', async () => {
   const { store, keeper, saved } = keeperOf();
   for (const epoch of [1, 2]) {
-    keeper.save(promised(epoch));
+    keeper.save(hardState(epoch));
     await store.end();
   }
   expect(saved).toEqual([1, 2]);
@@ -65,7 +65,7 @@ test('one promise after the other is kept', async () => {
 
 test('a newer promise is saved after the one under way, and those between are left out', async () => {
   const { store, keeper, saved } = keeperOf();
-  for (const epoch of [1, 2, 3]) keeper.save(promised(epoch));
+  for (const epoch of [1, 2, 3]) keeper.save(hardState(epoch));
   await store.end();
   await store.end();
   expect(store.attempts).toEqual([1, 3]);
@@ -74,7 +74,7 @@ test('a newer promise is saved after the one under way, and those between are le
 
 test('a full disk is tried again until there is room', async () => {
   const { store, keeper, saved, failures } = keeperOf();
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   for (let attempt = 1; attempt <= 20; attempt += 1) {
     await store.end(full);
     await jest.advanceTimersByTimeAsync(5_000);
@@ -88,9 +88,9 @@ test('a full disk is tried again until there is room', async () => {
 
 test('while the disk is full a newer promise takes the place of the older', async () => {
   const { store, keeper, saved } = keeperOf();
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   await store.end(full);
-  keeper.save(promised(2));
+  keeper.save(hardState(2));
   await jest.advanceTimersByTimeAsync(5_000);
   await store.end();
   expect(store.attempts).toEqual([1, 2]);
@@ -99,7 +99,7 @@ test('while the disk is full a newer promise takes the place of the older', asyn
 
 test.each([broken, new Error('surprise')])('a store that is broken for good ends it: %s', async (error) => {
   const { store, keeper, saved, failures } = keeperOf();
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   await store.end(error);
   await jest.advanceTimersByTimeAsync(60_000);
   expect(failures).toEqual([error]);
@@ -109,8 +109,8 @@ test.each([broken, new Error('surprise')])('a store that is broken for good ends
 
 test('a store that was closed under a promise ends nothing: the node stops', async () => {
   const { store, keeper, saved, failures } = keeperOf();
-  keeper.save(promised(1));
-  keeper.save(promised(2));
+  keeper.save(hardState(1));
+  keeper.save(hardState(2));
   await store.end();
   await store.end(new StorageError('closed', { code: 'closed', fatal: true }));
   await jest.advanceTimersByTimeAsync(60_000);
@@ -120,18 +120,18 @@ test('a store that was closed under a promise ends nothing: the node stops', asy
 test('a promise that is made while the last is reported is saved, too', async () => {
   const store = new HeldStore();
   const saved: number[] = [];
-  const keeper: PromiseKeeper = new PromiseKeeper({
+  const keeper: HardStateKeeper = new HardStateKeeper({
     store,
     logger: pino({ level: 'silent' }),
     saved: ({ epoch }) => {
       saved.push(epoch);
-      if (epoch < 3) keeper.save(promised(epoch + 1));
+      if (epoch < 3) keeper.save(hardState(epoch + 1));
     },
     fail: (error) => {
       throw error;
     },
   });
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   for (let count = 0; count < 3; count += 1) await store.end();
   expect(saved).toEqual([1, 2, 3]);
 });
@@ -139,16 +139,16 @@ test('a promise that is made while the last is reported is saved, too', async ()
 test('a promise that is made just after the last was reported is not forgotten', async () => {
   const store = new HeldStore();
   const saved: number[] = [];
-  const keeper: PromiseKeeper = new PromiseKeeper({
+  const keeper: HardStateKeeper = new HardStateKeeper({
     store,
     logger: pino({ level: 'silent' }),
     saved: ({ epoch }) => {
       saved.push(epoch);
-      if (epoch === 1) Promise.resolve().then(() => keeper.save(promised(2)), fail);
+      if (epoch === 1) Promise.resolve().then(() => keeper.save(hardState(2)), fail);
     },
     fail,
   });
-  keeper.save(promised(1));
+  keeper.save(hardState(1));
   await store.end();
   await store.end();
   expect(saved).toEqual([1, 2]);

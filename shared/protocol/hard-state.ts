@@ -6,7 +6,7 @@ import type { TrimmedRange } from './bookkeeping';
 import type { Identity } from './identity';
 
 /** The persistent state of a node's vote. */
-export interface Promised {
+export interface HardState {
   /** Highest epoch that the node has promised (Raft: currentTerm); 0 for none yet. */
   readonly epoch: number;
   readonly reign: string;
@@ -32,4 +32,4 @@ export interface Promised {
 }
 
 /** The promise of a new store. */
-export const NO_PROMISE: Promised = { epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 };
+export const NO_HARD_STATE: HardState = { epoch: 0, reign: '', votedFor: null, log: null, identity: null, commit: 0 };

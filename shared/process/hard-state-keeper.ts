@@ -5,7 +5,7 @@
  */
 
 import type { Logger } from 'pino';
-import type { Promised } from '#protocol/promised';
+import type { HardState } from '#protocol/hard-state';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import { type LogStore, StorageError } from '#storage/log-store';
 import { logEvent } from './logger';
@@ -13,8 +13,8 @@ import { logEvent } from './logger';
 const RETRY: RetryPolicy = { delayMsMin: 100, delayMsMax: 5_000 };
 
 /** One for each node; `save` may be called at any moment. */
-export class PromiseKeeper {
-  private newest: Promised | null = null;
+export class HardStateKeeper {
+  private newest: HardState | null = null;
   private isSaving = false;
 
   constructor(
@@ -22,15 +22,15 @@ export class PromiseKeeper {
       readonly store: LogStore;
       readonly logger: Logger;
       /** Called with each promise that has become durable; a replaced one may be skipped. */
-      readonly saved: (promised: Promised) => void;
+      readonly saved: (hardState: HardState) => void;
       /** Called when the store has failed for good; no promise is saved after that. */
       readonly fail: (error: unknown) => void;
     },
   ) {}
 
   /** Starts to save the promise; returns at once. */
-  save(promised: Promised): void {
-    this.newest = promised;
+  save(hardState: HardState): void {
+    this.newest = hardState;
     if (this.isSaving) return;
     this.isSaving = true;
     this.keepSaving().catch((error: unknown) => this.options.fail(error));
@@ -38,9 +38,9 @@ export class PromiseKeeper {
 
   private async keepSaving(): Promise<void> {
     for (let attempt = 1; this.newest !== null; attempt += 1) {
-      const promised = this.newest;
+      const hardState = this.newest;
       try {
-        await this.options.store.savePromise(promised);
+        await this.options.store.savePromise(hardState);
       } catch (err) {
         // This node is stopping, and no peer was told of a promise that is not durable.
         if (err instanceof StorageError && err.code === 'closed') return;
@@ -50,8 +50,8 @@ export class PromiseKeeper {
         continue;
       }
       attempt = 0;
-      if (this.newest === promised) this.newest = null;
-      this.options.saved(promised);
+      if (this.newest === hardState) this.newest = null;
+      this.options.saved(hardState);
     }
     // Cleared in the same turn in which the queue is found empty, so that a promise made a moment
     // later starts a new loop.
