@@ -2,7 +2,7 @@
  * One simulated run: a seed draws the profile, the cluster starts, clients, readers and nemesis do
  * their work, everything is healed, and then the cluster has to converge and to survive the fault of
  * a host, full disks, and slow disks and links; or, when more happened
- * than is promised to be survived (promise-ledger.ts), everybody who waits has to be answered. The
+ * than is promised to be survived (guarantee-ledger.ts), everybody who waits has to be answered. The
  * result says what was wrong, if anything; the same seed gives the same trace, in Node and in a
  * browser, and however far the caller goes at once.
  */
@@ -14,9 +14,9 @@ import { Availability } from './checks/availability';
 import { BrokenInvariant } from './checks/broken-invariant';
 import { consumptionFault } from './checks/consumption';
 import { FullDisks } from './checks/full-disks';
+import { GuaranteeLedger, type GuaranteeStatus } from './checks/guarantee-ledger';
 import { History } from './checks/history';
 import { LogChecker } from './checks/log-checker';
-import { PromiseLedger, type Standing } from './checks/promise-ledger';
 import { Readers } from './checks/readers';
 import { ReadinessChecker } from './checks/readiness';
 import { Slowness } from './checks/slowness';
@@ -72,7 +72,7 @@ export interface RunResult {
   readonly trims: number;
   readonly acts: Readonly<Record<string, number>>;
   /** What the run was still promised in the end. */
-  readonly standing: Standing;
+  readonly guarantee: GuaranteeStatus;
   readonly failure: Failure | null;
 }
 
@@ -108,7 +108,7 @@ export class Simulation {
   /** Null: no rule is broken so far. */
   failure: Failure | null = null;
   private readonly playback: Playback;
-  private readonly ledger = new PromiseLedger();
+  private readonly ledger = new GuaranteeLedger();
   private readonly history: History;
   private readonly checker: LogChecker;
   private readonly readers: Readers;
@@ -167,7 +167,7 @@ export class Simulation {
         halted: (node) => this.halted(node),
         changing: (process) => this.changing(process),
         stepped: (process, effects) => {
-          if (process instanceof MasterProcess && this.ledger.isPromised)
+          if (process instanceof MasterProcess && this.ledger.isGuaranteed)
             readiness.stepped(process, effects as readonly MasterEffect[]);
         },
       },
@@ -223,7 +223,7 @@ export class Simulation {
       reigns: checker.reigns,
       trims: this.trimmer.done,
       acts: this.nemesis.counts,
-      standing: ledger.standing,
+      guarantee: ledger.status,
       failure,
     };
   }
@@ -257,11 +257,11 @@ export class Simulation {
     if (profile.name === 'amnesia') nemesis.plan(profile.troubleMs - 1_000, () => this.forgetAll());
     yield profile.troubleMs;
     nemesis.heal();
-    if (ledger.isPromised) nemesis.emptyStrange();
+    if (ledger.isGuaranteed) nemesis.emptyStrange();
     clients.stop();
     this.streamClients.stop();
     this.trimmer.stop();
-    if (ledger.isPromised) {
+    if (ledger.isGuaranteed) {
       yield* this.converge();
       if (profile.isPromotable && profile.hosts > 1) yield* this.loseHost();
       if (!profile.inMemory) yield* this.fillDisks();
@@ -498,7 +498,7 @@ export class Simulation {
     return [
       `seed ${seed}: ${describeProfile(this.profile)}`,
       ...this.world.trace.lines().slice(this.options.isTraced === true ? 0 : -80),
-      `${this.ledger.standing}${this.ledger.why === null ? '' : `: ${this.ledger.why}`}`,
+      `${this.ledger.status}${this.ledger.why === null ? '' : `: ${this.ledger.why}`}`,
       `${this.world}`,
     ].join('\n');
   }

@@ -10,11 +10,11 @@
  * U1  in format 3, the entries of a bulk append are numbered as one unit
  * V2  an entry with a condition has the version after the expected one
  * The same class judges a simulated run and one of real processes. What was promised may be given
- * up (promise-ledger.ts): then only S7 is left of this, and nothing when a disk was set back.
+ * up (guarantee-ledger.ts): then only S7 is left of this, and nothing when a disk was set back.
  */
 import type { Entry, NewEntry } from '#protocol/entry';
 import type { LogFormat } from '#protocol/record';
-import { PromiseLedger } from './promise-ledger';
+import { GuaranteeLedger } from './guarantee-ledger';
 import { Violation } from './violation';
 
 /** The fields of format 3 that a client gives an entry. */
@@ -59,7 +59,7 @@ export class History {
 
   /** @param idRetention entries for which an id is known at least */
   constructor(
-    private readonly ledger = new PromiseLedger(),
+    private readonly ledger = new GuaranteeLedger(),
     private readonly idRetention = Number.POSITIVE_INFINITY,
   ) {}
 
@@ -88,7 +88,7 @@ export class History {
   recordAcknowledged(operation: Operation, { seq, isSafe, reign = '' }: Acknowledgement): void {
     this.acknowledged += 1;
     if (operation.expectedSeq !== null) this.checkOnlyOne(operation, operation.expectedSeq, reign);
-    if (!isSafe || !this.ledger.isPromised) return;
+    if (!isSafe || !this.ledger.isGuaranteed) return;
     if (operation.seq !== 0 && operation.seq !== seq && Math.abs(seq - operation.seq) < this.idRetention)
       throw new Violation('S5', `${operation.texts[0]} is acknowledged as ${operation.seq} and as ${seq}`);
     this.checkFloor(operation, seq - operation.texts.length + 1);
@@ -125,13 +125,13 @@ export class History {
 
   /** The read shows entries up to `head`: all that was acknowledged before it began, or it is stale. */
   endRead(floor: number, head: number): void {
-    if (this.ledger.isPromised && head < Math.min(floor, this.highestSafe))
+    if (this.ledger.isGuaranteed && head < Math.min(floor, this.highestSafe))
       throw new Violation('linearizable', `a read shows entries up to ${head}, and ${floor} was acknowledged before`);
   }
 
   /** Is what was acknowledged of this text still promised? */
   isCurrent(text: string): boolean {
-    return this.ledger.isPromised && (this.operations.get(text)?.seq ?? 0) > 0;
+    return this.ledger.isGuaranteed && (this.operations.get(text)?.seq ?? 0) > 0;
   }
 
   /** Every store was lost at once: nothing is promised of what was before. */

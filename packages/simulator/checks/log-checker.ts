@@ -14,7 +14,7 @@
  * S8  no disk cuts for a master of another log, or holds records of two logs, or hides what it has
  *     whom an operator has removed is no member before an operator admits it, and no master; memory stays within its bounds
  * It knows nothing of how the machines work: it reads disks, positions and what goes out. What is
- * left of this when a run is not promised any more is in promise-ledger.ts.
+ * left of this when a run is not promised any more is in guarantee-ledger.ts.
  */
 import type { Answer, MasterEffect, MasterEvent, TrimLog } from '#master/core/events';
 import { MasterMachine } from '#master/core/master';
@@ -29,7 +29,7 @@ import { isInsideUnit, isSame, lineOf, placeOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import type { Watcher } from '../model/world';
 import { CommitBook } from './commit-book';
-import type { PromiseLedger } from './promise-ledger';
+import type { GuaranteeLedger } from './guarantee-ledger';
 import { TrimBook } from './trim-book';
 import { checkBoundary, checkNewRecord } from './units';
 import { Violation } from './violation';
@@ -88,7 +88,7 @@ export class LogChecker implements Watcher {
   private readonly heard = new WeakMap<object, Map<string, string>>();
 
   constructor(
-    private readonly ledger: PromiseLedger,
+    private readonly ledger: GuaranteeLedger,
     private readonly bounds: { readonly inFlightBytes: number; readonly bufferedRecords: number },
     private readonly events: LogEvents,
   ) {}
@@ -352,7 +352,7 @@ export class LogChecker implements Watcher {
         this.reigns += 1;
         if (machine.view.removed.includes(node)) throw new Violation('removal', `${node} leads, and was removed`);
         this.checkComplete(process, disk.platter, machine.view.epoch.epoch);
-      } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isPromised)
+      } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isGuaranteed)
         throw new Violation('S1', `${node} takes a log for another: ${JSON.stringify(effect.facts)}`);
     }
   }

@@ -14,8 +14,8 @@ import type { SeededRandom } from '#simulator/seeded-random';
 import { isSame, lineOf } from '../model/records';
 import type { SimProcess } from '../model/sim-process';
 import type { World } from '../model/world';
+import type { GuaranteeLedger } from './guarantee-ledger';
 import type { History } from './history';
-import type { PromiseLedger } from './promise-ledger';
 import { Violation } from './violation';
 
 interface Expected {
@@ -42,7 +42,7 @@ export class Readers {
   constructor(
     private readonly world: World,
     private readonly history: History,
-    private readonly ledger: PromiseLedger,
+    private readonly ledger: GuaranteeLedger,
     private readonly random: SeededRandom,
     private readonly nodes: readonly string[],
   ) {
@@ -125,7 +125,7 @@ class Tail {
   private readonly copy: LogRecord[] = [];
   private token: ResumeToken | null = null;
 
-  constructor(private readonly ledger: PromiseLedger) {}
+  constructor(private readonly ledger: GuaranteeLedger) {}
 
   contact(process: SimProcess, limit: number): void {
     const { shown: view, disk, node } = process;
@@ -167,7 +167,7 @@ class Tail {
     { from, reason, log }: { readonly from: number; readonly reason: string; readonly log: Identity },
   ): void {
     const isSameBranch = log === token.log;
-    if (reason !== 'trimmed' && this.ledger.isPromised && isSameBranch && from <= token.commit)
+    if (reason !== 'trimmed' && this.ledger.isGuaranteed && isSameBranch && from <= token.commit)
       throw new Violation(
         'S9',
         `a tail is told by ${node} to drop ${from} (${reason}), and knows ${token.commit} as committed`,

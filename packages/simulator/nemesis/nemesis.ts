@@ -4,8 +4,8 @@
  * beyond what is promised it never takes more than a minority of voters' stores (ledger.ts).
  */
 import type { SeededRandom } from '#simulator/seeded-random';
+import type { GuaranteeLedger } from '../checks/guarantee-ledger';
 import { type Losses, logAt, mayBeginBeside, mayLose } from '../checks/ledger';
-import type { PromiseLedger } from '../checks/promise-ledger';
 import { CALM } from '../model/faults';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
@@ -32,7 +32,7 @@ export class Nemesis {
   constructor(
     readonly world: World,
     readonly profile: Profile,
-    readonly ledger: PromiseLedger,
+    readonly ledger: GuaranteeLedger,
     readonly random: SeededRandom,
     readonly events: NemesisEvents,
   ) {
@@ -263,7 +263,7 @@ export class Nemesis {
 
   /** May this be lost? What is not promised to be survived ends the promise, or is not done. */
   private mayDo(losses: Losses, isMinority = true): boolean {
-    if (!this.ledger.isPromised || (isMinority && !mayBeginBeside(this.world, losses))) return true;
+    if (!this.ledger.isGuaranteed || (isMinority && !mayBeginBeside(this.world, losses))) return true;
     if (this.profile.wild?.isBeyond !== true) return false;
     this.ledger.giveUp(JSON.stringify(losses));
     return true;

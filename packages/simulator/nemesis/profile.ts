@@ -218,7 +218,7 @@ function drawWild(profile: Profile, random: SeededRandom): Profile {
   const losses: Action[] = loses ? (['wipe', 'damage'] as const).filter(() => random.chance(0.5)) : [];
   const others: readonly Action[] = ['remove', 'admit', 'wipe', 'damage'];
   const tame = profile.actions.filter((action) => !others.includes(action) && random.chance(0.6));
-  const actions = WILD_ACTIONS.filter((action) => random.chance(0.6) && fitsPromise(action, { isBeyond, loses }));
+  const actions = WILD_ACTIONS.filter((action) => random.chance(0.6) && fitsGuarantee(action, { isBeyond, loses }));
   const late = new Map<string, number>();
   for (const node of new Set([...profile.masters, ...profile.secondaries, ...guests]))
     if (random.chance(0.2))
@@ -245,7 +245,7 @@ function drawWildSchedule(
   return fits ? drawn : 'random';
 }
 
-function fitsPromise(action: WildAction, { isBeyond, loses }: { isBeyond: boolean; loses: boolean }): boolean {
+function fitsGuarantee(action: WildAction, { isBeyond, loses }: { isBeyond: boolean; loses: boolean }): boolean {
   if (action === 'force' || action === 'roll back') return isBeyond;
   return loses || action === 'two holders';
 }

@@ -8,8 +8,8 @@ import { isAtLeastAsUpToDate, type LogEnd } from '#protocol/log/outline';
 import { withNodes } from '#protocol/nodes';
 import { controlRecord, entryRecords, type LogRecord } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
+import type { GuaranteeLedger } from '../checks/guarantee-ledger';
 import { type Losses, logsOf, mayBeginBeside, mayLose } from '../checks/ledger';
-import type { PromiseLedger } from '../checks/promise-ledger';
 import { Violation } from '../checks/violation';
 import type { DiskSnapshot } from '../model/disk';
 import type { MasterProcess } from '../model/master-process';
@@ -20,7 +20,7 @@ import type { Profile, WildAction } from './profile';
 interface Nemesis {
   readonly world: World;
   readonly profile: Profile;
-  readonly ledger: PromiseLedger;
+  readonly ledger: GuaranteeLedger;
   readonly nodes: readonly string[];
   readonly events: { lost(node: string): void };
   some(): number;
@@ -85,7 +85,7 @@ export class StrangeDisks {
   /** May it be done? What is not promised to be survived ends the promise, or is not done. */
   private allows(nodes: readonly string[], losses: Losses, what: string): boolean {
     const { ledger, profile } = this.nemesis;
-    if (!ledger.isPromised) return true;
+    if (!ledger.isGuaranteed) return true;
     const isMinority = nodes.every((node) => mayLose(this.world, node, losses.arriving));
     if (isMinority && !mayBeginBeside(this.world, { ...losses, disks: nodes })) return true;
     if (profile.wild?.isBeyond !== true) return false;

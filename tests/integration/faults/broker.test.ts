@@ -4,7 +4,7 @@
  * cluster where they can, so that each fault also meets what those before it have left. Each test
  * ends with all logs equal, nothing missing, nothing twice, and everything acknowledged where it
  * was said to be; where the master's data is lost too, everything that a majority held
- * (promised.ts).
+ * (guarantees.ts).
  *
  * The broker is down for 20 s and late by 10 s, where an operator would say a minute: every backoff
  * has reached its longest by then.
@@ -15,7 +15,7 @@ import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onCluster, onShared, RealCluster } from '#tests/support/real/cluster';
 import { launchOwnBroker } from '#tests/support/real/own-broker';
-import { expectPromised } from './promised';
+import { expectGuarantees } from './guarantees';
 
 const LATE_MS = 10_000;
 const DOWN_MS = 20_000;
@@ -57,7 +57,7 @@ async function started(): Promise<void> {
 async function expectRecovered(toldBeforeLoss = 0): Promise<void> {
   await clients.append('all');
   await clients.stop();
-  await expectPromised(cluster, clients, toldBeforeLoss);
+  await expectGuarantees(cluster, clients, toldBeforeLoss);
   await cluster.ready(cluster.master);
 }
 

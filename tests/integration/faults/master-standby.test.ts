@@ -2,7 +2,7 @@
  * Two masters of one log, on real processes: one reigns, the other stands by and takes over when
  * the holder dies or freezes; what was fenced comes back as a standby. Each test ends with all logs
  * equal, nothing missing, nothing twice, and everything acknowledged where it was said to be, as
- * far as a majority held it when the other took over (promised.ts). A standby follows no log, so it
+ * far as a majority held it when the other took over (guarantees.ts). A standby follows no log, so it
  * is compared once it reigns.
  */
 
@@ -12,7 +12,7 @@ import { eventually } from '#tests/support/eventually';
 import { Clients } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import type { LogLine } from '#tests/support/real/process';
-import { expectPromised } from './promised';
+import { expectGuarantees } from './guarantees';
 
 const MASTERS = ['master', 'master-2'] as const;
 
@@ -79,7 +79,7 @@ it(
     await clients.append('majority');
     await clients.append('all');
     await clients.stop();
-    await expectPromised(reignOf(cluster, standby), clients, toldByFirst);
+    await expectGuarantees(reignOf(cluster, standby), clients, toldByFirst);
 
     const back = await cluster.startMaster({ NODE_ID: holder.id });
     await expectStandby(back, standby);
@@ -89,7 +89,7 @@ it(
     const toldByBoth = clients.acknowledged.length;
     await clients.append('all');
     await clients.stop();
-    await expectPromised(reignOf(cluster, back), clients, toldByBoth);
+    await expectGuarantees(reignOf(cluster, back), clients, toldByBoth);
   }),
 );
 

@@ -2,7 +2,7 @@
  * What a master survives, on real processes: killed with appends in flight, restarted, its data
  * lost. Each test ends with all logs equal, nothing missing, nothing twice, and everything
  * acknowledged where it was said to be; where the master's store was lost, everything that a
- * majority held (promised.ts). Takeovers are in master-standby.test.ts.
+ * majority held (guarantees.ts). Takeovers are in master-standby.test.ts.
  */
 
 import { rmSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { Clients, type WriteConcern } from '#tests/support/http/clients';
 import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/cluster';
 import type { RealProcess } from '#tests/support/real/process';
 import { runRlog } from '#tests/support/run-rlog';
-import { expectPromised } from './promised';
+import { expectGuarantees } from './guarantees';
 
 const MIX: readonly WriteConcern[] = [1, 2, 'all'];
 
@@ -30,7 +30,7 @@ async function atWork(cluster: RealCluster): Promise<Clients> {
 async function expectRecovered(cluster: RealCluster, clients: Clients, toldBeforeLoss = 0): Promise<void> {
   await clients.append('all');
   await clients.stop();
-  await expectPromised(cluster, clients, toldBeforeLoss);
+  await expectGuarantees(cluster, clients, toldBeforeLoss);
 }
 
 /** The epoch that the master leads is one for which it logged a granted vote. */

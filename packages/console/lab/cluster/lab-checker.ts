@@ -2,8 +2,9 @@
  * The simulation's checker of logs, and what is done in the lab when a process starts or ends by
  * itself: a supervisor starts it again, and its clients learn that their connection is lost.
  */
+
+import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
 import { LogChecker } from '#simulator/checks/log-checker';
-import type { PromiseLedger } from '#simulator/checks/promise-ledger';
 import type { DiskModel } from '#simulator/model/disk';
 import type { SimProcess } from '#simulator/model/sim-process';
 import type { Watcher, World } from '#simulator/model/world';
@@ -17,7 +18,7 @@ const BOUNDS = { inFlightBytes: (1 << 26) + (1 << 20), bufferedRecords: 1 << 20 
 
 interface Watched {
   readonly world: World;
-  readonly ledger: PromiseLedger;
+  readonly ledger: GuaranteeLedger;
   readonly appends: Appends;
   readonly faults: NodeFaults;
 }

@@ -3,13 +3,13 @@
  * the clients. It does what it is told (`perform`), and keeps a list of it.
  *
  * The checkers of the simulation look on. What a user may do goes further than what the log promises
- * to survive; from then on they check what is left (checks/promise-ledger.ts).
+ * to survive; from then on they check what is left (checks/guarantee-ledger.ts).
  */
 
 import type { AppendOutcome, Biography } from '#console/model/source';
 import type { AnsweredAppends, Faults } from '#console/model/view';
 import { BrokenInvariant } from '#simulator/checks/broken-invariant';
-import { PromiseLedger } from '#simulator/checks/promise-ledger';
+import { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
 import { Violation } from '#simulator/checks/violation';
 import { CALM } from '#simulator/model/faults';
 import { World } from '#simulator/model/world';
@@ -37,7 +37,7 @@ export class LabCluster implements Stage {
   readonly world: World;
   readonly journal: Journal;
   readonly traffic: Traffic;
-  readonly ledger = new PromiseLedger();
+  readonly ledger = new GuaranteeLedger();
   readonly checker: LabChecker;
   readonly appends: Appends;
   readonly faults: NodeFaults;

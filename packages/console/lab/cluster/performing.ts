@@ -3,8 +3,8 @@
  * nemesis of the simulation does it (checks/ledger.ts says when).
  */
 
+import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
 import { type Losses, mayBeginBeside, mayLose } from '#simulator/checks/ledger';
-import type { PromiseLedger } from '#simulator/checks/promise-ledger';
 import { MasterProcess } from '#simulator/model/master-process';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { World } from '#simulator/model/world';
@@ -17,7 +17,7 @@ import type { NodeFaults } from './node-faults';
 interface Performed {
   readonly world: World;
   readonly nodes: readonly string[];
-  readonly ledger: PromiseLedger;
+  readonly ledger: GuaranteeLedger;
   readonly checker: LabChecker;
   readonly appends: Appends;
   readonly traffic: Traffic;
@@ -94,7 +94,7 @@ function performOnThings(act: OnThings, cluster: Performed): void {
       return lose(act.node, act.do, cluster);
     case 'stop broker':
       if (!world.broker.isUp) return undefined;
-      if (act.losesData) endPromise({ brokerData: true }, cluster);
+      if (act.losesData) endGuarantee({ brokerData: true }, cluster);
       return world.stopBroker(act.losesData);
     case 'start broker':
       return world.startBroker();
@@ -132,7 +132,7 @@ function transfer(to: string, world: World): void {
 function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed): void {
   const { world, ledger, checker } = cluster;
   if (!mayLose(world, node)) ledger.giveUp(`${node} loses its disk`);
-  endPromise({ disks: [node] }, cluster);
+  endGuarantee({ disks: [node] }, cluster);
   kill(node, cluster);
   const disk = world.diskOf(node);
   if (how === 'lose disk') disk.wipe();
@@ -141,7 +141,7 @@ function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed
 }
 
 /** Another log could begin beside this one. */
-function endPromise(losses: Losses, { world, ledger }: Performed): void {
+function endGuarantee(losses: Losses, { world, ledger }: Performed): void {
   if (mayBeginBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 

@@ -30,7 +30,7 @@ export function labStatus(session: Session, stepsPerSecond: number): LabStatus {
     hash: run?.hash ?? null,
     isOver: stage.isOver,
     failure: stage.failure,
-    isFullyChecked: cluster?.ledger.isPromised ?? true,
+    isFullyChecked: cluster?.ledger.isGuaranteed ?? true,
     scene: scene === null ? null : sceneStatus(scene, cluster?.setup.without !== undefined),
     isUntouched: session.isUntouched,
     broker: { isUp: broker.isUp, isBlocked: broker.isBlocked },

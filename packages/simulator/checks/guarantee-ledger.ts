@@ -18,27 +18,27 @@
  * A disk that is swapped, or replaced by one of another log or of a former life, counts as a lost
  * one (ledger.ts says which may be lost).
  */
-export type Standing = 'promised' | 'given up' | 'set back';
+export type GuaranteeStatus = 'promised' | 'given up' | 'set back';
 
-export class PromiseLedger {
-  standing: Standing = 'promised';
+export class GuaranteeLedger {
+  status: GuaranteeStatus = 'promised';
   /** An operator has forced a list: branches of one log may go on beside each other. */
   isForced = false;
   /** What ended the promise; null: it stands. */
   why: string | null = null;
 
-  get isPromised(): boolean {
-    return this.standing === 'promised';
+  get isGuaranteed(): boolean {
+    return this.status === 'promised';
   }
 
   /** Does a rule hold that needs every disk to remember what it has said? */
   get remembers(): boolean {
-    return this.standing !== 'set back';
+    return this.status !== 'set back';
   }
 
   giveUp(why: string): void {
     this.why ??= why;
-    if (this.standing === 'promised') this.standing = 'given up';
+    if (this.status === 'promised') this.status = 'given up';
   }
 
   force(): void {
@@ -48,6 +48,6 @@ export class PromiseLedger {
 
   setBack(node: string): void {
     this.why ??= `${node} is set back`;
-    this.standing = 'set back';
+    this.status = 'set back';
   }
 }

@@ -12,7 +12,7 @@ import type { RealCluster } from '#tests/support/real/cluster';
  * As `expectConverged`, with what was promised and no more.
  * @param toldBefore so many acknowledgements had come when the store was lost, or the other master reigned; every later one is held to
  */
-export async function expectPromised(
+export async function expectGuarantees(
   cluster: Pick<RealCluster, 'agreed'>,
   { sent, acknowledged }: Clients,
   toldBefore: number,
