@@ -67,7 +67,7 @@ export interface RunResult {
   readonly refused: number;
   readonly unknown: number;
   readonly cuts: number;
-  readonly reigns: number;
+  readonly leaderships: number;
   /** Trims that took effect. */
   readonly trims: number;
   readonly acts: Readonly<Record<string, number>>;
@@ -220,7 +220,7 @@ export class Simulation {
       refused,
       unknown,
       cuts: checker.cuts,
-      reigns: checker.reigns,
+      leaderships: checker.leaderships,
       trims: this.trimmer.done,
       acts: this.nemesis.counts,
       guarantee: ledger.status,
@@ -315,7 +315,7 @@ export class Simulation {
     if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
     const kill = (node: string): void => nemesis.kill(node);
     const random = nemesis.random.split('availability');
-    yield* new Availability({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
+    yield* new Availability({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
     yield* this.until('L1: the logs become equal after the host is back', () => this.isConverged());
     yield* this.until('L2: every client is answered after the host is back', () => clients.open.size === 0);
   }
@@ -340,7 +340,7 @@ export class Simulation {
     // While the queues of a lost broker stall, each member needs its own copy through the master's link.
     yield* this.until('L1: the broker confirms every batch', () => holder.machine.view.inFlightBytes === 0);
     const kill = (node: string): void => nemesis.kill(node);
-    yield* new Slowness({ world, clients, random, kill, reigns: () => checker.reigns }).check(holder);
+    yield* new Slowness({ world, clients, random, kill, leaderships: () => checker.leaderships }).check(holder);
     yield* this.until('L1: the logs become equal after the slowness', () => this.isConverged());
     yield* this.until('L2: every client is answered after the slowness', () => clients.open.size === 0);
   }
@@ -348,22 +348,23 @@ export class Simulation {
   /** A large request pauses the master for longer than a short election timeout. Then a host fails during it. */
   private *pauseBusyMaster(): Course {
     const { world, checker, profile } = this;
-    const [holder, { reigns }] = [this.holder(), checker];
+    const [holder, { leaderships }] = [this.holder(), checker];
     if (holder === null) throw new Violation('L1', 'no master reigns in a calm cluster');
     holder.dispatch({ type: 'busy', isBusy: true });
     holder.freeze();
     yield world.now + BUSY_PAUSE_MS;
     holder.thaw();
     yield world.now + CALM_MS;
-    if (checker.reigns !== reigns) throw new Violation('L5', 'a busy master is deposed by its pause');
+    if (checker.leaderships !== leaderships) throw new Violation('L5', 'a busy master is deposed by its pause');
     if (profile.hosts > 1) yield* this.loseHost();
   }
 
   /** Nothing goes wrong any more, so nobody else leads. */
   private *restAsItIs(): Course {
-    const { reigns } = this.checker;
+    const { leaderships } = this.checker;
     yield this.world.now + CALM_MS;
-    if (this.checker.reigns !== reigns) throw new Violation('L1', 'another master is elected, and nothing is wrong');
+    if (this.checker.leaderships !== leaderships)
+      throw new Violation('L1', 'another master is elected, and nothing is wrong');
   }
 
   /**

@@ -34,7 +34,7 @@ export interface MasterDriverParts extends DriverParts<MasterEvent, MasterEffect
       | 'catchUpSource'
       | 'commit'
       | 'head'
-      | 'reign'
+      | 'leadership'
       | 'members'
       | 'epoch'
       | 'identity'
@@ -98,7 +98,8 @@ export class MasterDriver extends NodeDriver<MasterEvent, MasterEffect, MasterDr
     if (this.drainUntil === null) return;
     while (view.canDrain && performance.now() < this.drainUntil) await delay(DRAIN_CHECK_MS);
     const { commit, head } = view;
-    if (view.reign !== null && commit < head) logEvent(this.parts.logger, 'warn', 'leader.undrained', { commit, head });
+    if (view.leadership !== null && commit < head)
+      logEvent(this.parts.logger, 'warn', 'leader.undrained', { commit, head });
   }
 
   /**

@@ -21,7 +21,7 @@ import type { MasterView } from './core/view';
 import { MasterDriver } from './driver';
 import { EntryHistory } from './history/entry-history';
 import { RecordedMachine } from './history/recorded-machine';
-import { ReignLeases } from './leases/reign-leases';
+import { LeadershipLeases } from './leases/leadership-leases';
 import { AppendMeter } from './metrics/append-meter';
 import type { MasterPort } from './ports';
 import { MasterLines } from './replication/replication-lines';
@@ -78,7 +78,7 @@ function createCore(context: Context, late: Late) {
       : new RecordedMachine(coreSettings(settings, store), start, history);
   const { view } = machine;
   const reader = createReader(view, context);
-  const leases = new ReignLeases(view);
+  const leases = new LeadershipLeases(view);
   reader.watch(() => leases.follow());
   const dispatch = (event: MasterEvent) => late().driver.dispatch(event);
   const clocks = new VoterClocks();
@@ -100,7 +100,7 @@ function createRequests({ view, lookups, dispatch, tracing, entryTime }: Core, {
     entryTime,
     meter: appends,
     dispatch,
-    isConfirming: (request) => view.reign?.reads.has(request) === true,
+    isConfirming: (request) => view.leadership?.reads.has(request) === true,
     situation: () => view.situation(performance.now()),
     limit: {
       knownBytes: () => late().broker.sizes.limit.knownBytes,

@@ -13,24 +13,24 @@ import { Shape, type Step } from './shape';
 import { blankFolder, node, type State } from './state';
 import { accidents } from './steps/accidents';
 import { Candidates } from './steps/candidates';
-import { Reigns } from './steps/reigns';
+import { Leaderships } from './steps/leaderships';
 import { Trims } from './steps/trims';
 
 export class Cluster extends Shape {
-  readonly reigns: Reigns;
+  readonly leaderships: Leaderships;
   readonly candidates: Candidates;
   readonly trims: Trims;
 
   constructor(setup: Setup, rules: Rules) {
     super(setup, rules);
-    this.reigns = new Reigns(this);
-    this.candidates = new Candidates(this, this.reigns);
-    this.trims = new Trims(this, this.reigns);
+    this.leaderships = new Leaderships(this);
+    this.candidates = new Candidates(this, this.leaderships);
+    this.trims = new Trims(this, this.leaderships);
   }
 
   start(): State {
     return {
-      nodes: this.names.map(() => ({ ...blankFolder('0'), life: 0, reign: null })),
+      nodes: this.names.map(() => ({ ...blankFolder('0'), life: 0, leadership: null })),
       brokerKnows: false,
       acked: [],
       entries: 0,
@@ -46,7 +46,7 @@ export class Cluster extends Shape {
   successors(state: State): Step[] {
     const steps: Step[] = [];
     for (let at = 0; at < this.masters; at += 1) {
-      const master = node(state, at).reign === null ? this.candidates : this.reigns;
+      const master = node(state, at).leadership === null ? this.candidates : this.leaderships;
       master.addSteps(state, at, steps);
     }
     if (this.setup.most.trims > 0) this.trims.addSteps(state, steps);

@@ -98,13 +98,14 @@ function answersFor(folder: Folder, ack: Log): boolean {
 function brokenAcks(state: State): Broken | null {
   for (const ack of state.acked) {
     if (!state.nodes.some((each) => answersFor(each, ack))) return broken('lost', state, ack, `${ack} is on no node`);
-    for (const { log, reign } of state.nodes) {
-      if (reign === null || reign.commit < reign.opening || log.contains(ack)) continue;
+    for (const { log, leadership } of state.nodes) {
+      if (leadership === null || leadership.commit < leadership.opening || log.contains(ack)) continue;
       if (isForeign(log.identity, ack.identity)) continue;
       // An old master may not know yet that it is deposed; the newest one has everything, and
       // nobody commits anything else in its place.
-      const isNewest = state.nodes.every((each) => !isLater(each, log, reign.epoch));
-      if (isNewest || reign.commit >= ack.length) return broken('superseded', state, ack, `${ack} is not in ${log}`);
+      const isNewest = state.nodes.every((each) => !isLater(each, log, leadership.epoch));
+      if (isNewest || leadership.commit >= ack.length)
+        return broken('superseded', state, ack, `${ack} is not in ${log}`);
     }
   }
   for (const [at, one] of state.acked.entries()) {

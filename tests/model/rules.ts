@@ -12,7 +12,7 @@ import type { MembersControl } from '#protocol/record';
 import { sameVoter } from '#protocol/voters';
 import { saidEnd } from '#protocol/wire/messages';
 import { commonLength, type Log } from './log';
-import { type Folder, identityOf, type ModelNode, type Reign } from './state';
+import { type Folder, identityOf, type Leadership, type ModelNode } from './state';
 
 interface Candidate {
   readonly log: Log;
@@ -36,7 +36,7 @@ export const REAL_RULES = {
    * Has a node promised not to follow this reign any more? An epoch binds within its log, and a
    * later branch is above all of them.
    */
-  isBound(node: Folder, master: Identity | null, { epoch, id }: Pick<Reign, 'epoch' | 'id'>): boolean {
+  isBound(node: Folder, master: Identity | null, { epoch, id }: Pick<Leadership, 'epoch' | 'id'>): boolean {
     const own = identityOf(node);
     if (own === null ? master !== node.hardStateLog : extendsLog(master ?? '', own)) return false;
     return node.hardStateEpoch > epoch || (node.hardStateEpoch === epoch && node.hardStateReign !== id);

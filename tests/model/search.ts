@@ -55,7 +55,7 @@ export function search({ setup, rules = REAL_RULES, depth, ...options }: SearchO
   const recovered = new Map<string, boolean>();
   const goesOn = (state: State): boolean => {
     const asleep = { ...state, flags: 0, lost: 0, losses: 0, entries: 0, grownUp: [], trims: [], shelf: null };
-    const key = encoder.key({ ...asleep, nodes: state.nodes.map((each) => ({ ...each, reign: null })) });
+    const key = encoder.key({ ...asleep, nodes: state.nodes.map((each) => ({ ...each, leadership: null })) });
     const known = recovered.get(key) ?? recovers(helped, state);
     recovered.set(key, known);
     return known;

@@ -9,7 +9,7 @@
 import { type Identity, longerOf } from '#protocol/identity';
 import { Log, renamed } from './log';
 
-export interface Reign {
+export interface Leadership {
   readonly epoch: number;
   readonly id: string;
   /** Index of its epoch record: the reign is open when this is committed. */
@@ -36,7 +36,7 @@ export interface Folder {
 export interface ModelNode extends Folder {
   /** Folders that this node has had, so that new stores and reigns get new names. */
   readonly life: number;
-  readonly reign: Reign | null;
+  readonly leadership: Leadership | null;
 }
 
 /** What has happened that a promise may depend on. Never cleared. */
@@ -149,7 +149,7 @@ export class Encoder {
       if (at >= first && state.lost & (1 << from)) lost |= 1 << at;
       const node = state.nodes[from];
       if (node === undefined) continue;
-      const reign = node.reign === null ? '' : `r${node.reign.epoch}.${node.reign.commit}`;
+      const reign = node.leadership === null ? '' : `r${node.leadership.epoch}.${node.leadership.commit}`;
       text += `${folder(node)},${node.life}${reign};`;
     }
     const ids = (logs: readonly Log[]) => logs.map((log) => renamed(log, names, memo).id).sort((a, b) => a - b);

@@ -226,7 +226,7 @@ test('a wiped master finds the log at nodes that its settings do not name', () =
 test('a node that joins while the first write of a log fails is a member like the others', () => {
   const cluster = new SimCluster({ secondaries: ['s1'], openMembership: true });
   cluster.start('master', 's1');
-  cluster.runUntil('the log begins', () => cluster.masterMachine.view.reign !== null);
+  cluster.runUntil('the log begins', () => cluster.masterMachine.view.leadership !== null);
   cluster.world.diskOf('master').full = true;
   cluster.start('s2');
   cluster.run(2_000);

@@ -86,7 +86,7 @@ test('a partly replicated unit is neither committed nor visible, even after a re
   expect([view.commit, view.ackedBy(ONE)]).toEqual([0, 0]);
   expect(view.replication(1)).toEqual({ acks: ['master'], committed: false });
   // Publishing is paced by what the followers have stored.
-  expect(view.reign?.replicatedIndex).toBe(view.outline.indexOf(BATCH_RECORDS_MAX));
+  expect(view.leadership?.replicatedIndex).toBe(view.outline.indexOf(BATCH_RECORDS_MAX));
 });
 
 test('a repeat of one line waits until its write concern holds for the whole unit', () => {

@@ -226,7 +226,7 @@ test('beside a voter that knows no pre-votes, a free lock still leads to an elec
   cluster.world.olderNodes.add('c');
   cluster.tellSecondary('c', { type: 'pause', paused: true });
   cluster.kill('a');
-  cluster.runUntil('b is elected', () => cluster.world.masterOf('b')?.machine.view.reign != null, 3_000);
+  cluster.runUntil('b is elected', () => cluster.world.masterOf('b')?.machine.view.leadership != null, 3_000);
 });
 
 test('votes that take longer than the election timeout still elect a master', () => {

@@ -50,7 +50,7 @@ test('its vote elects a master', () => {
   const cluster = withPaused();
   cluster.kill('master', 'secondary-2');
   cluster.start('master');
-  cluster.runUntil('it is elected', () => cluster.masterMachine.view.reign !== null);
+  cluster.runUntil('it is elected', () => cluster.masterMachine.view.leadership !== null);
   expect(cluster.messages(PAUSED)).toEqual(['before']);
   setPaused(cluster, false);
   takesAppends(cluster);

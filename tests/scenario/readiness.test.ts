@@ -90,7 +90,7 @@ test.each([false, true])(
     cluster.slowStore('master', 10);
     cluster.start('master');
     const { view } = cluster.masterMachine;
-    cluster.runUntil('it is elected', () => view.reign !== null);
+    cluster.runUntil('it is elected', () => view.leadership !== null);
     for (let ms = 0; ms < 100; ms += 1) {
       if (isFull && view.phaseName === 'reigning') cluster.fullDisks.add('master');
       for (const w of [1, 2, 'majority', 'all'] as const) cluster.append('new', w);

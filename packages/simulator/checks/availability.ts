@@ -27,13 +27,13 @@ interface Parts {
   /** Ends a node's process. */
   readonly kill: (node: string) => void;
   /** Number of the masters that were elected so far. */
-  readonly reigns: () => number;
+  readonly leaderships: () => number;
 }
 
 export class Availability {
   private acknowledgedAt = 0;
   /** The number of reigns when appends had resumed; null: they have not. */
-  private reignsAtResume: number | null = null;
+  private leadershipsAtResume: number | null = null;
   private readonly isReading: boolean;
 
   constructor(private readonly parts: Parts) {
@@ -59,27 +59,27 @@ export class Availability {
   }
 
   private *watch(forMs: number, cause: string): Course {
-    const { world, reigns } = this.parts;
+    const { world, leaderships } = this.parts;
     for (const end = world.now + forMs; world.now < end; ) {
       this.load();
       yield world.now + APPEND_EVERY_MS;
       if (world.now - this.acknowledgedAt > GAP_MS_MAX)
         throw new Violation('L3', `no append is acknowledged for ${GAP_MS_MAX} ms after ${cause}`);
-      if (reigns() > (this.reignsAtResume ?? reigns()))
+      if (leaderships() > (this.leadershipsAtResume ?? leaderships()))
         throw new Violation('L3', `appends had resumed, and another master is elected after ${cause}`);
     }
   }
 
   /** As a client that has found the newest master. */
   private load(): void {
-    const { world, clients, reigns } = this.parts;
+    const { world, clients, leaderships } = this.parts;
     const masters = world.options.masters.flatMap((node) => world.masterOf(node) ?? []);
     const leading = masters.filter(({ isFrozen, machine }) => !isFrozen && machine.view.phaseName === 'reigning');
     const [master] = leading.sort((a, b) => b.machine.view.epoch.epoch - a.machine.view.epoch.epoch);
     if (master === undefined) return;
     clients.appendOnce(master, 'majority', () => {
       this.acknowledgedAt = world.now;
-      this.reignsAtResume ??= reigns();
+      this.leadershipsAtResume ??= leaderships();
     });
     if (!this.isReading) return;
     for (let read = 0; read < READS.count; read += 1)

@@ -69,7 +69,7 @@ export class LogChecker implements Watcher {
   /** Those of them that completed an append: the rest may belong to torn units. */
   wholeCuts = 0;
   /** Reigns that took appends. */
-  reigns = 0;
+  leaderships = 0;
   readonly committed = new CommitBook();
   readonly trims = new TrimBook();
   /** The highest trim point that each disk has saved. */
@@ -349,7 +349,7 @@ export class LogChecker implements Watcher {
       else if (effect.do === 'reply' && effect.to === 'transfer' && effect.reply.outcome === 'ready')
         this.checkSuccessor(machine, effect.reply.to);
       else if (effect.do === 'trace' && effect.event === 'leader.elected') {
-        this.reigns += 1;
+        this.leaderships += 1;
         if (machine.view.removed.includes(node)) throw new Violation('removal', `${node} leads, and was removed`);
         this.checkComplete(process, disk.platter, machine.view.epoch.epoch);
       } else if (effect.do === 'trace' && effect.event === 'member.differs' && this.ledger.isGuaranteed)

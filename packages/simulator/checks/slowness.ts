@@ -38,7 +38,7 @@ interface Parts {
   /** Ends a node's process. */
   readonly kill: (node: string) => void;
   /** Number of the masters that were elected so far. */
-  readonly reigns: () => number;
+  readonly leaderships: () => number;
 }
 
 export class Slowness {
@@ -62,15 +62,16 @@ export class Slowness {
   }
 
   private *append(master: MasterProcess, load: Load, w: 'all' | 'majority'): Course {
-    const { world, clients, reigns } = this.parts;
+    const { world, clients, leaderships } = this.parts;
     const bytes = load.flat().reduce((sum, size) => sum + size, 0);
     const what = `${bytes} bytes with ${this.pace}`;
-    const before = { now: world.now, reigns: reigns(), servedBytes: master.servedBytes };
+    const before = { now: world.now, leaderships: leaderships(), servedBytes: master.servedBytes };
     const open = new Set(load);
     for (const sizes of load) clients.appendOnce(master, w, () => open.delete(sizes), [...sizes]);
     while (open.size > 0) {
       yield world.now + STEP_MS;
-      const hasStayed = master.isAlive && master.machine.view.phaseName === 'reigning' && reigns() === before.reigns;
+      const hasStayed =
+        master.isAlive && master.machine.view.phaseName === 'reigning' && leaderships() === before.leaderships;
       if (!hasStayed) throw new Violation('L5', `the master is deposed by ${what}`);
       if (world.now - before.now > this.appendMs(bytes))
         throw new Violation('L6', `not acknowledged within ${this.appendMs(bytes)} ms: ${what}`);
@@ -82,7 +83,7 @@ export class Slowness {
   }
 
   private *failOver(master: MasterProcess): Course {
-    const { world, clients, random, kill, reigns } = this.parts;
+    const { world, clients, random, kill, leaderships } = this.parts;
     const hasLaggard = master.machine.view.voters.length >= 5 && random.chance(0.7);
     if (hasLaggard) yield* this.leaveHeirBehind(master);
     const boundMs = this.failoverMs(hasLaggard);
@@ -90,13 +91,14 @@ export class Slowness {
     if (isHung) master.freeze();
     else kill(master.node);
     world.trace.note(world.now, `the master ${master.node} fails`);
-    const before = { now: world.now, reigns: reigns() };
+    const before = { now: world.now, leaderships: leaderships() };
     const seen = { isAcknowledged: false };
     while (!seen.isAcknowledged) {
       for (const next of world.options.masters.flatMap((node) => world.masterOf(node) ?? []))
         if (next !== master) clients.appendOnce(next, 'majority', () => Object.assign(seen, { isAcknowledged: true }));
       yield world.now + RETRY_MS;
-      if (reigns() > before.reigns + 1) throw new Violation('L5', `a new master is deposed with ${this.pace}`);
+      if (leaderships() > before.leaderships + 1)
+        throw new Violation('L5', `a new master is deposed with ${this.pace}`);
       if (!seen.isAcknowledged && world.now - before.now > boundMs)
         throw new Violation('L6', `no append within ${boundMs} ms of the master's failure, with ${this.pace}`);
     }

@@ -14,7 +14,7 @@ export function reigningMaster(nemesis: Nemesis): string | null {
 /** Has the master been elected, whether it takes appends yet or not? */
 export function isElected(nemesis: Nemesis, node: string): boolean {
   const machine = nemesis.world.masterOf(node)?.machine;
-  return machine !== undefined && machine.view.reign !== null;
+  return machine !== undefined && machine.view.leadership !== null;
 }
 
 /** Looks every few milliseconds until it is so, or too late; then goes on. */

@@ -29,7 +29,7 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
     case 'chosen order':
       return chosenOrder(nemesis);
     case 'short reigns':
-      return shortReigns(nemesis);
+      return shortLeaderships(nemesis);
     case 'wipe after ack':
       return wipeAfterAck(nemesis);
     case 'figure 8':
@@ -87,16 +87,16 @@ function chosenOrder(nemesis: Nemesis): void {
   nemesis.plan(at + random.between(200, 3_000), () => chosenOrder(nemesis));
 }
 
-function shortReigns(nemesis: Nemesis): void {
+function shortLeaderships(nemesis: Nemesis): void {
   const { random, profile } = nemesis;
   nemesis.plan(20, () => {
     const reigning = reigningMaster(nemesis);
-    if (reigning === null) return shortReigns(nemesis);
+    if (reigning === null) return shortLeaderships(nemesis);
     const restMs = random.chance(0.2) ? random.below(2_500) : random.below(120);
     nemesis.plan(restMs, () => {
       nemesis.act(random.pick(['kill', 'cut', 'cut', 'freeze', 'blink']), reigning);
       if (random.chance(0.3)) nemesis.act(random.pick(['kill', 'cut', 'slow disk']), random.pick(profile.secondaries));
-      shortReigns(nemesis);
+      shortLeaderships(nemesis);
     });
   });
 }

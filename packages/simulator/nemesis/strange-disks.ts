@@ -223,7 +223,7 @@ function strangeLog(
   const platter: LogRecord[] = [];
   const identity = random.hex(8);
   let [epoch, reign] = [1, identity];
-  for (let reigns = random.chance(0.5) ? 1 : random.between(2, 4); reigns > 0; reigns -= 1) {
+  for (let leaderships = random.chance(0.5) ? 1 : random.between(2, 4); leaderships > 0; leaderships -= 1) {
     const seq = platter.at(-1)?.seq ?? 0;
     platter.push(controlRecord({ index: platter.length + 1, epoch, seq }, { control: 'epoch', reign, ...self }));
     if (platter.length === 1) {

@@ -127,7 +127,7 @@ export class ElectionView {
       isLockedOut,
       hasRival: broker.hasRival,
       hasReleasedLock: broker.hasReleased,
-      isLeading: leader?.reign.open === true,
+      isLeading: leader?.leadership.open === true,
       progress: isNominated && !(needsLock && broker.hasLock) ? progress : null,
       // One that is cut off must time out, or it would claim at its return without a pre-vote.
       canAct: !canSend || !waitsForDisks,

@@ -98,7 +98,7 @@ function recordMember({ state, leader }: Raft, message: MemberMessage, received:
     if (state.broker.hasLock && !state.declaration.isBrokerFresh) out.push({ do: 'ensureMember', node });
   }
   if (leader !== null && replyTo !== null && table.mustRenew({ node, store }))
-    out.push({ do: 'send', to: replyTo, message: { type: 'renew', ...leader.reign.sender, node, store } });
+    out.push({ do: 'send', to: replyTo, message: { type: 'renew', ...leader.leadership.sender, node, store } });
 }
 
 /**

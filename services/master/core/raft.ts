@@ -42,7 +42,7 @@ export class Raft implements RaftNode {
 
   /** Raft's term: the leader's epoch, or else the one that this node voted in last. */
   get epoch(): EpochId {
-    return this.leader?.reign.id ?? this.state.hardState.current;
+    return this.leader?.leadership.id ?? this.state.hardState.current;
   }
 
   /**

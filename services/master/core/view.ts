@@ -10,7 +10,7 @@ import { type GateFacts, refusalOf } from './admission/gates';
 import type { LockOwner } from './broker-link';
 import type { Counters } from './counters';
 import { ElectionView } from './election-view';
-import type { Reign } from './leadership/reign';
+import type { Leadership } from './leadership/leadership';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
 import { olderNodesOf } from './phases/log-format';
@@ -115,7 +115,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   get phaseName(): PhaseName {
     if (this.raft.isLockedOut) return 'standby';
-    return this.reign?.open === true ? 'reigning' : 'recovering';
+    return this.leadership?.open === true ? 'reigning' : 'recovering';
   }
 
   /** The entries that the broker would not take. */
@@ -124,8 +124,8 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   /** The reign of this node; null: it does not reign. */
-  get reign(): Reign | null {
-    return this.raft.leader?.reign ?? null;
+  get leadership(): Leadership | null {
+    return this.raft.leader?.leadership ?? null;
   }
 
   get link(): { readonly connected: boolean; readonly blocked: boolean; readonly trouble?: string } {
@@ -216,7 +216,7 @@ export class MasterView extends ElectionView implements GateFacts {
 
   /** Requests that wait for their write concern. */
   get waiting(): number {
-    return this.reign?.clients.size ?? 0;
+    return this.leadership?.clients.size ?? 0;
   }
 
   /** Bytes of entries that are not yet durable or not yet confirmed by the broker. */

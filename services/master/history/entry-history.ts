@@ -35,7 +35,7 @@ interface Observed {
   readonly out: readonly MasterEffect[];
 }
 
-type Shown = Pick<MasterView, 'reign' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
+type Shown = Pick<MasterView, 'leadership' | 'lastSeq' | 'head' | 'commit' | 'ackedBy'>;
 
 /** The positions of one reign. */
 class Positions {
@@ -73,7 +73,7 @@ class Positions {
 
 /** The biographies of the newest `capacity` entries. */
 export class EntryHistory {
-  private reign: MasterView['reign'] = null;
+  private leadership: MasterView['leadership'] = null;
   private positions: Positions;
   /** The newest append that the core continues in later steps. The driver lets one run at a time. */
   private paused: Pick<Append, 'request' | 'requestId'> | null = null;
@@ -84,11 +84,11 @@ export class EntryHistory {
 
   /** The machine has taken an event; `view` shows its state after it. */
   observe(step: Observed, view: Shown): void {
-    if (view.reign !== this.reign) {
-      this.reign = view.reign;
+    if (view.leadership !== this.leadership) {
+      this.leadership = view.leadership;
       this.positions = new Positions(view.lastSeq, this.capacity);
     }
-    if (this.reign === null) return;
+    if (this.leadership === null) return;
     this.recordReceived(step, view.lastSeq);
     this.recordEvent(step, view);
     for (const effect of step.out) this.recordEffect(effect, step.now, view);

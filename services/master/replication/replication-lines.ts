@@ -10,16 +10,17 @@ export class MasterLines implements StepObserver<MasterEvent, MasterEffect> {
   private readonly acked = new Map<string, number>();
 
   constructor(
-    private readonly view: Pick<MasterView, 'head' | 'reign' | 'ackedBy'>,
+    private readonly view: Pick<MasterView, 'head' | 'leadership' | 'ackedBy'>,
     readonly log: ReplicationLog,
   ) {
     this.head = view.head;
   }
 
   observe(event: MasterEvent, effects: readonly MasterEffect[]): void {
-    const { head, reign } = this.view;
+    const { head, leadership } = this.view;
     // A candidate's head moves by fetches.
-    if (head > this.head && reign !== null) this.log.write('replication.appended', { first: this.head + 1, seq: head });
+    if (head > this.head && leadership !== null)
+      this.log.write('replication.appended', { first: this.head + 1, seq: head });
     this.head = head;
     if (event.type === 'wire' && 'store' in event.message) this.noteAcked(event.message.node);
     for (const effect of effects) {

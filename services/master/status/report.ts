@@ -68,7 +68,7 @@ export class MasterReporter {
       foreign: health.foreign.map(({ id, log }) => ({ id, log })),
       waiting: this.waiting(),
       waitingCount: view.waiting,
-      waitingEntries: view.reign?.clients.entryCount ?? 0,
+      waitingEntries: view.leadership?.clients.entryCount ?? 0,
       answered: appends.durations.map(({ labels, value }) => {
         return { w: String(labels.w), within: [...value.cumulative, value.count] };
       }),
@@ -102,7 +102,7 @@ export class MasterReporter {
 
   private waiting(): readonly ReportedWait[] {
     const { view, arrivedAt } = this.parts;
-    return (view.reign?.clients.longestWaiting(WAITS_REPORTED_MAX) ?? []).flatMap(({ request, ...wait }) => {
+    return (view.leadership?.clients.longestWaiting(WAITS_REPORTED_MAX) ?? []).flatMap(({ request, ...wait }) => {
       const arrived = arrivedAt(request);
       return arrived === null ? [] : [{ ...wait, sinceMs: this.clock.timeOf(arrived) }];
     });

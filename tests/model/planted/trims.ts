@@ -19,7 +19,7 @@ export const PLANTED_TRIMS: readonly PlantedChange[] = [
     name: 'drops what a trim names before the disk says that it is committed',
     rules: {
       ...REAL_RULES,
-      dropsUpTo: ({ log, commit, reign }) => log.prefix(reign?.commit ?? commit).trimmed,
+      dropsUpTo: ({ log, commit, leadership }) => log.prefix(leadership?.commit ?? commit).trimmed,
     },
     setup: { ...SMALL, standby: true, most: { ...most, entries: 1, epochs: 2, losses: 0, forces: true } },
     start: 'trimmed',

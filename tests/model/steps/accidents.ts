@@ -80,7 +80,7 @@ function lose(cluster: Shape, state: State, at: number, folder: Folder): State {
   return withNode({ ...state, lost, flags, losses: state.losses + 1 }, at, {
     ...folder,
     life: life + 1,
-    reign: null,
+    leadership: null,
   });
 }
 

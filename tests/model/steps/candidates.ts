@@ -12,7 +12,7 @@ import type { ModelRecord } from '../log';
 import { endOf, heardLogs, isAhead } from '../rules';
 import { type Shape, type Step, step } from '../shape';
 import { FLAGS, identityOf, type ModelNode, node, type State, withNode } from '../state';
-import type { Reigns } from './reigns';
+import type { Leaderships } from './leaderships';
 import { fill, takenFrom } from './snapshot';
 
 /**
@@ -37,7 +37,7 @@ const PIECES: readonly Piece[] = ['all', 'a part', 'record 1'];
 export class Candidates {
   constructor(
     private readonly shape: Shape,
-    private readonly reigns: Reigns,
+    private readonly leaderships: Leaderships,
   ) {}
 
   addSteps(state: State, at: number, steps: Step[]): void {
@@ -59,7 +59,7 @@ export class Candidates {
         }
       }
       const won = this.claim(state, at, heard);
-      add(won !== null && node(won, at).reign === null ? `becomes another store ${words}` : `wins ${words}`, won);
+      add(won !== null && node(won, at).leadership === null ? `becomes another store ${words}` : `wins ${words}`, won);
       if (!setup.most.forces) continue;
       const forced = this.force(state, at, heard, false);
       add(`is forced ${words}`, forced);
@@ -70,7 +70,7 @@ export class Candidates {
   /** Another master announces a later log than this one knows: a blank node knows of none. */
   hear(state: State, at: number, other: number): State | null {
     const announced = node(state, other);
-    if (other === at || announced.reign === null || !this.shape.isAllowed(announced.log)) return null;
+    if (other === at || announced.leadership === null || !this.shape.isAllowed(announced.log)) return null;
     if (!extendsLog(identityOf(announced) ?? '', identityOf(node(state, at)))) return null;
     return withNode(state, at, { seen: identityOf(announced), hardStateLog: null });
   }
@@ -116,7 +116,7 @@ export class Candidates {
     const asked = mode === 'new' ? FLAGS.newAsked : 0;
     const untold = how === 'untold' ? FLAGS.brokerUntold : 0;
     const flags = state.flags | asked | untold;
-    const next = this.reigns.begin({ ...state, flags }, at, begun, { epoch, id, opening: opened.length });
+    const next = this.leaderships.begin({ ...state, flags }, at, begun, { epoch, id, opening: opened.length });
     return how === 'untold' ? { ...next, brokerKnows: state.brokerKnows } : next;
   }
 
@@ -154,7 +154,7 @@ export class Candidates {
     const id = this.shape.reignId(epoch, at, own.life);
     const opened = log.append(opening(epoch, id, this.shape.voter(state, at)));
     const next = hardStateOf(state, heard, { epoch, id, identity });
-    return this.reigns.begin(next, at, opened, { epoch, id, opening: opened.length });
+    return this.leaderships.begin(next, at, opened, { epoch, id, opening: opened.length });
   }
 
   /** Takes the best log that is heard, and begins a branch of it. */
@@ -186,7 +186,7 @@ export class Candidates {
     if (torn) return withNode(next, at, { log: opened, hardStateEpoch: epoch, hardStateReign: id });
     const list: MembersControl = { ...this.shape.firstList(self), forced: true };
     const branch = opened.append({ epoch, reign: id, entry: 0, list });
-    return this.reigns.begin(next, at, branch, { epoch, id, opening: opened.length });
+    return this.leaderships.begin(next, at, branch, { epoch, id, opening: opened.length });
   }
 
   private take(state: State, at: number, source: ModelNode, piece: Piece): State | null {

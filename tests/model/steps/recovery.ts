@@ -17,7 +17,7 @@ export function unbounded({ setup, rules }: Cluster): Cluster {
 export function recovers(cluster: Cluster, state: State): boolean {
   const stopped = {
     ...state,
-    nodes: state.nodes.map((each) => (each.reign === null ? each : { ...each, reign: null })),
+    nodes: state.nodes.map((each) => (each.leadership === null ? each : { ...each, leadership: null })),
   };
   for (let at = 0; at < cluster.masters; at += 1) if (recoversWith(cluster, stopped, at)) return true;
   return false;
@@ -26,15 +26,15 @@ export function recovers(cluster: Cluster, state: State): boolean {
 function recoversWith(cluster: Cluster, start: State, at: number): boolean {
   let state = start;
   for (let round = 0; round < 6; round += 1) {
-    const next = stepTowardsReign(cluster, state, at);
+    const next = stepTowardsLeadership(cluster, state, at);
     if (next === null) return false;
     state = next;
-    if (node(state, at).reign !== null) return serves(cluster, state, at);
+    if (node(state, at).leadership !== null) return serves(cluster, state, at);
   }
   return false;
 }
 
-function stepTowardsReign(cluster: Cluster, state: State, at: number): State | null {
+function stepTowardsLeadership(cluster: Cluster, state: State, at: number): State | null {
   const all = cluster.secondaryNumbers;
   const own = node(state, at);
   const { candidates } = cluster;
@@ -53,14 +53,15 @@ function stepTowardsReign(cluster: Cluster, state: State, at: number): State | n
 
 function serves(cluster: Cluster, start: State, at: number): boolean {
   const all = cluster.secondaryNumbers;
-  const catchUp = (state: State) => all.reduce((next, to) => cluster.reigns.sync(next, at, to, 'all') ?? next, state);
+  const catchUp = (state: State) =>
+    all.reduce((next, to) => cluster.leaderships.sync(next, at, to, 'all') ?? next, state);
   let state = catchUp(start);
   for (let change = 0; change < 2 * cluster.nodes; change += 1) {
-    const next = cluster.reigns.changeList(state, at, all);
+    const next = cluster.leaderships.changeList(state, at, all);
     if (next === null) break;
     state = catchUp(next);
   }
-  const appended = cluster.reigns.appendEntry(state, at);
+  const appended = cluster.leaderships.appendEntry(state, at);
   if (appended === null) return false;
   const done = catchUp(appended);
   const { log } = node(done, at);

@@ -4,12 +4,12 @@
  */
 import { type Shape, type Step, step } from '../shape';
 import { node, type State, withNode } from '../state';
-import type { Reigns } from './reigns';
+import type { Leaderships } from './leaderships';
 
 export class Trims {
   constructor(
     private readonly shape: Shape,
-    private readonly reigns: Reigns,
+    private readonly leaderships: Leaderships,
   ) {}
 
   addSteps(state: State, steps: Step[]): void {
@@ -25,18 +25,20 @@ export class Trims {
 
   /** Gives up all that is committed: nobody waits for it any more. */
   trim(state: State, at: number): State | null {
-    const { reign, log } = node(state, at);
-    if (reign === null || reign.commit < reign.opening || reign.commit <= log.trimmed) return null;
+    const { leadership, log } = node(state, at);
+    if (leadership === null || leadership.commit < leadership.opening || leadership.commit <= log.trimmed) return null;
     if (log.path.filter(({ record }) => record?.trims !== undefined).length >= this.shape.setup.most.trims) return null;
-    const { epoch, id } = reign;
-    const longer = log.append({ epoch, reign: id, entry: 0, list: null, trims: reign.commit });
-    return this.reigns.advance(withNode(state, at, { log: longer }), at);
+    const { epoch, id } = leadership;
+    const longer = log.append({ epoch, reign: id, entry: 0, list: null, trims: leadership.commit });
+    return this.leaderships.advance(withNode(state, at, { log: longer }), at);
   }
 
   /** A master's commit index is in memory first. */
   save(state: State, at: number): State | null {
-    const { reign, commit } = node(state, at);
-    return reign === null || reign.commit <= commit ? null : withNode(state, at, { commit: reign.commit });
+    const { leadership, commit } = node(state, at);
+    return leadership === null || leadership.commit <= commit
+      ? null
+      : withNode(state, at, { commit: leadership.commit });
   }
 
   drop(state: State, at: number): State | null {

@@ -6,7 +6,7 @@
 import type { BirthSituation } from '#master/core/election/candidacy';
 import { Listening } from '#master/core/election/listening';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
-import { Reign } from '#master/core/leadership/reign';
+import { Leadership } from '#master/core/leadership/leadership';
 import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
@@ -64,7 +64,7 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
     seeds: 200,
     schedule: 'births',
     cores: { ...REAL_CORES, master: (settings, start) => new LeadsAtOnce(settings, start) },
-    plant: () => replace(Reign.prototype, 'isFounded', { get: () => true }),
+    plant: () => replace(Leadership.prototype, 'isFounded', { get: () => true }),
   },
   {
     name: 'the former acks of a foreign node count on',

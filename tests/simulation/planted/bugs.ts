@@ -21,7 +21,7 @@
 
 import { Election } from '#master/core/election/election';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
-import { Reign } from '#master/core/leadership/reign';
+import { Leadership } from '#master/core/leadership/leadership';
 import { MasterMachine } from '#master/core/master';
 import { AckTracker } from '#master/core/members/ack-tracker';
 import { LogOutline } from '#protocol/log/outline';
@@ -63,14 +63,14 @@ class PublishesBeforeStore extends MasterMachine {
 
   override step(now: number, event: MasterEvent): MasterEffect[] {
     const out = super.step(now, event);
-    const { reign } = this.view;
-    if (reign === null) return out;
+    const { leadership } = this.view;
+    if (leadership === null) return out;
     return out.flatMap((effect): MasterEffect[] => {
       const [first] = effect.do === 'store' ? effect.records : [];
       if (effect.do !== 'store' || first === undefined) return [effect];
       this.published -= 1;
       const publish = { id: this.published, records: effect.records };
-      return [effect, { do: 'publish', publish, header: reign.header(first.index - 1) }];
+      return [effect, { do: 'publish', publish, header: leadership.header(first.index - 1) }];
     });
   }
 }
@@ -196,7 +196,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: 'old entries committed by counting (figure 8)',
     seeds: 60,
     schedule: 'figure 8',
-    plant: () => replace(Reign.prototype, 'mayCount', { value: () => true }),
+    plant: () => replace(Leadership.prototype, 'mayCount', { value: () => true }),
   },
   {
     name: 'truncation that looks only at the last epoch',

@@ -4,7 +4,7 @@
  * is when it is taken, and how often at once.
  */
 
-import { Reign } from '#master/core/leadership/reign';
+import { Leadership } from '#master/core/leadership/leadership';
 import { nextConfiguration, type WantedConfiguration } from '#master/core/members/configuration-change';
 import { Membership } from '#master/core/members/membership';
 import type { MembersControl } from '#protocol/record';
@@ -45,7 +45,7 @@ export const PLANTED_LIST_BUGS: readonly PlantedBug[] = [
     seeds: 100,
     schedule: 'list changes',
     plant: () =>
-      replace(Reign.prototype, 'canChangeConfiguration', {
+      replace(Leadership.prototype, 'canChangeConfiguration', {
         get() {
           return this.open;
         },
@@ -56,6 +56,6 @@ export const PLANTED_LIST_BUGS: readonly PlantedBug[] = [
     seeds: 1_200,
     wild: true,
     promotable: false,
-    plant: () => replace(Reign.prototype, 'needsCommit', { value: () => false }),
+    plant: () => replace(Leadership.prototype, 'needsCommit', { value: () => false }),
   },
 ];

@@ -23,7 +23,7 @@ function trustsOrdinaryAcks(): () => void {
   return replace(Leader.prototype, 'step', {
     value(...args: Parameters<typeof step>) {
       const [event] = args;
-      const { reads } = this.reign;
+      const { reads } = this.leadership;
       if (event.type === 'fromFollower' && event.message.type === 'ack' && reads.repeatedRound !== null)
         reads.recordAnswer(event.message, reads.repeatedRound);
       step.apply(this, args);

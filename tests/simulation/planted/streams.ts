@@ -1,8 +1,8 @@
 /** Planted bugs in units, streams, positions and the format upgrade. Each names the rule that must detect it. */
 import { Conditions } from '#master/core/admission/conditions';
 import type { Append, MasterEffect } from '#master/core/events';
+import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
-import { Reign } from '#master/core/leadership/reign';
 import { MemberTable } from '#master/core/members/member-table';
 import type { NewEntry } from '#protocol/entry';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -11,12 +11,12 @@ import { StreamLookup } from '#protocol/stream-lookup';
 import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
 
-const { append } = Reign.prototype;
+const { append } = Leadership.prototype;
 const { check } = Conditions.prototype;
 const { positionAt, dropUpTo } = StreamIndex.prototype;
 
 function appendsAs(change: (event: Append) => Append) {
-  return replace(Reign.prototype, 'append', {
+  return replace(Leadership.prototype, 'append', {
     value(event: Append, out: MasterEffect[], given: Parameters<typeof append>[2]) {
       append.call(this, change(event), out, given);
     },

@@ -1,7 +1,7 @@
 /** Planted bugs in the rules by which a log gives up its beginning. */
 
 import type { MasterEffect, MasterEvent } from '#master/core/events';
-import { Reign } from '#master/core/leadership/reign';
+import { Leadership } from '#master/core/leadership/leadership';
 import { MasterMachine } from '#master/core/master';
 import { MemberTable } from '#master/core/members/member-table';
 import { Membership } from '#master/core/members/membership';
@@ -69,8 +69,8 @@ class PointPassesCommit extends MasterMachine {
     const { hardState } = this.state;
     const learnTrim = hardState.learnTrim.bind(hardState);
     hardState.learnTrim = ({ first = 1, ...rest }, step) => {
-      const { commit, head, reign } = this.view;
-      learnTrim({ ...rest, first: reign !== null && first > commit ? head + 1 : first }, step);
+      const { commit, head, leadership } = this.view;
+      learnTrim({ ...rest, first: leadership !== null && first > commit ? head + 1 : first }, step);
     };
   }
 }
@@ -87,8 +87,8 @@ function trustsOneClock(): () => void {
 
 /** A trim gives up the ids of all that it trims. */
 function forgetsAtOnce(): () => void {
-  const { trim } = Reign.prototype;
-  return replace(Reign.prototype, 'trim', {
+  const { trim } = Leadership.prototype;
+  return replace(Leadership.prototype, 'trim', {
     value(...[bounds, out]: Parameters<typeof trim>) {
       trim.call(this, { ...bounds, idsFrom: bounds.first }, out);
     },

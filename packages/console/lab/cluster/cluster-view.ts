@@ -47,7 +47,7 @@ export function clusterView(shown: Shown): ClusterView {
     closed: closedBy(master, world.now),
     exposure: master === null || !isLeading ? null : exposureOf(master, world.now),
     waiting: master === null ? [] : appendsAmong(waitingAt(master)),
-    waitingCount: view?.reign?.clients.entryCount ?? 0,
+    waitingCount: view?.leadership?.clients.entryCount ?? 0,
     answered,
     // As `npm start` sets it, with and without `--equal`.
     defaultW: world.options.isPromotable === true ? 'majority' : 'all',
@@ -83,7 +83,7 @@ function exposureOf({ machine: { view }, disk }: MasterProcess, now: number): Cl
 }
 
 function waitingAt({ machine: { view }, disk }: MasterProcess): ClusterView['waiting'] {
-  return (view.reign?.clients.longestWaiting(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
+  return (view.leadership?.clients.longestWaiting(WAITING_SHOWN_MAX) ?? []).map(({ seq, id, w, acks }) => {
     const record = disk.view[(view.outline.indexOf(seq) ?? 0) - 1];
     return { seq, id, w, acks, sinceMs: record === undefined ? 0 : takenAt(record) };
   });

@@ -98,7 +98,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
     ...NOTHING,
     role: 'master',
     state: masterState(view, now),
-    isElected: view.reign !== null,
+    isElected: view.leadership !== null,
     epoch: epoch.epoch,
     first,
     applied: head,

@@ -3,7 +3,7 @@
  * simulation's planted bugs, a core is wrapped or a method is replaced from outside. Only the lab's
  * worker loads this file.
  */
-import { Reign } from '#master/core/leadership/reign';
+import { Leadership } from '#master/core/leadership/leadership';
 import { AckTracker } from '#master/core/members/ack-tracker';
 import type { OutlineView } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -37,7 +37,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
     removal: 'The master waits for no ack. A second guard is removed too: the wait for the commit.',
     plant: () => [
       replace(AckTracker.prototype, 'descendingIndexes', { value: () => Array(NODES_MAX).fill(Infinity) }),
-      replace(Reign.prototype, 'needsCommit', { value: () => false }),
+      replace(Leadership.prototype, 'needsCommit', { value: () => false }),
     ],
   },
   deduplication: {
@@ -69,7 +69,7 @@ export const RULES: Readonly<Record<RuleId, Rule>> = {
     name: 'commit rule',
     statement: 'A master commits an older entry only when a majority also has a record of the master’s own epoch.',
     removal: 'A majority commits records of any epoch. A second guard is removed too: committed ones can be truncated.',
-    plant: () => [replace(Reign.prototype, 'mayCount', { value: () => true }), withoutTruncationGuard()],
+    plant: () => [replace(Leadership.prototype, 'mayCount', { value: () => true }), withoutTruncationGuard()],
   },
 };
 

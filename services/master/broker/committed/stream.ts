@@ -90,7 +90,7 @@ export class CommittedStream implements SessionWork {
   private async serve(session: AmqpSession): Promise<void> {
     for (let attempt = 1; this.isUp(session); attempt += 1) {
       try {
-        if (this.reigns) await this.publishReign(session);
+        if (this.reigns) await this.publishWhileLeading(session);
         attempt = 1;
       } catch (error) {
         if (!(error instanceof AmqpError || error instanceof StorageError)) throw error;
@@ -112,7 +112,7 @@ export class CommittedStream implements SessionWork {
   }
 
   /** Resolves when the reign is over. */
-  private async publishReign(session: AmqpSession): Promise<void> {
+  private async publishWhileLeading(session: AmqpSession): Promise<void> {
     const { queue: stream } = this;
     const { bounds, trace, reader } = this.options;
     const { epoch } = reader.position();
@@ -148,8 +148,8 @@ export class CommittedStream implements SessionWork {
   }
 
   private isCurrent({ session, publisher, epoch }: Run): boolean {
-    const isSameReign = this.reigns && this.options.reader.position().epoch === epoch;
-    return isSameReign && publisher.isOpen && this.isUp(session);
+    const isSameLeadership = this.reigns && this.options.reader.position().epoch === epoch;
+    return isSameLeadership && publisher.isOpen && this.isUp(session);
   }
 
   /** Resolves with the next seq to publish, once the stream's end is known. */

@@ -2,8 +2,8 @@
  * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
  * or is rejected. A rejection that depends on the log waits for a read round (leadership/read-rounds.ts).
  *
- *     ask ─▶ ids known? ─new──▶ gates.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (reign.ts)
- *      ▲     │  │       └repeat▶ waits for its concern (reign.ts)
+ *     ask ─▶ ids known? ─new──▶ gates.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (leadership.ts)
+ *      ▲     │  │       └repeat▶ waits for its concern (leadership.ts)
  *      └load─┘  └─conflict, reserved, a part known: answered
  *
  * The rules for ids are in idempotency.ts. They come first, because a repeat takes no room and no
@@ -93,7 +93,7 @@ export interface Moment {
   /** Milliseconds of the core's clock. */
   readonly now: number;
   /** Null: this node does not reign. */
-  readonly reign: TakesRequests | null;
+  readonly leadership: TakesRequests | null;
   readonly out: MasterEffect[];
 }
 
@@ -266,16 +266,16 @@ export class Admission {
       draft.versions = verdict.versions;
       return 'paused';
     }
-    if (moment.reign === null || records.length === entries.length) return { is: 'new' };
+    if (moment.leadership === null || records.length === entries.length) return { is: 'new' };
     const slice = { start: records.length, end: sliceEnd(entries, records.length) };
-    draft.add(moment.reign.entries.encode(event, draft.versions, slice), entries);
+    draft.add(moment.leadership.entries.encode(event, draft.versions, slice), entries);
     return 'paused';
   }
 
   /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
   private reject(event: Append | Await, told: Answer, moment: Moment, isExpired = false): void {
     const { master } = this;
-    const { now, reign, out } = moment;
+    const { now, leadership, out } = moment;
     const { request } = event;
     if (!mayBeStale(told, master.commit)) return answer(request, told, moment);
     const fate = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
@@ -283,7 +283,7 @@ export class Admission {
     const refusal = canConfirm ? null : master.refusal(now);
     if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
     const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(told) && !isExpired;
-    reign?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate, isOrdered }, out);
+    leadership?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate, isOrdered }, out);
   }
 
   private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
@@ -327,7 +327,7 @@ export class Admission {
 
   private append(event: Append, reading: Reading, verdict: Admitted | Answer, moment: Moment): void {
     const { wasKnown, isExpired, draft } = reading;
-    const { reign, out } = moment;
+    const { leadership, out } = moment;
     const { request } = event;
     if (verdict.outcome !== 'admitted') {
       const { outcome } = verdict;
@@ -344,8 +344,8 @@ export class Admission {
     }
     // The driver promises no `flush` for the step in which a reading ends.
     const isResumed = wasKnown || draft !== null;
-    reign?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict, draft ?? undefined);
-    if (isExpired) reign?.clients.timeOut(request, out);
+    leadership?.append(isResumed ? { ...event, deferFlush: false } : event, out, verdict, draft ?? undefined);
+    if (isExpired) leadership?.clients.timeOut(request, out);
   }
 
   /** What becomes of the append if all of its ids are new. */
@@ -378,10 +378,10 @@ export class Admission {
     moment: Moment,
   ): void {
     const { request, writeConcern } = event;
-    const { reign, out } = moment;
-    if (this.master.isStopping || reign?.clients.await({ request, writeConcern, ...entries }, out) !== true)
+    const { leadership, out } = moment;
+    if (this.master.isStopping || leadership?.clients.await({ request, writeConcern, ...entries }, out) !== true)
       return this.refuseWait(request, moment);
-    if (isExpired) reign.clients.timeOut(request, out);
+    if (isExpired) leadership.clients.timeOut(request, out);
   }
 
   private refuseWait(request: number, moment: Moment): void {

@@ -1,7 +1,7 @@
 /**
  * Refuses appends while a master cannot accept them. The gates come in the order in which an
  * operator wants to learn of them. Safety does not depend on them, only on the commit rule
- * (reign.ts).
+ * (leadership.ts).
  */
 import { isBookkeeping } from '#protocol/bookkeeping';
 import type { NewEntry } from '#protocol/entry';

@@ -29,7 +29,7 @@ export class LogDeclaration {
   }
 
   /** A reign has begun. */
-  recordReign(isBirth: boolean): void {
+  recordLeadership(isBirth: boolean): void {
     this.isDue = isBirth || this.isBrokerFresh;
     this.isDone = !this.isDue;
   }

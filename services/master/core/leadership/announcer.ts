@@ -16,7 +16,7 @@ import type { Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 import type { MasterEffect } from '../events';
 import { Inboxes } from './inboxes';
-import type { Reign } from './reign';
+import type { Leadership } from './leadership';
 import type { StallWatch } from './stall-watch';
 
 /** The parts of a master that an announcement is made from. */
@@ -54,48 +54,48 @@ export class Announcer {
   ) {}
 
   /** Sends the announcement that is due, if any. */
-  tick(now: number, reign: Reign, out: MasterEffect[]): void {
+  tick(now: number, leadership: Leadership, out: MasterEffect[]): void {
     const { commitIndex, durableIndex } = this.parts.log;
     const [older, newer] = this.durableAtTicks;
     this.durableAtTicks = [newer, durableIndex];
-    if (now >= this.broadcastAt) return this.announceToAll(now, reign, out);
+    if (now >= this.broadcastAt) return this.announceToAll(now, leadership, out);
     const isAllCommitted = commitIndex === durableIndex && commitIndex > this.last.commit;
-    const isQueueLate = durableIndex > this.last.headIndex && reign.replicatedIndex < older;
+    const isQueueLate = durableIndex > this.last.headIndex && leadership.replicatedIndex < older;
     const isRepeatDue = this.parts.stalls !== null && now >= this.last.at + announceMs(this.timers);
-    if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, reign, out);
+    if (isAllCommitted || isQueueLate || isRepeatDue) this.announceToMembers(now, leadership, out);
   }
 
-  announceToAll(now: number, reign: Reign, out: MasterEffect[]): void {
-    if (!reign.isFounded) return;
+  announceToAll(now: number, leadership: Leadership, out: MasterEffect[]): void {
+    if (!leadership.isFounded) return;
     this.broadcastAt = now + this.timers.heartbeatIntervalMs;
-    out.push({ do: 'broadcast', message: this.next(now, reign) });
+    out.push({ do: 'broadcast', message: this.next(now, leadership) });
   }
 
-  announceToMembers(now: number, reign: Reign, out: MasterEffect[]): void {
-    if (!reign.isFounded) return;
-    const message = this.next(now, reign);
+  announceToMembers(now: number, leadership: Leadership, out: MasterEffect[]): void {
+    if (!leadership.isFounded) return;
+    const message = this.next(now, leadership);
     for (const to of this.inboxes.take(this.parts.members.members)) out.push({ do: 'send', to, message });
   }
 
   /** Names the node that is to lead next. Later announcements repeat it, because one without it revokes it. */
-  announceSuccessor(successor: string, reign: Reign, out: MasterEffect[]): void {
+  announceSuccessor(successor: string, leadership: Leadership, out: MasterEffect[]): void {
     this.successor = successor;
-    out.push({ do: 'broadcast', message: this.announcement(reign) });
+    out.push({ do: 'broadcast', message: this.announcement(leadership) });
   }
 
-  announceTo(queue: string, reign: Reign, out: MasterEffect[]): void {
-    if (reign.isFounded)
-      out.push({ do: 'send', to: queue, message: this.announcement(reign, reign.reads.repeatedRound) });
+  announceTo(queue: string, leadership: Leadership, out: MasterEffect[]): void {
+    if (leadership.isFounded)
+      out.push({ do: 'send', to: queue, message: this.announcement(leadership, leadership.reads.repeatedRound) });
   }
 
   /** An announcement for all members, with a new round if a read waits. */
-  private next(now: number, reign: Reign): MessageOf<'announce'> {
+  private next(now: number, leadership: Leadership): MessageOf<'announce'> {
     const { commitIndex: commit, durableIndex: headIndex } = this.parts.log;
     this.last = { at: now, commit, headIndex };
-    return this.announcement(reign, reign.reads.nextRound(this.parts.stalls?.needsAnswers));
+    return this.announcement(leadership, leadership.reads.nextRound(this.parts.stalls?.needsAnswers));
   }
 
-  private announcement(reign: Reign, round: number | null = null): MessageOf<'announce'> {
+  private announcement(leadership: Leadership, round: number | null = null): MessageOf<'announce'> {
     const { self, log, members, edge, stalls } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
@@ -109,7 +109,7 @@ export class Announcer {
     const heir = this.successor === null ? {} : { successor: this.successor };
     const message = {
       type: 'announce',
-      ...reign.sender,
+      ...leadership.sender,
       node,
       ...positions,
       ...reserve,

@@ -20,8 +20,8 @@ import type { Counters } from '../counters';
 import type { MasterEffect } from '../events';
 import type { MasterCoreSettings } from '../settings';
 import type { SizeLimit } from '../size-limit';
+import type { Leadership } from './leadership';
 import { PublishWindow } from './publish-window';
-import type { Reign } from './reign';
 
 /** Delay before rejected records are published again. */
 const REPUBLISH: RetryPolicy = { delayMsMin: 50, delayMsMax: 2_000 };
@@ -70,16 +70,17 @@ export class Publisher {
     this.retainedBytesMax = inFlightBytesMax / 2;
   }
 
-  publish(now: number, reign: Reign, out: MasterEffect[]): void {
-    const { crowd } = reign.clients;
-    const isHeld = crowd.isAwaited(now, reign.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
-    if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(reign.commitIndex);
+  publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
+    const { crowd } = leadership.clients;
+    const isHeld =
+      crowd.isAwaited(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
+    if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
-    if (this.travelling !== null && (isHeld || !this.isDueAfter(this.travelling, reign))) return;
+    if (this.travelling !== null && (isHeld || !this.isDueAfter(this.travelling, leadership))) return;
     const batch = this.window.take(this.limit.bytesMax);
     const [first, last] = [batch?.records[0], batch?.records.at(-1)];
     if (batch === null || first === undefined || last === undefined) return;
-    out.push({ do: 'publish', publish: batch, header: reign.header(first.index - 1) });
+    out.push({ do: 'publish', publish: batch, header: leadership.header(first.index - 1) });
     this.travelling = { lastIndex: last.index, ticks: 0 };
     crowd.recordPublished();
   }
@@ -131,9 +132,9 @@ export class Publisher {
     this.window.restart();
   }
 
-  private isDueAfter({ lastIndex, ticks }: Travelling, reign: Reign): boolean {
-    const { durableIndex, replicatedIndex } = reign;
+  private isDueAfter({ lastIndex, ticks }: Travelling, leadership: Leadership): boolean {
+    const { durableIndex, replicatedIndex } = leadership;
     if (lastIndex > replicatedIndex && durableIndex - replicatedIndex > WINDOW_RECORDS) return ticks >= DELAY_TICKS;
-    return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || reign.needsOthersAfter(lastIndex);
+    return ticks > 0 || this.window.waitingBytes >= this.unawaitedBytesMax || leadership.needsOthersAfter(lastIndex);
   }
 }

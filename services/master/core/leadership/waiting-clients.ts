@@ -12,7 +12,7 @@ export interface Holders {
   descendingIndexes(): readonly number[];
 }
 
-/** As in reign.ts. */
+/** As in leadership.ts. */
 interface Leader {
   readonly nodes: number;
   needsCommit(required: number): boolean;

@@ -3,13 +3,13 @@ import type { MembersControl } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import type { MemberMessage } from '#protocol/wire/messages';
 import type { ChangeMember, Step } from '../events';
-import type { Reign } from '../leadership/reign';
+import type { Leadership } from '../leadership/leadership';
 import type { MasterState } from '../state';
 
 export class ConfChanges {
   constructor(
     private readonly state: MasterState,
-    private readonly reign: Reign,
+    private readonly leadership: Leadership,
   ) {}
 
   /** An operator admits or removes a node. */
@@ -18,12 +18,12 @@ export class ConfChanges {
     const reply = this.state.membership.want(change);
     if (reply !== null) {
       const result = { do: 'reply', to: 'memberChange', request, reply } as const;
-      return this.reign.answerConfirmed({ result, since: step.now }, step.out);
+      return this.leadership.answerConfirmed({ result, since: step.now }, step.out);
     }
-    this.reign.awaitChange(change, step.out);
+    this.leadership.awaitChange(change, step.out);
     step.out.push(trace('warn', type === 'admit' ? 'member.admit-ordered' : 'member.remove-ordered', { peer: node }));
     this.proceed(step);
-    this.reign.advance(step.out);
+    this.leadership.advance(step.out);
   }
 
   /** Admits a node by open membership. */
@@ -39,7 +39,7 @@ export class ConfChanges {
 
   /** Takes the next step towards the wanted configuration, if one is due. */
   proceed(step: Step): void {
-    const { open, commitIndex, canChangeConfiguration } = this.reign;
+    const { open, commitIndex, canChangeConfiguration } = this.leadership;
     const round = open ? this.state.readmission.propose(commitIndex) : null;
     if (round !== null) return void step.out.push({ do: 'confirmLock', round });
     const next = canChangeConfiguration ? this.state.membership.nextConfiguration(commitIndex) : null;
@@ -49,7 +49,7 @@ export class ConfChanges {
   /** The broker has confirmed the lock for a readmission (members/readmission.ts). */
   readmit(round: number, step: Step): void {
     const { readmission, membership } = this.state;
-    const next = this.reign.open ? readmission.take(round, this.reign.commitIndex) : null;
+    const next = this.leadership.open ? readmission.take(round, this.leadership.commitIndex) : null;
     if (next === null) return;
     const { lostVoters } = membership;
     this.append(next, step);
@@ -59,7 +59,7 @@ export class ConfChanges {
 
   /** Has to be called at each tick. @returns true when the learners have changed */
   updateLearners(now: number): boolean {
-    const { open, commitIndex, canChangeConfiguration } = this.reign;
+    const { open, commitIndex, canChangeConfiguration } = this.leadership;
     const { membership } = this.state;
     if (open) membership.promotions.target.sample(now, commitIndex);
     // A change that is about to be committed may give the waiting members their votes.
@@ -70,10 +70,10 @@ export class ConfChanges {
   private append(configuration: MembersControl, { out }: Step): void {
     const { membership, broker } = this.state;
     const former = membership.members;
-    this.reign.appendConfiguration(configuration, out);
+    this.leadership.appendConfiguration(configuration, out);
     membership.followConfiguration();
-    this.reign.clients.recount();
-    this.reign.clients.release(out);
+    this.leadership.clients.recount();
+    this.leadership.clients.release(out);
     // Without the lock there is no session to declare on; the next one declares all queues.
     if (!broker.hasLock) return;
     for (const node of membership.members) if (!former.includes(node)) out.push({ do: 'ensureMember', node });

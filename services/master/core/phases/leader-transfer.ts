@@ -3,7 +3,7 @@ import { trace } from '#protocol/trace';
 import type { EventOf, Step } from '../events';
 import type { Announcer } from '../leadership/announcer';
 import { Handover } from '../leadership/handover';
-import type { Reign } from '../leadership/reign';
+import type { Leadership } from '../leadership/leadership';
 import type { RaftNode } from './phase';
 
 export class LeaderTransfer {
@@ -11,7 +11,7 @@ export class LeaderTransfer {
 
   constructor(
     private readonly raft: RaftNode,
-    private readonly reign: Reign,
+    private readonly leadership: Leadership,
     private readonly announcer: Announcer,
   ) {}
 
@@ -23,12 +23,12 @@ export class LeaderTransfer {
 
   /** @returns true when the transfer has begun, and the successor needs an announcement to answer */
   begin({ request, to }: EventOf<'transfer'>, step: Step): boolean {
-    const { handover, reign } = this;
+    const { handover, leadership } = this;
     const successor = this.raft.state.membership.successor(to);
     if ('detail' in successor) fail(request, successor.detail, step);
-    else if (handover.begin(step.now, { request, to: successor, round: reign.reads.comingRound })) {
+    else if (handover.begin(step.now, { request, to: successor, round: leadership.reads.comingRound })) {
       step.out.push(trace('info', 'leader.handing-over', { to: successor.node }));
-      reign.reads.isHearing = true;
+      leadership.reads.isHearing = true;
       return true;
     } else fail(request, `Leadership is already being transferred to ${handover.successor?.node}.`, step);
     return false;
@@ -36,22 +36,23 @@ export class LeaderTransfer {
 
   /** Names the successor once it holds the whole log. */
   proceed(step: Step): void {
-    const { handover, reign, raft } = this;
+    const { handover, leadership, raft } = this;
     const { log, membership } = raft.state;
     const { successor } = handover;
     if (successor === null) return;
     const { lastIndex } = log.outline;
-    if (handover.takeAnswer(step.now, (to, round) => reign.reads.hasAnswered(to, round))) reign.awaitOthers(lastIndex);
+    if (handover.takeAnswer(step.now, (to, round) => leadership.reads.hasAnswered(to, round)))
+      leadership.awaitOthers(lastIndex);
     const { isHearing } = handover;
     const isCommitted = log.isIdle && log.commitIndex === lastIndex;
     const isReady = raft.canSend && isCommitted && membership.table.tracker.indexOf(successor) === lastIndex;
     const decided = handover.check(step.now, isReady && !isHearing);
-    reign.reads.isHearing = handover.isHearing;
+    leadership.reads.isHearing = handover.isHearing;
     if (decided === null) return;
     const { request, to } = decided;
     const missed = isHearing ? 'answered within 2 s' : 'caught up within 5 s';
     if (!decided.isReady) return fail(request, `${to} has not ${missed}: this node remains the master.`, step);
-    this.announcer.announceSuccessor(to, reign, step.out);
+    this.announcer.announceSuccessor(to, leadership, step.out);
     step.out.push({ do: 'reply', to: 'transfer', request, reply: { outcome: 'ready', to } });
   }
 

@@ -1,14 +1,14 @@
 /**
  * Runs Raft's leader, for one epoch: it announces itself, publishes records and takes its followers' reports.
- * leadership/reign.ts appends and commits. The files beside this one serve reads and operators' requests.
+ * leadership/leadership.ts appends and commits. The files beside this one serve reads and operators' requests.
  */
 import { branchesBetween } from '#protocol/identity';
 import type { LogRecord } from '#protocol/record';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
 import type { EventOf, Step } from '../events';
 import { Announcer } from '../leadership/announcer';
+import { Leadership } from '../leadership/leadership';
 import { Publisher } from '../leadership/publisher';
-import { Reign } from '../leadership/reign';
 import { StallWatch } from '../leadership/stall-watch';
 import { refused } from '../refusals';
 import type { MasterState } from '../state';
@@ -21,7 +21,7 @@ import { Trimming } from './trimming';
 
 export class Leader implements Phase {
   readonly name = 'leader';
-  readonly reign: Reign;
+  readonly leadership: Leadership;
   readonly publisher: Publisher;
   /** Null: this log has no failover without the lock. */
   readonly stalls: StallWatch | null;
@@ -43,20 +43,20 @@ export class Leader implements Phase {
     this.state = state;
     this.ledUnder = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
-    this.reign = this.createReign(claim, now);
+    this.leadership = this.createLeadership(claim, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: state }, settings, inboxes);
-    this.transfer = new LeaderTransfer(raft, this.reign, this.announcer);
-    this.trimming = new Trimming(state, this.reign);
-    this.confChanges = new ConfChanges(state, this.reign);
+    this.transfer = new LeaderTransfer(raft, this.leadership, this.announcer);
+    this.trimming = new Trimming(state, this.leadership);
+    this.confChanges = new ConfChanges(state, this.leadership);
   }
 
   /** Writes the first records of the epoch, and announces it. */
   start(step: Step): void {
     const { log, force, membership, declaration } = this.state;
     log.cutIncompleteUnit(step.out);
-    declaration.recordReign(log.outline.newestConfiguration().members === null);
+    declaration.recordLeadership(log.outline.newestConfiguration().members === null);
     force.finish();
     membership.forgetProgress();
     membership.wantAll();
@@ -65,12 +65,12 @@ export class Leader implements Phase {
   }
 
   step(event: PhaseEvent, step: Step): void {
-    const { state, reign, publisher } = this;
+    const { state, leadership, publisher } = this;
     switch (event.type) {
       case 'stored':
         return this.recordStored(event.records, step);
       case 'storeFailed':
-        return event.fatal ? reign.end('shutting-down', step.out) : this.refuseUnstored(event, step);
+        return event.fatal ? leadership.end('shutting-down', step.out) : this.refuseUnstored(event, step);
       case 'confirmed':
       // The member whose queue has refused it fetches the records. A resend would delay the others.
       case 'nacked':
@@ -84,21 +84,21 @@ export class Leader implements Phase {
       case 'fromNonMember':
         return this.confChanges.admitJoining(event.message, step);
       case 'giveUp':
-        reign.reads.giveUp(event.request);
-        if (event.why === 'gone') return reign.clients.forget(event.request);
-        return reign.clients.timeOut(event.request, step.out);
+        leadership.reads.giveUp(event.request);
+        if (event.why === 'gone') return leadership.clients.forget(event.request);
+        return leadership.clients.timeOut(event.request, step.out);
       case 'trimmed':
-        return reign.clients.giveUpBelow(state.log.firstSeq, step.out);
+        return leadership.clients.giveUpBelow(state.log.firstSeq, step.out);
 
       case 'readIndex':
-        return beginRead(state, reign, event.request, step);
+        return beginRead(state, leadership, event.request, step);
       case 'remove':
       case 'admit':
         return this.confChanges.request(event, step);
       case 'trim':
         return this.trimming.trim(event, step);
       case 'upgrade':
-        return upgradeLog(state, reign, event, step);
+        return upgradeLog(state, leadership, event, step);
       case 'transfer':
         return this.transfer.begin(event, step) ? this.broadcast(step) : undefined;
 
@@ -113,7 +113,7 @@ export class Leader implements Phase {
         return this.broadcast(step);
       case 'up':
         // A readmission needs a read round under this lock (members/readmission.ts).
-        return state.settings.inMemory && state.settings.promotable !== true ? reign.reads.beginLock() : undefined;
+        return state.settings.inMemory && state.settings.promotable !== true ? leadership.reads.beginLock() : undefined;
       case 'lockConfirmed':
         return event.round === undefined ? undefined : this.confChanges.readmit(event.round, step);
       case 'down':
@@ -126,7 +126,7 @@ export class Leader implements Phase {
         return event.begin === 'best' ? this.raft.becomeStandby(step) : undefined;
       case 'shutdown':
         publisher.hurry();
-        return reign.end(event.why ?? 'shutting-down', step.out);
+        return leadership.end(event.why ?? 'shutting-down', step.out);
       default:
         return;
     }
@@ -134,9 +134,9 @@ export class Leader implements Phase {
 
   /** Continues the work that any event may have unblocked. */
   advance(step: Step): void {
-    const { state, reign } = this;
-    if (state.declaration.isDone) this.publisher.publish(step.now, reign, step.out);
-    if (answerReads(state, reign, step)) this.announceToMembers(step);
+    const { state, leadership } = this;
+    if (state.declaration.isDone) this.publisher.publish(step.now, leadership, step.out);
+    if (answerReads(state, leadership, step)) this.announceToMembers(step);
     this.trimming.proceed(step);
     if (state.isStopping) this.transfer.abort(step);
     else this.transfer.proceed(step);
@@ -145,16 +145,16 @@ export class Leader implements Phase {
   /** Answers every request that waits. */
   end(step: Step): void {
     this.state.log.flush(step.out);
-    this.reign.end('deposed', step.out);
+    this.leadership.end('deposed', step.out);
     this.transfer.abort(step);
   }
 
   /** A trim is accepted before the epoch's first commit too, if full disks prevent that commit. */
   accepts(request: LeaderRequest['type']): boolean {
-    const { raft, state, reign } = this;
-    if (request === 'transfer') return reign.open && raft.canSend;
+    const { raft, state, leadership } = this;
+    if (request === 'transfer') return leadership.open && raft.canSend;
     if (state.isStopping || raft.isLockedOut) return false;
-    return reign.open || (request === 'trim' && reign.isBegun && state.isOutOfRoom);
+    return leadership.open || (request === 'trim' && leadership.isBegun && state.isOutOfRoom);
   }
 
   /** False also for a lock that it has just taken back: a rival with a higher epoch has had its turn then. */
@@ -168,11 +168,11 @@ export class Leader implements Phase {
 
   /** Would in-memory voters that restart get their votes back without an operator? */
   get canReadmit(): boolean {
-    return this.state.settings.inMemory && this.reign.open && this.state.readmission.obstacle === null;
+    return this.state.settings.inMemory && this.leadership.open && this.state.readmission.obstacle === null;
   }
 
   progress(): number | null {
-    const { open, commitIndex, durableIndex } = this.reign;
+    const { open, commitIndex, durableIndex } = this.leadership;
     // With enough voters up, missing acks are only late. A readmission needs the lock without a break.
     const keepsLock = (open && commitIndex >= durableIndex) || this.state.membership.hasVoters || this.canReadmit;
     return keepsLock ? null : commitIndex;
@@ -183,7 +183,7 @@ export class Leader implements Phase {
   }
 
   waitingFor(): string {
-    if (!this.reign.open) return `a majority to hold the first record of epoch ${this.reign.id.epoch}`;
+    if (!this.leadership.open) return `a majority to hold the first record of epoch ${this.leadership.id.epoch}`;
     return `a majority of the voters (${this.state.membership.voters.join(', ')}) to hold the newest record`;
   }
 
@@ -196,11 +196,11 @@ export class Leader implements Phase {
     return `${this.name} (${this.publisher.window})`;
   }
 
-  private createReign({ epoch, reign, log: claimed }: Sender, now: number): Reign {
+  private createLeadership({ epoch, reign, log: claimed }: Sender, now: number): Leadership {
     const { self, log, force, membership, pendingIds: pending, settings } = this.state;
     const parts = { log, window: this.publisher.window, positions: membership.table.tracker, pending, membership };
     const held = log.outline.identity;
-    return new Reign({ epoch, reign }, self, parts, {
+    return new Leadership({ epoch, reign }, self, parts, {
       forced: force.isBranchForced,
       restoredAt: force.restoredAt,
       // Only a forced leader starts without records of the log that it claimed.
@@ -213,17 +213,17 @@ export class Leader implements Phase {
 
   /** Repeated after a failed write, when the first configuration may name other members than before. */
   private writeOpening({ out }: Step): void {
-    this.reign.begin(this.state.membership.wanted, out);
+    this.leadership.begin(this.state.membership.wanted, out);
     this.state.membership.followConfiguration();
   }
 
   private tickHeartbeat(syncs: number, step: Step): void {
-    const { state, reign, publisher, stalls, confChanges } = this;
+    const { state, leadership, publisher, stalls, confChanges } = this;
     const { now, out } = step;
-    if (!reign.open) this.writeOpening(step);
+    if (!leadership.open) this.writeOpening(step);
     stalls?.checkDisk(now, syncs, out);
     state.isDiskStalled = stalls?.isDiskStalled === true;
-    if (this.mayAnnounce(now)) this.announcer.tick(now, reign, out);
+    if (this.mayAnnounce(now)) this.announcer.tick(now, leadership, out);
     if (publisher.isRetryDue(now)) for (const node of state.membership.members) out.push({ do: 'ensureMember', node });
     publisher.tick();
     confChanges.proceed(step);
@@ -239,7 +239,7 @@ export class Leader implements Phase {
     const { now } = step;
     if (!state.listening.isComplete(now)) return;
     if (state.membership.hasVoters && !(state.isOutnumbered(now) && state.isBehind(now))) return;
-    const epoch = state.listening.heard.epochAfter(now, this.reign.sender);
+    const epoch = state.listening.heard.epochAfter(now, this.leadership.sender);
     if (epoch === null) return;
     // Only a candidate is told which log the nodes hold and who votes in it, so listening restarts.
     state.listening.begin(now);
@@ -249,8 +249,8 @@ export class Leader implements Phase {
 
   /** A sole voter commits its epoch by storing it, and adds its members in the same step. */
   private recordStored(records: readonly LogRecord[], step: Step): void {
-    const wasOpen = this.reign.open;
-    this.reign.recordStored(records, step.out);
+    const wasOpen = this.leadership.open;
+    this.leadership.recordStored(records, step.out);
     if (!wasOpen) this.confChanges.proceed(step);
     // Without its queues, only an announcement makes the members fetch.
     if (!this.state.broker.hasLock) this.announceToMembers(step);
@@ -258,7 +258,7 @@ export class Leader implements Phase {
 
   private refuseUnstored({ what }: EventOf<'storeFailed'>, { now, out }: Step): void {
     const { log, membership } = this.state;
-    const { clients, trims, upgrades, durableIndex } = this.reign;
+    const { clients, trims, upgrades, durableIndex } = this.leadership;
     const why = `could not be stored: ${what}.`;
     clients.recount();
     trims.refuse('storage', `The trim ${why}`, out, ({ index }) => index > durableIndex);
@@ -276,20 +276,24 @@ export class Leader implements Phase {
 
   private recordProgress(report: MessageOf<'ack' | 'heartbeat'>, step: Step): void {
     const { membership, log } = this.state;
-    if (report.type === 'ack' && report.round !== undefined) this.reign.reads.recordAnswer(report, report.round);
+    if (report.type === 'ack' && report.round !== undefined) this.leadership.reads.recordAnswer(report, report.round);
     const checksum = report.type === 'heartbeat' ? log.checksumAt(report.index) : null;
     const held = log.wholeIndexOf(report);
     const hasMoved = membership.table.recordPosition(report, checksum, step.out, held);
     const commit = report.type === 'heartbeat' && membership.table.agrees(report.node) ? (report.commit ?? 0) : 0;
     if (log.recordCommit(Math.min(commit, held))) step.out.push({ do: 'visible' });
     if (!hasMoved) return;
-    this.reign.advance(step.out);
+    this.leadership.advance(step.out);
     this.confChanges.proceed(step);
   }
 
   private answerFetch(fetch: MessageOf<'fetch'>, to: string | null, { now, out }: Step): void {
     if (to === null || this.isSilent(now)) return;
-    const answer = this.state.log.answerFetch(fetch, { to, sender: this.reign.sender, store: this.state.self.store });
+    const answer = this.state.log.answerFetch(fetch, {
+      to,
+      sender: this.leadership.sender,
+      store: this.state.self.store,
+    });
     if (answer !== null) out.push(answer);
   }
 
@@ -298,14 +302,14 @@ export class Leader implements Phase {
   }
 
   private broadcast({ now, out }: Step): void {
-    if (this.mayAnnounce(now)) this.announcer.announceToAll(now, this.reign, out);
+    if (this.mayAnnounce(now)) this.announcer.announceToAll(now, this.leadership, out);
   }
 
   private announceToMembers({ now, out }: Step): void {
-    if (this.mayAnnounce(now)) this.announcer.announceToMembers(now, this.reign, out);
+    if (this.mayAnnounce(now)) this.announcer.announceToMembers(now, this.leadership, out);
   }
 
   private announceTo(queue: string | null, { now, out }: Step): void {
-    if (queue !== null && !this.isSilent(now)) this.announcer.announceTo(queue, this.reign, out);
+    if (queue !== null && !this.isSilent(now)) this.announcer.announceTo(queue, this.leadership, out);
   }
 }

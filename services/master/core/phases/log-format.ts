@@ -6,7 +6,7 @@
 import type { LogFormat } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import type { Step, Upgrade } from '../events';
-import type { Reign } from '../leadership/reign';
+import type { Leadership } from '../leadership/leadership';
 import type { MasterState } from '../state';
 import type { UpgradeRequest } from './phase';
 
@@ -22,7 +22,12 @@ export function bootstrapFormat(state: MasterState, now: number): LogFormat {
 }
 
 /** Appends the format record unless the log has it. The request is answered once it is committed. */
-export function upgradeLog({ log, membership }: MasterState, reign: Reign, event: UpgradeRequest, { out }: Step): void {
+export function upgradeLog(
+  { log, membership }: MasterState,
+  leadership: Leadership,
+  event: UpgradeRequest,
+  { out }: Step,
+): void {
   const { request, refusal } = event;
   const answer = (upgrade: Upgrade): void => void out.push({ do: 'reply', to: 'upgrade', request, reply: upgrade });
   if (log.outline.formatAt(log.commitIndex) === 3) return answer({ outcome: 'done' });
@@ -33,5 +38,5 @@ export function upgradeLog({ log, membership }: MasterState, reign: Reign, event
   // The record rules out a rollback even if it is never committed, so it is not written without a quorum.
   if (refusal !== null && refusal.problem !== 'overloaded') return answer(refusal);
   if (isNew) out.push(trace('warn', 'log.upgrading', { format: 3 }));
-  return reign.upgrade(request, out);
+  return leadership.upgrade(request, out);
 }

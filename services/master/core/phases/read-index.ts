@@ -2,27 +2,27 @@
 import type { Voter } from '#protocol/record';
 import { isMajority, sameVoter } from '#protocol/voters';
 import type { Step } from '../events';
-import type { Reign } from '../leadership/reign';
+import type { Leadership } from '../leadership/leadership';
 import { type Refused, refused } from '../refusals';
 import type { MasterState } from '../state';
 
 const UNCONFIRMED =
   'This answer needs a majority of the voters to confirm that this master still leads, and too few have answered.';
 
-export function beginRead(state: MasterState, reign: Reign, request: number, step: Step): void {
+export function beginRead(state: MasterState, leadership: Leadership, request: number, step: Step): void {
   const effect = { do: 'reply', to: 'readIndex', request } as const;
   if (!state.membership.hasVoters) return void step.out.push({ ...effect, reply: unconfirmed(state, step) });
   const reply = { outcome: 'confirmed', head: state.log.durableSeq } as const;
-  reign.reads.begin({ result: { ...effect, reply }, since: step.now });
+  leadership.reads.begin({ result: { ...effect, reply }, since: step.now });
   // The read shows only what is committed.
-  reign.awaitOthers(state.log.durableIndex);
+  leadership.awaitOthers(state.log.durableIndex);
 }
 
 /**
  * Answers the reads that are confirmed or have timed out.
  * @returns true when the others need a new round of announcements
  */
-export function answerReads(state: MasterState, { reads }: Reign, step: Step): boolean {
+export function answerReads(state: MasterState, { reads }: Leadership, step: Step): boolean {
   if (reads.isEmpty) return false;
   const { table, configuration } = state.membership;
   const hasAnswered = (voter: Voter, round: number): boolean =>

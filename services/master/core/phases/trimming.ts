@@ -9,7 +9,7 @@
  */
 import { lastInputIn } from '#protocol/bookkeeping';
 import type { Step, Trim, TrimLog } from '../events';
-import type { PendingTrim, Reign } from '../leadership/reign';
+import type { Leadership, PendingTrim } from '../leadership/leadership';
 import { refused } from '../refusals';
 import type { MasterState } from '../state';
 
@@ -20,7 +20,7 @@ const WAIT_MS = 20_000;
 export class Trimming {
   constructor(
     private readonly state: MasterState,
-    private readonly reign: Reign,
+    private readonly leadership: Leadership,
   ) {}
 
   trim(event: TrimLog, step: Step): void {
@@ -30,7 +30,7 @@ export class Trimming {
     const obstacle = this.obstacleTo(event);
     if (obstacle?.outcome === 'not-committed' || obstacle?.outcome === 'not-published') {
       const result = { do: 'reply', to: 'trim', request, reply: obstacle } as const;
-      return this.reign.answerConfirmed({ result, since: step.now }, step.out);
+      return this.leadership.answerConfirmed({ result, since: step.now }, step.out);
     }
     if (obstacle !== null) return answer(obstacle);
     if (isUnrecorded) {
@@ -39,13 +39,19 @@ export class Trimming {
       return answer({ outcome: 'done', first: Math.max(before, log.firstSeq) });
     }
     this.record(event, step);
-    this.reign.trims.add({ request, index: log.outline.lastIndex, first: before, isPurge: purge, since: step.now });
+    this.leadership.trims.add({
+      request,
+      index: log.outline.lastIndex,
+      first: before,
+      isPurge: purge,
+      since: step.now,
+    });
     return undefined;
   }
 
   /** Has to be called after every event. */
   proceed(step: Step): void {
-    const { trims } = this.reign;
+    const { trims } = this.leadership;
     if (trims.all.length === 0) return;
     const { log, hardState } = this.state;
     // A trim that somebody waits for takes effect at once.
@@ -100,7 +106,7 @@ export class Trimming {
     const idsFrom = Math.max(forgotten, outline.idsFromAt(lastIndex));
     const found = lastInputIn({ first: before, lastInput: event.lastInput }, first);
     const lastInput = Math.min(found, this.state.log.lastInputBelow(first));
-    this.reign.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
+    this.leadership.trim({ first, idsFrom, purge: isPurge ? before : purged, lastInput }, out);
   }
 
   /** Null: the request goes on waiting. */

@@ -52,7 +52,7 @@ test('the winner of a failover is a secondary, then a candidate, and only then t
   const roles = new Set();
   playStep(session, () => {
     const node = clusterView(session.stage).nodes[1];
-    const hasVotes = session.stage.world.masterOf('node-2')?.machine.view.reign != null;
+    const hasVotes = session.stage.world.masterOf('node-2')?.machine.view.leadership != null;
     roles.add(`${leadershipOf(node)} ${hasVotes}`);
   });
   expect([...roles]).toEqual(['null false', 'candidate false', 'master true']);

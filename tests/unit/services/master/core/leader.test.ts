@@ -9,7 +9,7 @@ test.each([
   state.broker.setControl(true);
   if (!hasLock) state.broker.becomeDown();
   const entries = [{ message: 'm', id: null }];
-  leader.reign.append({ type: 'append', request: 1, entries, ts: '', writeConcern: 'all' }, []);
+  leader.leadership.append({ type: 'append', request: 1, entries, ts: '', writeConcern: 'all' }, []);
   const out = [];
   leader.step({ type: 'stored', records: state.log.recordStored(0, 0) }, { now: 0, out });
   expect(out).toMatchObject(queues.map((to) => ({ to, message: { type: 'announce', head: state.log.durableSeq } })));

@@ -59,7 +59,7 @@ class Lone {
     for (const event of events) for (const effect of this.machine.step(this.now, event)) this.perform(effect);
   }
 
-  reign(): void {
+  lead(): void {
     this.up(this.records.length === 0);
   }
 
@@ -112,7 +112,7 @@ function announce(epoch: number, log: string | null = LOG): MasterEvent {
 describe('a master that lost the lock while clients wait', () => {
   function lockedOut(): { lone: Lone; waiting: number } {
     const lone = new Lone();
-    lone.reign();
+    lone.lead();
     const waiting = lone.append('text', 3);
     lone.tell({ type: 'down' }, { type: 'locked' });
     return { lone, waiting };
@@ -191,7 +191,7 @@ test('a master that listens before it begins a log keeps the lock until it has l
 
 test('a master announces that it is busy without waiting for a tick', () => {
   const lone = new Lone({ secondaries: ['s1'], quorumAppend: true, promotable: true });
-  lone.reign();
+  lone.lead();
   const sender = { ...lone.machine.view.epoch, node: 's1', store: 'S1' };
   const vote = { type: 'vote', ...sender, granted: true, claimed: 1, lastIndex: 0, lastEpoch: 0, voters: [] };
   lone.tell({ type: 'wire', replyTo: 'inbox', message: vote }, { type: 'tick', reign: LOG, random: 0 });
@@ -216,7 +216,7 @@ test('before the broker knows of the log nothing is published, and no queue is b
 describe('a limit', () => {
   test('of bytes in flight refuses the next append, and takes it when the first is durable', () => {
     const lone = new Lone({ inFlightBytesMax: 1 });
-    lone.reign();
+    lone.lead();
     const entries = [{ message: 'one', id: null }];
     lone.tell({ type: 'append', request: 100, entries, ts: '', writeConcern: 1, deferFlush: true });
     expect(lone.outcomeOf(lone.append('two', 1))).toBe('overloaded');
@@ -228,7 +228,7 @@ describe('a limit', () => {
 
   test('that the broker sets by blocking its publishers is one, too', () => {
     const lone = new Lone();
-    lone.reign();
+    lone.lead();
     lone.tell({ type: 'blocked', blocked: true });
     expect(lone.outcomeOf(lone.append('one', 1))).toBe('overloaded');
     lone.tell({ type: 'blocked', blocked: false });
@@ -238,7 +238,7 @@ describe('a limit', () => {
 
 test('a concern of more nodes than there are is refused at once, and takes no seq', () => {
   const lone = new Lone();
-  lone.reign();
+  lone.lead();
   const request = lone.append('text', 4);
   expect(lone.answers.get(request)).toEqual({ outcome: 'unsatisfiable', w: 4, nodes: 3 });
   expect(lone.machine.view.outline.lastSeq).toBe(0);
@@ -246,7 +246,7 @@ test('a concern of more nodes than there are is refused at once, and takes no se
 
 test('at its end it tells everyone who waits, and takes nothing more', () => {
   const lone = new Lone();
-  lone.reign();
+  lone.lead();
   const waiting = lone.append('text', 2);
   lone.tell({ type: 'shutdown' });
   expect(lone.answers.get(waiting)).toMatchObject({ problem: 'shutting-down', stored: 'unknown' });

@@ -1,5 +1,5 @@
 /** What a master's view says before a reign: what it waits for, and what a force would begin with. */
-import { SETTINGS } from './reign-harness';
+import { SETTINGS } from './leadership-harness';
 import { ENTRIES, endAhead, openMaster, ViewHarness, VOTERS } from './view-harness';
 
 const LISTENED = SETTINGS.unhealthyAfterMs;
@@ -21,7 +21,7 @@ describe('a recovery waits for', () => {
     ],
     ['1 more vote from s1, s2', () => new ViewHarness().up().claim()],
     ['answers from s1, s2, which may hold the log', () => new ViewHarness({ voters: [] }).up().claim()],
-    ['a majority to hold the first record of epoch 2', () => new ViewHarness().up().reign()],
+    ['a majority to hold the first record of epoch 2', () => new ViewHarness().up().lead()],
     ['a majority of the voters (master, s1, s2) to hold the newest record', openMaster],
   ])('%s', (what, create) => {
     expect(create().view.waitingFor(0)).toBe(what);
@@ -138,7 +138,7 @@ describe('a force', () => {
   test('of a master that reigns without its voters begins with its log, whatever was heard', () => {
     const master = new ViewHarness()
       .up()
-      .reign()
+      .lead()
       .report('s1', { ...endAhead(2), lastEpoch: 3, lastReign: 'r3' });
     expect(plan(master)).toMatchObject({ state: 'ready', from: 'master', lastSeq: ENTRIES });
   });

@@ -9,7 +9,7 @@ import { type HardState, NO_HARD_STATE } from '#protocol/hard-state';
 import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, entryRecord, type Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
-import { beat, REIGN, SELF, SETTINGS } from './reign-harness';
+import { beat, REIGN, SELF, SETTINGS } from './leadership-harness';
 
 /** Records before the first entry of the log: its opening and its configuration. */
 const CONTROLS = 2;
@@ -87,7 +87,7 @@ export class ViewHarness {
   }
 
   /** It reigns, and waits for a majority to hold its first record. */
-  reign(): this {
+  lead(): this {
     const out: MasterEffect[] = [];
     this.raft.becomeLeader({ epoch: 2, reign: REIGN, log: this.view.identity }, { now: 0, out });
     this.store(out);
@@ -98,7 +98,7 @@ export class ViewHarness {
   store(given: readonly MasterEffect[]): void {
     const group = given.findLast((effect) => effect.do === 'store');
     if (group === undefined) throw new Error('nothing was given to the store');
-    this.view.reign?.recordStored(this.state.log.recordStored(group.generation, 0), []);
+    this.view.leadership?.recordStored(this.state.log.recordStored(group.generation, 0), []);
   }
 
   /** These members are up, with the store that has the vote. */
@@ -126,7 +126,7 @@ export class ViewHarness {
     const { lastIndex: index, lastSeq: applied } = this.view.outline;
     this.hear(...nodes);
     for (const node of nodes) this.state.membership.table.recordPosition(beat(node, { index, applied }), null, []);
-    this.view.reign?.advance([]);
+    this.view.leadership?.advance([]);
     return this;
   }
 
@@ -153,5 +153,5 @@ export function endAhead(more: number) {
 
 /** A master that would take an append. */
 export function openMaster(kept: Kept = {}): ViewHarness {
-  return new ViewHarness(kept).up().reign().ack('s1', 's2');
+  return new ViewHarness(kept).up().lead().ack('s1', 's2');
 }

@@ -1,5 +1,5 @@
 import type { MasterEffect } from '#master/core/events';
-import { beat, REIGN, SETTINGS } from './reign-harness';
+import { beat, REIGN, SETTINGS } from './leadership-harness';
 import { ENTRIES, LOG, openMaster, ViewHarness } from './view-harness';
 
 type Act = (master: ViewHarness) => void;
@@ -11,7 +11,7 @@ const TS = '2026-01-01T00:00:00.000Z';
 function append({ leader }: ViewHarness, message: string): MasterEffect[] {
   const out: MasterEffect[] = [];
   const entries = [{ message, id: null }];
-  leader.reign.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, out);
+  leader.leadership.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, out);
   return out;
 }
 
@@ -62,7 +62,7 @@ describe('an append', () => {
   test('is refused while enough nodes are up, but not with the stores that have the vote', () => {
     const lost = [{ node: 'master', store: 'M' }, ...['s1', 's2'].map((node) => ({ node, store: 'lost' }))];
     const master = openMaster();
-    const other = new ViewHarness({ voters: lost }).up().reign().hear('s1', 's2');
+    const other = new ViewHarness({ voters: lost }).up().lead().hear('s1', 's2');
     expect([master.view.hasVoters, other.view.hasVoters, other.view.quorum.ok]).toEqual([true, false, true]);
     expect([master.view.canForce, other.view.canForce]).toEqual([false, true]);
   });
@@ -136,7 +136,7 @@ describe('members with another log', () => {
     ['one has, and enough are up with this log', (master) => void master.meet('s1').hear('s2'), null],
     ['only a stranger has', (master) => void master.meet('s9'), null],
   ])('keep a master silent unless enough hold its log: %s', (_, act, names) => {
-    const master = new ViewHarness().up().reign();
+    const master = new ViewHarness().up().lead();
     act(master);
     const sentence = master.view.anotherLog(0);
     if (names === null) expect(sentence).toBeNull();
@@ -155,13 +155,13 @@ describe('members with another log', () => {
   });
 
   test('count no longer when they were not heard for a minute', () => {
-    expect(new ViewHarness().up().reign().meet('s1').leader.isSilent(60_001)).toBe(false);
+    expect(new ViewHarness().up().lead().meet('s1').leader.isSilent(60_001)).toBe(false);
   });
 });
 
 test('a master is silent until the broker knows of the log', () => {
   const { state, leader } = openMaster();
-  state.declaration.recordReign(true);
+  state.declaration.recordLeadership(true);
   expect(leader.isSilent(0)).toBe(true);
   state.declaration.recordConfirmed();
   expect(leader.isSilent(0)).toBe(false);
@@ -195,13 +195,13 @@ describe('a write concern', () => {
   });
 
   test('is not judged before the reign is open: the members may still change', () => {
-    expect(new ViewHarness().up().reign().view.unsatisfiable(4)).toBeNull();
+    expect(new ViewHarness().up().lead().view.unsatisfiable(4)).toBeNull();
   });
 });
 
 describe('an entry', () => {
   test('is held by this node and those that acked it, and is committed by the majority', () => {
-    const master = new ViewHarness().up().reign();
+    const master = new ViewHarness().up().lead();
     expect(master.view.replication(ENTRIES)).toEqual({ acks: ['master'], committed: false });
     master.ack('s2');
     expect(master.view.replication(ENTRIES)).toEqual({ acks: ['master', 's2'], committed: true });
@@ -225,7 +225,7 @@ describe('the members', () => {
   test('are those of the log as soon as it has some', () => {
     const { view } = new ViewHarness({ settings: { secondaries: ['s1', 's7'] }, removed: ['s9'] })
       .up()
-      .reign()
+      .lead()
       .hear('s1');
     expect([view.members, view.voters]).toEqual([
       ['s1', 's2'],
@@ -260,7 +260,7 @@ describe('what if nodes were lost', () => {
 
 test.each<[phase: string, create: () => ViewHarness, epoch: number]>([
   ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }), 9],
-  ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().reign(), 2],
+  ['recovering', () => new ViewHarness({ hardState: { epoch: 9 } }).up().lead(), 2],
   ['reigning', () => openMaster({ hardState: { epoch: 9 } }), 2],
 ])('a master is %s, in the epoch of its reign or the one promised last', (phase, create, epoch) => {
   const { view } = create();
@@ -283,7 +283,7 @@ test('a master that another process locks out is a standby, though its reign goe
   expect([view.phaseName, view.reigningElsewhere]).toEqual(['reigning', null]);
   state.broker.becomeLockedOut();
   expect([view.phaseName, view.reigningElsewhere?.node]).toEqual(['standby', 'other']);
-  expect(view.reign).not.toBeNull();
+  expect(view.leadership).not.toBeNull();
 });
 
 test.each<[what: string, kept: ConstructorParameters<typeof ViewHarness>[0], identity: string | null]>([

@@ -1,8 +1,8 @@
 import type { MasterEffect, MasterEvent } from '#master/core/events';
-import type { Reign } from '#master/core/leadership/reign';
+import type { Leadership } from '#master/core/leadership/leadership';
 import { EntryHistory } from '#master/history/entry-history';
 import { entryRecord } from '#protocol/record';
-import { beat, ReignHarness } from '../core/reign-harness';
+import { beat, LeadershipHarness } from '../core/leadership-harness';
 
 const TS = '2026-01-01T00:00:00.000Z';
 const record = (seq: number) => entryRecord(seq + 2, { seq, epoch: 1, id: `id-${seq}`, ts: TS, message: '' });
@@ -10,7 +10,7 @@ const record = (seq: number) => entryRecord(seq + 2, { seq, epoch: 1, id: `id-${
 /** A master whose positions the test moves. */
 class Watched {
   readonly history: EntryHistory;
-  reign: Reign | null = new ReignHarness([]).reign;
+  leadership: Leadership | null = new LeadershipHarness([]).leadership;
   lastSeq = 0;
   head = 0;
   commit = 0;
@@ -51,7 +51,7 @@ test('an entry is known from its request to its commit', () => {
   const nothing = { storedMs: null, publishedMs: null, confirmedMs: null, acks: [], committedMs: null };
   expect(master.history.of(1)).toEqual({ requestId: 'one', ...nothing });
   master.head = 3;
-  const header = new ReignHarness([]).reign.header(0);
+  const header = new LeadershipHarness([]).leadership.header(0);
   const publish = { id: 7, records: [record(1), record(2), record(3)] };
   master.step(102.4, { type: 'stored', generation: 1, checksum: 0 }, { do: 'publish', publish, header });
   master.ack(104, 's2', 3);
@@ -83,10 +83,10 @@ test('the seq of an entry that could not be stored belongs to the next one', () 
 
 test('a new reign knows nothing of what was there before', () => {
   master.append(1, 3, 'former');
-  master.reign = null;
+  master.leadership = null;
   master.step(2, { type: 'locked' });
   expect(master.history.of(3)).toBeNull();
-  master.reign = new ReignHarness([]).reign;
+  master.leadership = new LeadershipHarness([]).leadership;
   master.step(3, { type: 'flush' });
   master.append(4, 1, 'new');
   expect([3, 4].map((seq) => master.history.of(seq)?.requestId)).toEqual([undefined, 'new']);

@@ -32,7 +32,7 @@ test('an append that waits is named with the nodes that hold it, while its clien
   const master = openMaster();
   for (const request of [1, 2]) {
     const entries = [{ message: 'm', id: `id ${request}` }];
-    master.leader.reign.append({ type: 'append', request, entries, ts: TS, writeConcern: 'all' }, []);
+    master.leader.leadership.append({ type: 'append', request, entries, ts: TS, writeConcern: 'all' }, []);
   }
   const { waiting, waitingCount } = reporterOf(master).read();
   expect(waiting).toEqual([{ seq: 4, id: 'id 1', w: 3, acks: [], sinceMs: expect.any(Number) }]);
@@ -42,8 +42,8 @@ test('an append that waits is named with the nodes that hold it, while its clien
 test('the copy of an append counts as a request, but not as an entry', () => {
   const master = openMaster();
   const entries = [{ message: 'm', id: 'a' }];
-  master.leader.reign.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, []);
-  master.leader.reign.clients.await({ request: 2, first: 4, seq: 4, id: 'a', writeConcern: 'all' }, []);
+  master.leader.leadership.append({ type: 'append', request: 1, entries, ts: TS, writeConcern: 'all' }, []);
+  master.leader.leadership.clients.await({ request: 2, first: 4, seq: 4, id: 'a', writeConcern: 'all' }, []);
   expect(reporterOf(master).read()).toMatchObject({ waitingCount: 2, waitingEntries: 1 });
 });
 

@@ -7,8 +7,8 @@ import { AppendQueue } from '#master/broker/appends/queue';
 import type { MasterBrokerEvents } from '#master/broker/master-broker';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
+import { Leadership } from '#master/core/leadership/leadership';
 import { ReadRounds } from '#master/core/leadership/read-rounds';
-import { Reign } from '#master/core/leadership/reign';
 import { GrantsFile } from '#process/grants/file';
 import { entryOf } from '#protocol/record';
 import { topologyOf } from '#protocol/topology';
@@ -330,7 +330,7 @@ test('a master that no majority confirms rejects nothing', async () => {
 
 test('an unconfirmed conflict is retried before the next append', async () => {
   jest.spyOn(ReadRounds.prototype, 'release').mockImplementation(() => undefined);
-  jest.spyOn(Reign.prototype, 'answerConfirmed').mockImplementationOnce(function (this: Reign, read) {
+  jest.spyOn(Leadership.prototype, 'answerConfirmed').mockImplementationOnce(function (this: Leadership, read) {
     // Its round times out 100 ms from now.
     this.reads.begin({ ...read, since: read.since - 2_900 });
   });

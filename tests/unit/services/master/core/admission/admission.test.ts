@@ -1,23 +1,23 @@
 import { Admission, type Admitting } from '#master/core/admission/admission';
 import type { Answer, Append, Await, MasterEffect } from '#master/core/events';
-import type { Reign } from '#master/core/leadership/reign';
+import type { Leadership } from '#master/core/leadership/leadership';
 import { refused } from '#master/core/refusals';
 import { SizeLimit } from '#master/core/size-limit';
 import { generatedId, type NewEntry } from '#protocol/entry';
 import { entryOf, entryRecord, type LogRecord } from '#protocol/record';
 import type { WriteConcern } from '#protocol/write-concern';
-import { REIGN, ReignHarness } from '../reign-harness';
+import { LeadershipHarness, REIGN } from '../leadership-harness';
 
 const TS = '2026-01-01T00:00:00.000Z';
 const SITUATION = { quorum: { required: 2, alive: 3, ok: true }, missing: [] };
 
 /** A reign of three nodes that confirm it at once, and a store whose readings end when the test says so. */
 class Desk {
-  readonly harness = new ReignHarness(['s1', 's2']);
+  readonly harness = new LeadershipHarness(['s1', 's2']);
   readonly loads: Extract<MasterEffect, { do: 'load' }>[] = [];
   readonly admission: Admission;
   readonly sizeLimit = new SizeLimit();
-  reign: Reign | null;
+  leadership: Leadership | null;
   isStopping = false;
   isRefused = false;
   /** The log has lost its entries. */
@@ -32,7 +32,7 @@ class Desk {
   constructor() {
     this.harness.begin();
     this.harness.ack('s1');
-    this.reign = this.harness.reign;
+    this.leadership = this.harness.leadership;
     this.admission = new Admission(this.master(), {
       seqOfId: (id) => {
         if (this.isDamaged) return 'unreadable';
@@ -50,7 +50,7 @@ class Desk {
     this.requests += 1;
     const asked = { entries, ts: TS, writeConcern, deferFlush: holds, separate };
     const event: Append = { type: 'append', request: this.requests, ...asked };
-    this.do((out) => this.admission.ask(event, { now: 0, reign: this.reign, out }));
+    this.do((out) => this.admission.ask(event, { now: 0, leadership: this.leadership, out }));
     return this.requests;
   }
 
@@ -59,7 +59,7 @@ class Desk {
     this.requests += 1;
     const asked = { entries, ts: TS, writeConcern: 1, expectedSeq };
     const event: Append = { type: 'append', request: this.requests, ...asked };
-    this.do((out) => this.admission.ask(event, { now: 0, reign: this.reign, out }));
+    this.do((out) => this.admission.ask(event, { now: 0, leadership: this.leadership, out }));
     return this.requests;
   }
 
@@ -72,7 +72,7 @@ class Desk {
   await(seq: number, writeConcern: WriteConcern): number {
     this.requests += 1;
     const event: Await = { type: 'await', request: this.requests, seq, writeConcern };
-    this.do((out) => this.admission.ask(event, { now: 0, reign: this.reign, out }));
+    this.do((out) => this.admission.ask(event, { now: 0, leadership: this.leadership, out }));
     return this.requests;
   }
 
@@ -83,7 +83,7 @@ class Desk {
     const { request, indexes } = load;
     const there = this.harness.stored.filter(({ index }) => indexes.includes(index));
     const event = { type: 'loaded', request, records: records === undefined ? there : records } as const;
-    this.do((out) => this.admission.loaded(event, { now: 0, reign: this.reign, out }));
+    this.do((out) => this.admission.loaded(event, { now: 0, leadership: this.leadership, out }));
   }
 
   giveUp(request: number, why: 'timeout' | 'gone'): boolean {
@@ -93,7 +93,7 @@ class Desk {
   do(act: (out: MasterEffect[]) => void): MasterEffect[] {
     const out = this.harness.do((effects) => {
       act(effects);
-      this.reign?.reads.release(() => true, effects);
+      this.leadership?.reads.release(() => true, effects);
     });
     for (const effect of out) if (effect.do === 'load') this.loads.push(effect);
     return out;
@@ -117,7 +117,7 @@ class Desk {
         formatAt: () => 3,
       }),
       get epoch() {
-        return desk.harness.reign.id;
+        return desk.harness.leadership.id;
       },
       get first() {
         return desk.first;
@@ -132,7 +132,7 @@ class Desk {
         return desk.commit ?? log.commitSeq;
       },
       get isAuthoritative() {
-        return desk.reign !== null;
+        return desk.leadership !== null;
       },
       get isStopping() {
         return desk.isStopping;
@@ -264,7 +264,7 @@ describe('an append', () => {
   ])('with %s is unknown to a node that does not lead', (_, entries) => {
     desk.stored('a', 'text a');
     desk.commit = 0;
-    desk.reign = null;
+    desk.leadership = null;
     desk.isRefused = true;
     const request = desk.append(entries);
     if (desk.loads.length > 0) desk.loaded();
@@ -358,7 +358,7 @@ describe('appends that share an event', () => {
   function effectsOf(entries) {
     const out = [];
     const event = { type: 'append', request: 99, entries, ts: TS, writeConcern: 1, deferFlush: true, separate: true };
-    desk.admission.ask(event, { now: 0, reign: desk.reign, out });
+    desk.admission.ask(event, { now: 0, leadership: desk.leadership, out });
     return out;
   }
   const D = { id: 'd', message: 'text d' };
@@ -412,7 +412,7 @@ describe('waiting for an entry that is there', () => {
     desk.stored('a', 'text a');
     const request = desk.await(1, 3);
     desk.loaded();
-    desk.do((out) => desk.harness.reign.end('deposed', out));
+    desk.do((out) => desk.harness.leadership.end('deposed', out));
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'unresolved', problem: 'deposed', seq: 1, id: 'a' });
   });
 });
@@ -425,15 +425,15 @@ describe('while the known entry is read', () => {
   });
 
   test('the reign ends: the entry may be kept or cut', () => {
-    desk.do((out) => desk.harness.reign.end('deposed', out));
-    desk.reign = null;
+    desk.do((out) => desk.harness.leadership.end('deposed', out));
+    desk.leadership = null;
     desk.isRefused = true;
     desk.loaded();
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', problem: 'standby', stored: 'unknown' });
   });
 
   test('the reign ends and the entry is cut: another node may have it', () => {
-    desk.reign = null;
+    desk.leadership = null;
     desk.isRefused = true;
     desk.isCut = true;
     desk.cuts += 1;
@@ -476,13 +476,13 @@ describe('while the known entry is read', () => {
   test('the client leaves: nothing waits for it', () => {
     expect(desk.giveUp(request, 'gone')).toBe(true);
     desk.loaded();
-    expect([desk.answerTo(request), desk.harness.reign.clients.size]).toEqual([undefined, 0]);
+    expect([desk.answerTo(request), desk.harness.leadership.clients.size]).toEqual([undefined, 0]);
   });
 
   test('the master stops: it is answered at once, and once', () => {
     desk.isStopping = true;
     desk.isRefused = true;
-    desk.do((out) => desk.admission.end({ now: 0, reign: desk.reign, out }));
+    desk.do((out) => desk.admission.end({ now: 0, leadership: desk.leadership, out }));
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', stored: 'unknown' });
     desk.loaded();
   });
@@ -545,7 +545,7 @@ describe('an append of several slices', () => {
 
   test('follows a control record that was appended meanwhile', () => {
     drafted();
-    desk.do((out) => desk.reign?.trim({ first: 1, idsFrom: 1, purge: 1 }, out));
+    desk.do((out) => desk.leadership?.trim({ first: 1, idsFrom: 1, purge: 1 }, out));
     steps(1);
     desk.harness.store();
     expect(places()).toEqual(from(1));

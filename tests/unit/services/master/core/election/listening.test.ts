@@ -1,5 +1,5 @@
 import { Listening } from '#master/core/election/listening';
-import { beat } from '../reign-harness';
+import { beat } from '../leadership-harness';
 
 const SILENCE_MS = 3_000;
 

@@ -19,13 +19,13 @@ test.each<[what: string, isDue: boolean, given: { isBrokerFresh: boolean; isBirt
   ['a reign finds a broker that knows of the log', false, { isBrokerFresh: false, isBirth: false }],
 ])('when %s, the exchange is to be declared: %s', (_, isDue, { isBrokerFresh, isBirth }) => {
   const declaration = inSession(isBrokerFresh);
-  declaration.recordReign(isBirth);
+  declaration.recordLeadership(isBirth);
   expect([declaration.isDone, declaration.take()]).toEqual([!isDue, isDue]);
 });
 
 test('the log is declared once, and the master leads only after the confirmation', () => {
   const declaration = inSession(true);
-  declaration.recordReign(true);
+  declaration.recordLeadership(true);
   expect([declaration.take(), declaration.take()]).toEqual([true, false]);
   expect([declaration.isDone, declaration.isBrokerFresh]).toEqual([false, true]);
   declaration.recordConfirmed();
@@ -34,16 +34,16 @@ test('the log is declared once, and the master leads only after the confirmation
 
 test('after the confirmation the next reign has nothing to declare', () => {
   const declaration = inSession(true);
-  declaration.recordReign(true);
+  declaration.recordLeadership(true);
   declaration.take();
   declaration.recordConfirmed();
-  declaration.recordReign(false);
+  declaration.recordLeadership(false);
   expect([declaration.isDone, declaration.take()]).toEqual([true, false]);
 });
 
 test('a connection that is lost before the configuration is durable leaves the declaration due', () => {
   const declaration = inSession(true);
-  declaration.recordReign(true);
+  declaration.recordLeadership(true);
   declaration.recordSession(true, false);
   expect([declaration.isDone, declaration.take()]).toEqual([false, true]);
 });
@@ -51,7 +51,7 @@ test('a connection that is lost before the configuration is durable leaves the d
 test('a session of a founded reign has declared the exchange itself, whatever was due or unconfirmed', () => {
   for (const wasTaken of [false, true]) {
     const declaration = inSession(true);
-    declaration.recordReign(true);
+    declaration.recordLeadership(true);
     if (wasTaken) declaration.take();
     declaration.recordSession(true, true);
     expect([declaration.isDone, declaration.isBrokerFresh, declaration.take()]).toEqual([true, false, false]);

@@ -1,17 +1,17 @@
 import type { MasterEffect } from '#master/core/events';
 import { Announcer } from '#master/core/leadership/announcer';
+import type { Leadership } from '#master/core/leadership/leadership';
 import { ReadRounds } from '#master/core/leadership/read-rounds';
-import type { Reign } from '#master/core/leadership/reign';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { controlRecord, entryRecord } from '#protocol/record';
-import { REIGN, ReignHarness, reignOfThree, SELF } from '../reign-harness';
+import { LeadershipHarness, leadershipOfThree, REIGN, SELF } from '../leadership-harness';
 
 const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 
 /** The announcer of a reign; left out: of one with two members that begins. */
-function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: object } | null = null) {
+function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { said: object } | null = null) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
   const edge = { httpUrl: '' };
   const announcer = new Announcer(
@@ -22,13 +22,13 @@ function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: ob
   announcer.inboxes.record(0, 's2', 'q2', true);
   const announce = (now = 0): MasterEffect[] => {
     const out: MasterEffect[] = [];
-    announcer.announceToAll(now, harness.reign, out);
+    announcer.announceToAll(now, harness.leadership, out);
     return out;
   };
   /** Where the announcements of this tick go. */
   const tick = (now: number) => {
     const out: MasterEffect[] = [];
-    announcer.tick(now, harness.reign, out);
+    announcer.tick(now, harness.leadership, out);
     return out.map((effect) => (effect.do === 'send' ? effect.to : 'all'));
   };
   return { harness, members, edge, announcer, announce, tick };
@@ -37,11 +37,11 @@ function announcing(harness = new ReignHarness(['s1', 's2']), stalls: { said: ob
 test('nothing is sent before the configuration of the reign is durable', () => {
   const { harness, announcer, announce } = announcing();
   const toOne: MasterEffect[] = [];
-  harness.do((out) => harness.reign.begin(harness.members, out));
-  announcer.announceTo('q1', harness.reign, toOne);
+  harness.do((out) => harness.leadership.begin(harness.members, out));
+  announcer.announceTo('q1', harness.leadership, toOne);
   expect([...announce(), ...toOne]).toEqual([]);
   harness.store();
-  announcer.announceTo('q1', harness.reign, toOne);
+  announcer.announceTo('q1', harness.leadership, toOne);
   expect([...announce(), ...toOne]).toMatchObject([{ do: 'broadcast' }, { do: 'send', to: 'q1' }]);
 });
 
@@ -50,31 +50,31 @@ test('an announcement to all asks in a round of its own while a read waits', () 
   harness.begin();
   expect(announce()).not.toMatchObject([{ message: { round: expect.anything() as unknown } }]);
   const reply = { outcome: 'confirmed', head: 0 } as const;
-  harness.reign.reads.begin({ result: { do: 'reply', to: 'readIndex', request: 1, reply }, since: 0 });
+  harness.leadership.reads.begin({ result: { do: 'reply', to: 'readIndex', request: 1, reply }, since: 0 });
   expect([...announce(), ...announce()]).toMatchObject([{ message: { round: 1 } }, { message: { round: 2 } }]);
   const toOne: MasterEffect[] = [];
-  announcer.announceTo('q1', harness.reign, toOne);
+  announcer.announceTo('q1', harness.leadership, toOne);
   expect(toOne).not.toMatchObject([{ message: { round: expect.anything() as unknown } }]);
 });
 
 test('an announcement that could not be sent stays due', () => {
   const { harness, announce, tick } = announcing();
-  harness.do((out) => harness.reign.begin(harness.members, out));
+  harness.do((out) => harness.leadership.begin(harness.members, out));
   announce(0);
   harness.store();
   expect(tick(0)).toEqual(['all']);
 });
 
 test('the next broadcast is due one interval later; one to a single node changes nothing', () => {
-  const { harness, announcer, tick } = announcing(reignOfThree());
+  const { harness, announcer, tick } = announcing(leadershipOfThree());
   expect(tick(1_000)).toEqual(['all']);
-  announcer.announceTo('q1', harness.reign, []);
+  announcer.announceTo('q1', harness.leadership, []);
   expect(tick(1_000 + INTERVAL_MS - 1)).toEqual([]);
   expect(tick(1_000 + INTERVAL_MS)).toEqual(['all']);
 });
 
 test('a commit is announced to the members at the next tick, unless later records will tell it', () => {
-  const { harness, announce, tick } = announcing(reignOfThree());
+  const { harness, announce, tick } = announcing(leadershipOfThree());
   for (const message of ['a', 'b']) harness.append(message, 1);
   harness.store();
   announce(0);
@@ -87,7 +87,7 @@ test('a commit is announced to the members at the next tick, unless later record
 });
 
 test('a new head is announced at the third tick without a majority, so that the members fetch it', () => {
-  const { harness, announce, tick } = announcing(reignOfThree());
+  const { harness, announce, tick } = announcing(leadershipOfThree());
   announce(0);
   harness.append('a', 2);
   harness.store();
@@ -96,7 +96,7 @@ test('a new head is announced at the third tick without a majority, so that the 
 
 test('where members stand for election, they hear twenty announcements per timeout, and of a stall', () => {
   const stalls = { said: {} };
-  const { announce, tick } = announcing(reignOfThree(), stalls);
+  const { announce, tick } = announcing(leadershipOfThree(), stalls);
   expect(announce(0)[0]).not.toHaveProperty('message.stalled');
   expect([49, 50, 99, 100].map((now) => tick(now).length)).toEqual([0, 2, 0, 2]);
   stalls.said = { stalled: true };
@@ -104,16 +104,16 @@ test('where members stand for election, they hear twenty announcements per timeo
 });
 
 test('a silent member is sent 100 announcements, and more once it is heard again', () => {
-  const { harness, announcer } = announcing(reignOfThree());
+  const { harness, announcer } = announcing(leadershipOfThree());
   const out: MasterEffect[] = [];
   const countOf = (queue: string) => out.filter((effect) => effect.do === 'send' && effect.to === queue).length;
   for (let round = 0; round < 1_000; round += 1) {
     announcer.inboxes.record(0, 's1', 'q1', true);
-    announcer.announceToMembers(round, harness.reign, out);
+    announcer.announceToMembers(round, harness.leadership, out);
   }
   expect([countOf('q1'), countOf('q2')]).toEqual([1_000, 100]);
   announcer.inboxes.record(0, 's2', 'q2', true);
-  announcer.announceToMembers(1_000, harness.reign, out);
+  announcer.announceToMembers(1_000, harness.leadership, out);
   expect(countOf('q2')).toBe(101);
 });
 
@@ -133,7 +133,7 @@ test('it names the reign, its log, the node and its edge, and the nodes that wer
   };
   expect(announce()).toMatchObject([{ do: 'broadcast', message }]);
   const toOne: MasterEffect[] = [];
-  announcer.announceTo('q1', harness.reign, toOne);
+  announcer.announceTo('q1', harness.leadership, toOne);
   expect(toOne).toMatchObject([{ do: 'send', to: 'q1', message }]);
 });
 
@@ -149,7 +149,7 @@ test('the head is the durable one, not the appended one', () => {
 });
 
 test('the commit is an index of records, control records included; the head is a seq', () => {
-  const harness = reignOfThree();
+  const harness = leadershipOfThree();
   const announcer = new Announcer(
     {
       self: SELF,
@@ -164,9 +164,9 @@ test('the commit is an index of records, control records included; the head is a
   harness.append('a', 1);
   harness.store();
   const out: MasterEffect[] = [];
-  announcer.announceToAll(0, harness.reign, out);
+  announcer.announceToAll(0, harness.leadership, out);
   harness.ack('s1');
-  announcer.announceToAll(0, harness.reign, out);
+  announcer.announceToAll(0, harness.leadership, out);
   expect(out).toMatchObject([{ message: { commit: founded, head: 1 } }, { message: { commit: founded + 1, head: 1 } }]);
 });
 
@@ -184,26 +184,26 @@ test('the checksum at the head is added where it is known, and left out where it
   for (const index of [2, 3])
     outline.append(entryRecord(index, { seq: index - 1, epoch: 1, id: `i${index}`, ts: TS, message: '' }));
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
-  const reign = {
+  const leadership = {
     isFounded: true,
     reads: new ReadRounds(),
     sender: { epoch: 1, reign: REIGN, log: REIGN },
-  } as unknown as Reign;
+  } as unknown as Leadership;
   const announcer = new Announcer(
     { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, edge: { httpUrl: '' } },
     { heartbeatIntervalMs: INTERVAL_MS },
   );
   const out: MasterEffect[] = [];
-  announcer.announceTo('q1', reign, out);
+  announcer.announceTo('q1', leadership, out);
   // The end of the log is now within a group, of which only the last checksum was known.
-  log.cutFor({ type: 'diverged', ...reign.sender, endEpoch: 1, endReign: REIGN, endIndex: 2 }, {}, []);
-  announcer.announceTo('q1', reign, out);
+  log.cutFor({ type: 'diverged', ...leadership.sender, endEpoch: 1, endReign: REIGN, endIndex: 2 }, {}, []);
+  announcer.announceTo('q1', leadership, out);
   expect(out).toMatchObject([{ message: { headIndex: 3, checksum: 77 } }, { message: { headIndex: 2 } }]);
   expect(out[1]).not.toHaveProperty('message.checksum');
 });
 
 test('once a successor is named, the later announcements of the reign name it too', () => {
-  const { harness, announcer, announce } = announcing(reignOfThree());
-  announcer.announceSuccessor('s2', harness.reign, []);
+  const { harness, announcer, announce } = announcing(leadershipOfThree());
+  announcer.announceSuccessor('s2', harness.leadership, []);
   expect(announce()).toMatchObject([{ message: { successor: 's2' } }]);
 });

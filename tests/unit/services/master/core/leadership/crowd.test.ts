@@ -2,14 +2,14 @@
 import { BrokerLink } from '#master/core/broker-link';
 import { noCounts } from '#master/core/counters';
 import { Publisher } from '#master/core/leadership/publisher';
-import { ReignHarness } from '../reign-harness';
+import { LeadershipHarness } from '../leadership-harness';
 
-let harness: ReignHarness;
+let harness: LeadershipHarness;
 let publisher: Publisher;
 let request = 0;
 
 beforeEach(() => {
-  harness = new ReignHarness(['s1', 's2']);
+  harness = new LeadershipHarness(['s1', 's2']);
   harness.begin();
   harness.ack('s1');
   const broker = new BrokerLink();
@@ -19,7 +19,7 @@ beforeEach(() => {
 
 /** The sizes of the batches that leave at this time, and the wake-ups that are asked for. */
 function step(now = 0) {
-  const out = harness.do((effects) => publisher.publish(now, harness.reign, effects));
+  const out = harness.do((effects) => publisher.publish(now, harness.leadership, effects));
   return out.map((effect) => (effect.do === 'publish' ? effect.publish.records.length : `wake ${effect.afterMs}`));
 }
 
@@ -27,7 +27,7 @@ function append(count, { message = 'm', ...terms } = {}) {
   for (let left = count; left > 0; left -= 1) {
     request += 1;
     const event = { request, requestId: `r${request}`, entries: [{ id: null, message }], ts: '', writeConcern: 2 };
-    harness.do((out) => harness.reign.append({ ...event, ...terms }, out));
+    harness.do((out) => harness.leadership.append({ ...event, ...terms }, out));
   }
   harness.store();
   publisher.window.add(harness.stored.slice(-count));

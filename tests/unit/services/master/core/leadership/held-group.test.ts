@@ -1,7 +1,7 @@
 import type { MasterEffect } from '#master/core/events';
+import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
 import { PublishWindow } from '#master/core/leadership/publish-window';
-import { Reign } from '#master/core/leadership/reign';
 import { AckTracker } from '#master/core/members/ack-tracker';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -17,7 +17,7 @@ describe('appends of one turn', () => {
   const log = new ReplicaLog({ outline: new LogOutline(), checksum: 0, commit: 0 });
   const parts = { log, window: new PublishWindow(), positions: new AckTracker(), pending: new PendingIds() };
   const id = { epoch: 1, reign: '0123456789abcdef' };
-  const reign = new Reign(id, { node: 'master', store: 'm' }, parts, {
+  const leadership = new Leadership(id, { node: 'master', store: 'm' }, parts, {
     forced: false,
     withoutQuorum: false,
   });
@@ -26,12 +26,12 @@ describe('appends of one turn', () => {
   const append = (holds: boolean, out: MasterEffect[]) => {
     requests += 1;
     const entries = [{ message: 'm', id: null }];
-    reign.append({ type: 'append', request: requests, entries, ts: TS, writeConcern: 1, deferFlush: holds }, out);
+    leadership.append({ type: 'append', request: requests, entries, ts: TS, writeConcern: 1, deferFlush: holds }, out);
   };
 
   it('make one group, which goes to the store at the turn’s end', () => {
     const out: MasterEffect[] = [];
-    reign.begin([], []);
+    leadership.begin([], []);
     log.recordStored(0, 0);
     append(true, out);
     append(true, out);

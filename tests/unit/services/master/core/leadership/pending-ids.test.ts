@@ -1,6 +1,6 @@
 import { PendingIds } from '#master/core/leadership/pending-ids';
 import { entryRecord, type LogRecord } from '#protocol/record';
-import { ReignHarness } from '../reign-harness';
+import { LeadershipHarness } from '../leadership-harness';
 
 function recordOf(seq: number): LogRecord {
   return entryRecord(seq, { seq, epoch: 1, id: `id-${seq}`, ts: '', message: '' });
@@ -16,13 +16,13 @@ test('an id is known until its record is durable, or is dropped', () => {
 });
 
 test('a reign adds the ids that clients give, and none of the ids that it makes', () => {
-  const harness = new ReignHarness([]);
+  const harness = new LeadershipHarness([]);
   harness.begin();
   harness.append('text', 1, 'order-1');
   harness.append('text', 1);
   const made = harness.log.outline.lastSeq;
   expect(harness.pending.get('order-1')?.seq).toBe(1);
-  expect(harness.pending.get(`${harness.reign.id.reign}-${made}`)).toBeNull();
+  expect(harness.pending.get(`${harness.leadership.id.reign}-${made}`)).toBeNull();
 });
 
 test('storing one version of a stream keeps its pending successor', () => {

@@ -2,8 +2,8 @@ import { BrokerLink } from '#master/core/broker-link';
 import { noCounts } from '#master/core/counters';
 import type { MasterEffect } from '#master/core/events';
 import { Crowd } from '#master/core/leadership/crowd';
+import type { Leadership } from '#master/core/leadership/leadership';
 import { Publisher } from '#master/core/leadership/publisher';
-import type { Reign } from '#master/core/leadership/reign';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
 import { RecordSource } from '#tests/contract/log-records';
 
@@ -19,17 +19,17 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX,
   const counters = noCounts();
   const publisher = new Publisher(broker, { bytesMax: MESSAGE_BYTES_MAX }, counters, { inFlightBytesMax });
   const source = new RecordSource();
-  const reign = {
+  const leadership = {
     clients: { crowd: new Crowd() },
     durableIndex: 0,
     replicatedIndex: 0,
     header: () => ({}),
     needsOthersAfter: () => isAwaited,
-  } as unknown as Reign;
+  } as unknown as Leadership;
   const sent: { id: number; indexes: number[] }[] = [];
   const publish = (): number[][] => {
     const out: MasterEffect[] = [];
-    publisher.publish(0, reign, out);
+    publisher.publish(0, leadership, out);
     const batches = out.flatMap((effect) => (effect.do === 'publish' ? [effect.publish] : []));
     const added = batches.map(({ id, records }) => ({ id, indexes: records.map(({ index }) => index) }));
     sent.push(...added);
@@ -37,28 +37,28 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX,
   };
   const add = (count: number): number[][] => {
     publisher.window.add(source.entries(count));
-    Object.assign(reign, { durableIndex: source.index + backlog });
+    Object.assign(leadership, { durableIndex: source.index + backlog });
     return publish();
   };
-  return { broker, publisher, counters, reign, sent, publish, add };
+  return { broker, publisher, counters, leadership, sent, publish, add };
 }
 
 test('one batch travels; what comes meanwhile goes out as one when a majority has it', () => {
-  const { reign, publish, add } = publisherUp();
+  const { leadership, publish, add } = publisherUp();
   expect(add(2)).toEqual([[1, 2]]);
   expect(add(1)).toEqual([]);
-  Object.assign(reign, { replicatedIndex: 1 });
+  Object.assign(leadership, { replicatedIndex: 1 });
   expect(add(2)).toEqual([]);
-  Object.assign(reign, { replicatedIndex: 2 });
+  Object.assign(leadership, { replicatedIndex: 2 });
   expect(publish()).toEqual([[3, 4, 5]]);
-  Object.assign(reign, { replicatedIndex: 5 });
+  Object.assign(leadership, { replicatedIndex: 5 });
   expect(add(1)).toEqual([[6]]);
 });
 
 test('awaited batches overlap while at most six records lack a majority', () => {
-  const { reign, publish, add } = publisherUp({ backlog: 0 });
+  const { leadership, publish, add } = publisherUp({ backlog: 0 });
   expect([add(1), add(5), add(1)]).toEqual([[[1]], [[2, 3, 4, 5, 6]], []]);
-  Object.assign(reign, { replicatedIndex: 1 });
+  Object.assign(leadership, { replicatedIndex: 1 });
   expect(publish()).toEqual([[7]]);
   const unawaited = publisherUp({ backlog: 0, isAwaited: false });
   expect([unawaited.add(1), unawaited.add(1)]).toEqual([[[1]], []]);
@@ -77,10 +77,10 @@ test('a confirm of the broker alone lets no further batch go, a full tick does',
 });
 
 test('each batch delays the next one anew, however many ticks came before it', () => {
-  const { publisher, reign, publish, add } = publisherUp();
+  const { publisher, leadership, publish, add } = publisherUp();
   add(1);
   publisher.tick();
-  Object.assign(reign, { replicatedIndex: 1 });
+  Object.assign(leadership, { replicatedIndex: 1 });
   expect(add(1)).toEqual([[2]]);
   publisher.tick();
   expect(add(1)).toEqual([]);
@@ -89,24 +89,24 @@ test('each batch delays the next one anew, however many ticks came before it', (
 });
 
 test('records that nobody waits for wait for the tick, and go out as one batch', () => {
-  const { publisher, reign, publish, add } = publisherUp({ isAwaited: false });
+  const { publisher, leadership, publish, add } = publisherUp({ isAwaited: false });
   expect(add(1)).toEqual([[1]]);
-  Object.assign(reign, { replicatedIndex: 1 });
+  Object.assign(leadership, { replicatedIndex: 1 });
   expect(add(1)).toEqual([]);
   expect(add(2)).toEqual([]);
   publisher.tick();
   expect(publish()).toEqual([[2, 3, 4]]);
   publisher.tick();
-  Object.assign(reign, { replicatedIndex: 4 });
+  Object.assign(leadership, { replicatedIndex: 4 });
   expect(add(1)).toEqual([[5]]);
 });
 
 test('they go out before the tick when they are many, or a good part of what may be in flight', () => {
-  const { reign, publisher, publish, add } = publisherUp({ isAwaited: false });
-  const { reign: narrowReign, add: addNarrow } = publisherUp({ isAwaited: false, inFlightBytesMax: 100 });
+  const { leadership, publisher, publish, add } = publisherUp({ isAwaited: false });
+  const { leadership: narrowLeadership, add: addNarrow } = publisherUp({ isAwaited: false, inFlightBytesMax: 100 });
   add(1);
   addNarrow(1);
-  for (const each of [reign, narrowReign]) Object.assign(each, { replicatedIndex: 1 });
+  for (const each of [leadership, narrowLeadership]) Object.assign(each, { replicatedIndex: 1 });
   expect(addNarrow(1)).toEqual([[2]]);
   let last = 1;
   for (; publisher.window.waitingBytes < 256 * 1024 - 1_000; last += 1) expect(add(1)).toEqual([]);

@@ -4,7 +4,7 @@ import { Membership } from '#master/core/members/membership';
 import type { MasterCoreSettings } from '#master/core/settings';
 import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, type MembersControl } from '#protocol/record';
-import { beat, ReignHarness, reignOfThree, SELF, SETTINGS } from '../reign-harness';
+import { beat, LeadershipHarness, leadershipOfThree, SELF, SETTINGS } from '../leadership-harness';
 
 type List = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
 
@@ -21,10 +21,10 @@ function membershipOf(secondaries: readonly string[], list: List | null, more = 
 }
 
 /** An operator's change, and what becomes of it when the log is stored. */
-function change(harness: ReignHarness, type: ChangeMember['type'], node: string): string {
+function change(harness: LeadershipHarness, type: ChangeMember['type'], node: string): string {
   const outcome = harness.membership.want({ type, node });
   if (outcome !== null) return outcome.outcome === 'done' ? 'done before' : outcome.outcome;
-  harness.do((out) => harness.reign.awaitChange({ type, request: 900, node }, out));
+  harness.do((out) => harness.leadership.awaitChange({ type, request: 900, node }, out));
   harness.changeList();
   harness.store();
   const told = harness.effects
@@ -35,8 +35,8 @@ function change(harness: ReignHarness, type: ChangeMember['type'], node: string)
 }
 
 /** The only voter is the master itself, so a list is committed as it is stored. */
-function newReign(settings: Partial<MasterCoreSettings> = {}): ReignHarness {
-  const harness = new ReignHarness(['s1', 's2'], settings);
+function newLeadership(settings: Partial<MasterCoreSettings> = {}): LeadershipHarness {
+  const harness = new LeadershipHarness(['s1', 's2'], settings);
   harness.begin();
   return harness;
 }
@@ -102,7 +102,7 @@ test('wanted is everybody of settings and list whom nobody removed, each once', 
 
 describe('a node that wants to be a member', () => {
   test('becomes one where membership is open', () => {
-    const harness = newReign({ openMembership: true });
+    const harness = newLeadership({ openMembership: true });
     expect(harness.membership.admit('s3')).toBe(true);
     expect(harness.changeList()).toBe(true);
     expect(harness.membership.members).toEqual(['s1', 's2', 's3']);
@@ -114,13 +114,13 @@ describe('a node that wants to be a member', () => {
     ['it is one already', { openMembership: true }, 's1'],
     ['it is the master itself', { openMembership: true }, SELF.node],
   ])('changes nothing when %s', (_, settings, node) => {
-    const { membership } = newReign(settings);
+    const { membership } = newLeadership(settings);
     expect(membership.admit(node)).toBe(false);
     expect(membership.wanted).toEqual(['s1', 's2']);
   });
 
   test('is asked for once, though the list cannot change yet', () => {
-    const harness = new ReignHarness(['s1', 's2'], { openMembership: true });
+    const harness = new LeadershipHarness(['s1', 's2'], { openMembership: true });
     expect(harness.membership.admit('s3')).toBe(true);
     expect(harness.membership.admit('s3')).toBe(false);
     expect(harness.changeList()).toBe(false);
@@ -139,14 +139,14 @@ describe('an operator', () => {
     ['removes the master', 'remove', SELF.node, 'own-node'],
     ['takes in the master', 'admit', SELF.node, 'own-node'],
   ])('%s', (_, type, node, answer) => {
-    const harness = newReign();
+    const harness = newLeadership();
     expect(change(harness, type, node)).toBe(answer);
     const isThere = harness.membership.members.includes(node);
     expect(isThere).toBe(type === 'admit' && answer !== 'own-node');
   });
 
   test('removes for good: neither a join nor the next reign brings the node back, an operator does', () => {
-    const harness = newReign({ openMembership: true });
+    const harness = newLeadership({ openMembership: true });
     const { membership } = harness;
     change(harness, 'remove', 's2');
     expect(membership.removed).toEqual(['s2']);
@@ -166,7 +166,7 @@ describe('of two secondaries', () => {
     ['both are up', true, ['s1', 's2'], { ok: true, isAlone: false }],
     ['none is up, and no quorum is asked for', false, [], { ok: true, isAlone: true }],
   ])('%s', (_, quorumAppend, up, expected) => {
-    const harness = newReign({ quorumAppend });
+    const harness = newLeadership({ quorumAppend });
     const { membership } = harness;
     harness.hear(...up);
     expect({ ok: membership.quorum.ok, isAlone: membership.isShortOfNodes }).toEqual(expected);
@@ -176,7 +176,7 @@ describe('of two secondaries', () => {
 
 /** Knows the list of three voters, and has heard of these members. */
 function votersOf(up: readonly string[], settings: Partial<MasterCoreSettings> = {}): Membership {
-  const membership = new Membership({ ...SETTINGS, ...settings }, reignOfThree().log.outline);
+  const membership = new Membership({ ...SETTINGS, ...settings }, leadershipOfThree().log.outline);
   for (const node of up) {
     membership.table.recordHeard(0, beat(node), []);
     membership.table.recordStore({ node, store: 'disk' });

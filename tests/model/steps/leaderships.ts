@@ -5,7 +5,7 @@
 import { includesVoter, majorityIndex } from '#protocol/voters';
 import { byName, commonLength, type Log, type ModelRecord } from '../log';
 import { type Shape, STRANGE_ENTRY, type Step, step } from '../shape';
-import { identityOf, type ModelNode, node, type Reign, type State, withNode } from '../state';
+import { identityOf, type Leadership, type ModelNode, node, type State, withNode } from '../state';
 import { fill, takenFrom } from './snapshot';
 
 /**
@@ -15,19 +15,19 @@ import { fill, takenFrom } from './snapshot';
 const TAKES = ['all', 'but one', 'cut', 'the word'] as const;
 type Taken = (typeof TAKES)[number];
 
-export class Reigns {
+export class Leaderships {
   constructor(private readonly shape: Shape) {}
 
   /** A reign begins with this log. */
-  begin(state: State, at: number, log: Log, reign: Omit<Reign, 'commit'>): State {
+  begin(state: State, at: number, log: Log, leadership: Omit<Leadership, 'commit'>): State {
     const { commit } = node(state, at);
     const next = withNode({ ...state, brokerKnows: true }, at, {
       log,
       seen: log.identity,
-      hardStateEpoch: reign.epoch,
-      hardStateReign: reign.id,
+      hardStateEpoch: leadership.epoch,
+      hardStateReign: leadership.id,
       hardStateLog: null,
-      reign: { ...reign, commit },
+      leadership: { ...leadership, commit },
     });
     return this.advance(next, at);
   }
@@ -36,8 +36,8 @@ export class Reigns {
     const { setup, names, secondaryNumbers, choices } = this.shape;
     const name = names[at];
     const own = node(state, at);
-    const { reign } = own;
-    if (reign === null) return;
+    const { leadership } = own;
+    if (leadership === null) return;
     if (setup.most.brokerUntold && !state.brokerKnows)
       steps.push(step('the broker is told of the log', { ...state, brokerKnows: true }));
     for (const to of secondaryNumbers) {
@@ -54,62 +54,62 @@ export class Reigns {
         steps.push(step(`${name} changes the list to ${listWords(node(changed, at).log)}`, changed));
     }
     const outside = (what: string, next: State) => steps.push({ what, state: next, fromOutside: true });
-    outside(`${name} stops`, withNode(state, at, { reign: null, commit: reign.commit }));
-    if (reign.commit > own.commit) outside(`${name} crashes`, withNode(state, at, { reign: null }));
+    outside(`${name} stops`, withNode(state, at, { leadership: null, commit: leadership.commit }));
+    if (leadership.commit > own.commit) outside(`${name} crashes`, withNode(state, at, { leadership: null }));
   }
 
   sync(state: State, at: number, to: number, how: Taken): State | null {
     const { rules, setup } = this.shape;
     const master = node(state, at);
     const follower = node(state, to);
-    const { reign, log } = master;
-    if (reign === null) return null;
+    const { leadership, log } = master;
+    if (leadership === null) return null;
     // Nobody is led before the broker knows of the log.
     if (setup.most.brokerUntold && !state.brokerKnows) return null;
     if (!rules.mayFollow(identityOf(follower), identityOf(master))) return null;
-    if (!this.shape.isAllowed(log) || rules.isBound(follower, identityOf(master), reign)) return null;
+    if (!this.shape.isAllowed(log) || rules.isBound(follower, identityOf(master), leadership)) return null;
     const common = takenFrom(rules, follower, master);
     if (common === null) return null;
     const length = lengthOf(how, follower.log, master, common);
     if (length === null || (how === 'the word' && identityOf(follower) === identityOf(master))) return null;
     const taken = fill(rules, { own: follower, source: master, common, length });
-    const commit = Math.max(Math.min(follower.commit, length), Math.min(reign.commit, length));
-    if (follower.log === log && follower.commit === commit && follower.hardStateEpoch === reign.epoch) return null;
+    const commit = Math.max(Math.min(follower.commit, length), Math.min(leadership.commit, length));
+    if (follower.log === log && follower.commit === commit && follower.hardStateEpoch === leadership.epoch) return null;
     const next = withNode({ ...state, brokerKnows: true }, to, {
       ...(how === 'the word' ? {} : taken),
       seen: identityOf(master),
       commit: how === 'the word' ? follower.commit : commit,
-      hardStateEpoch: reign.epoch,
-      hardStateReign: reign.id,
+      hardStateEpoch: leadership.epoch,
+      hardStateReign: leadership.id,
       hardStateLog: null,
     });
     return this.advance(next, at);
   }
 
   appendEntry(state: State, at: number): State | null {
-    const { reign, log } = node(state, at);
-    if (reign === null || reign.commit < reign.opening) return null;
+    const { leadership, log } = node(state, at);
+    if (leadership === null || leadership.commit < leadership.opening) return null;
     const entry = state.entries + 1;
-    const longer = log.append({ epoch: reign.epoch, reign: reign.id, entry, list: null });
+    const longer = log.append({ epoch: leadership.epoch, reign: leadership.id, entry, list: null });
     return this.advance(withNode({ ...state, entries: entry }, at, { log: longer }), at);
   }
 
   changeList(state: State, at: number, alive: readonly number[]): State | null {
-    const { reign, log } = node(state, at);
-    if (reign === null || log.list === null) return null;
-    if (reign.commit < reign.opening || log.listIndex > reign.commit) return null;
+    const { leadership, log } = node(state, at);
+    if (leadership === null || log.list === null) return null;
+    if (leadership.commit < leadership.opening || log.listIndex > leadership.commit) return null;
     const next = this.shape.rules.nextList(log.list, {
       self: this.shape.voter(state, at),
       members: this.shape.members,
       caughtUp: (name) => {
         const each = alive.find((number) => this.shape.names[number] === name);
-        return each !== undefined && this.held(state, at, each) >= reign.commit ? node(state, each).store : null;
+        return each !== undefined && this.held(state, at, each) >= leadership.commit ? node(state, each).store : null;
       },
     });
     if (next === null) return null;
     const record: ModelRecord = {
-      epoch: reign.epoch,
-      reign: reign.id,
+      epoch: leadership.epoch,
+      reign: leadership.id,
       entry: 0,
       list: { ...next, voters: [...next.voters].sort(byName) },
     };
@@ -120,8 +120,8 @@ export class Reigns {
   private held(state: State, at: number, of: number): number {
     const master = node(state, at);
     const other = node(state, of);
-    if (!this.shape.rules.counts(other, master.log, master.reign?.id ?? '')) return 0;
-    return other.hardStateReign === master.reign?.id
+    if (!this.shape.rules.counts(other, master.log, master.leadership?.id ?? '')) return 0;
+    return other.hardStateReign === master.leadership?.id
       ? commonLength(other.log, master.log)
       : Math.min(other.log.length, master.log.length);
   }
@@ -129,8 +129,8 @@ export class Reigns {
   /** Commit moves as far as the voters hold the log; whoever waits for w = m is answered. */
   advance(state: State, at: number): State {
     const master = node(state, at);
-    const { reign, log } = master;
-    if (reign === null || log.list === null) return state;
+    const { leadership, log } = master;
+    if (leadership === null || log.list === null) return state;
     const heldBy = (number: number) => (number === at ? log.length : this.held(state, at, number));
     const others = this.shape.secondaryNumbers;
     const voters = [at, ...others].map((number) => ({ voter: this.shape.voter(state, number), held: heldBy(number) }));
@@ -139,10 +139,10 @@ export class Reigns {
       return holder?.held ?? 0;
     });
     let next = state;
-    let commit = reign.commit;
-    if (index > commit && log.prefix(index).lastEpoch === reign.epoch) {
+    let commit = leadership.commit;
+    if (index > commit && log.prefix(index).lastEpoch === leadership.epoch) {
       commit = index;
-      next = withNode(next, at, { reign: { ...reign, commit } });
+      next = withNode(next, at, { leadership: { ...leadership, commit } });
     }
     let { acked, trims } = next;
     for (let length = 1; length <= commit; length += 1) {
@@ -153,7 +153,7 @@ export class Reigns {
       if (holders >= this.shape.majority) acked = [...acked, place];
     }
     if (acked !== next.acked || trims !== next.trims) next = { ...next, acked, trims };
-    return commit >= reign.opening ? this.settle(next, at, commit) : next;
+    return commit >= leadership.opening ? this.settle(next, at, commit) : next;
   }
 
   /** Notes which nodes have made good what they lost, and whether all have been voters. */

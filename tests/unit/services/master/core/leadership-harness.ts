@@ -1,8 +1,8 @@
 /** A reign for the tests: what a master would do around it. */
 import type { Answer, MasterEffect } from '#master/core/events';
+import { Leadership } from '#master/core/leadership/leadership';
 import { PendingIds } from '#master/core/leadership/pending-ids';
 import { PublishWindow } from '#master/core/leadership/publish-window';
-import { Reign } from '#master/core/leadership/reign';
 import { Membership } from '#master/core/members/membership';
 import type { MasterCoreSettings } from '#master/core/settings';
 import { LogOutline } from '#protocol/log/outline';
@@ -39,7 +39,7 @@ export function beat(node: string, said: Partial<MessageOf<'heartbeat'>> = {}): 
  * A reign with everything around it that a master would do: a store that is told when it is done,
  * members that ack.
  */
-export class ReignHarness {
+export class LeadershipHarness {
   readonly log = new ReplicaLog({ outline: new LogOutline(), checksum: 0, commit: 0 });
   readonly window = new PublishWindow();
   readonly membership: Membership;
@@ -47,7 +47,7 @@ export class ReignHarness {
   readonly effects: MasterEffect[] = [];
   readonly answers = new Map<number, Answer>();
   readonly stored: LogRecord[] = [];
-  reign: Reign;
+  leadership: Leadership;
   private requests = 0;
 
   constructor(
@@ -55,7 +55,7 @@ export class ReignHarness {
     settings: Partial<MasterCoreSettings> = {},
   ) {
     this.membership = new Membership({ ...SETTINGS, secondaries: members, ...settings }, this.log.outline);
-    this.reign = this.newReign(1);
+    this.leadership = this.newLeadership(1);
   }
 
   get tracker() {
@@ -69,13 +69,15 @@ export class ReignHarness {
 
   /** Takes the next step towards the list that is wanted; false when none is due. */
   changeList(): boolean {
-    const list = this.reign.canChangeConfiguration ? this.membership.nextConfiguration(this.reign.commitIndex) : null;
+    const list = this.leadership.canChangeConfiguration
+      ? this.membership.nextConfiguration(this.leadership.commitIndex)
+      : null;
     if (list === null) return false;
     this.do((out) => {
-      this.reign.appendConfiguration(list, out);
+      this.leadership.appendConfiguration(list, out);
       this.membership.followConfiguration();
-      this.reign.clients.recount();
-      this.reign.clients.release(out);
+      this.leadership.clients.recount();
+      this.leadership.clients.release(out);
     });
     return true;
   }
@@ -88,7 +90,7 @@ export class ReignHarness {
   succeed(epoch: number): void {
     this.tracker.reset();
     this.window.clear();
-    this.reign = this.newReign(epoch);
+    this.leadership = this.newLeadership(epoch);
   }
 
   do(act: (out: MasterEffect[]) => void): MasterEffect[] {
@@ -104,14 +106,14 @@ export class ReignHarness {
   }
 
   begin(): void {
-    this.do((out) => this.reign.begin(this.members, out));
+    this.do((out) => this.leadership.begin(this.members, out));
     this.store();
   }
 
   append(message: string, writeConcern: WriteConcern, id: string | null = null): number {
     this.requests += 1;
     const event = { type: 'append', request: this.requests, entries: [{ message, id }], ts: TS, writeConcern } as const;
-    this.do((out) => this.reign.append(event, out));
+    this.do((out) => this.leadership.append(event, out));
     return this.requests;
   }
 
@@ -120,7 +122,7 @@ export class ReignHarness {
     const wait = { request: this.requests, first: seq, seq, id: 'x', writeConcern };
     let found = false;
     this.do((out) => {
-      found = this.reign.clients.await(wait, out);
+      found = this.leadership.clients.await(wait, out);
     });
     return found ? this.requests : null;
   }
@@ -134,7 +136,7 @@ export class ReignHarness {
       this.pending.recordStored(records);
       const out = this.do((effects) => {
         this.log.flush(effects);
-        this.reign.recordStored(records, effects);
+        this.leadership.recordStored(records, effects);
       });
       group = out.findLast((effect) => effect.do === 'store');
     }
@@ -142,7 +144,7 @@ export class ReignHarness {
 
   ack(node: string, index = this.log.outline.lastIndex, store = 'disk'): void {
     this.tracker.recordAck({ node, store, index, applied: this.log.outline.seqAt(index) });
-    this.do((out) => this.reign.advance(out));
+    this.do((out) => this.leadership.advance(out));
   }
 
   outcomeOf(request: number): string | null {
@@ -155,16 +157,16 @@ export class ReignHarness {
     return this.window.take()?.records.map(({ index }) => index) ?? [];
   }
 
-  private newReign(epoch: number): Reign {
+  private newLeadership(epoch: number): Leadership {
     const { log, window, tracker: positions, pending } = this;
     const parts = { log, window, positions, pending };
-    return new Reign({ epoch, reign: REIGN }, SELF, parts, { forced: false, withoutQuorum: false });
+    return new Leadership({ epoch, reign: REIGN }, SELF, parts, { forced: false, withoutQuorum: false });
   }
 }
 
 /** Three nodes, all of them voters, everything held by all. */
-export function reignOfThree(): ReignHarness {
-  const harness = new ReignHarness(['s1', 's2']);
+export function leadershipOfThree(): LeadershipHarness {
+  const harness = new LeadershipHarness(['s1', 's2']);
   harness.begin();
   harness.hear('s1', 's2');
   harness.ack('s1');

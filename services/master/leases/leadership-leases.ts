@@ -3,11 +3,11 @@ import { type Refused, refused } from '../core/refusals';
 import type { MasterView } from '../core/view';
 import { LeaseTable } from './lease-table';
 
-export class ReignLeases {
-  private reign: object | null = null;
+export class LeadershipLeases {
+  private leadership: object | null = null;
   private table: LeaseTable | null = null;
 
-  constructor(private readonly view: Pick<MasterView, 'phaseName' | 'reign' | 'refusal' | 'situation'>) {}
+  constructor(private readonly view: Pick<MasterView, 'phaseName' | 'leadership' | 'refusal' | 'situation'>) {}
 
   /** A refusal while this node does not lead. */
   current(): LeaseTable | Refused {
@@ -18,8 +18,8 @@ export class ReignLeases {
 
   /** Call it whenever a reign may have opened or ended. */
   follow(): void {
-    const reign = this.view.phaseName === 'reigning' ? this.view.reign : null;
-    if (reign !== this.reign) this.table = reign === null ? null : new LeaseTable(performance.now());
-    this.reign = reign;
+    const leadership = this.view.phaseName === 'reigning' ? this.view.leadership : null;
+    if (leadership !== this.leadership) this.table = leadership === null ? null : new LeaseTable(performance.now());
+    this.leadership = leadership;
   }
 }

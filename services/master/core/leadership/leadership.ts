@@ -38,7 +38,7 @@ interface Positions extends Holders {
 }
 
 /** The parts that a reign works on. All of them outlive the reign. */
-interface ReignParts {
+interface LeadershipParts {
   readonly log: ReplicaLog;
   readonly window: PublishWindow;
   readonly positions: Positions;
@@ -54,7 +54,7 @@ interface Given {
   readonly written?: StreamVersions | undefined;
 }
 
-interface ReignStart extends Opening {
+interface LeadershipStart extends Opening {
   /** Accepts appends before the epoch record is committed (QUORUM_APPEND=false). */
   readonly withoutQuorum: boolean;
 }
@@ -72,7 +72,7 @@ export interface PendingTrim {
 }
 
 /** One reign. Positions are indexes of records unless they say `seq`; 0 is "nothing yet". */
-export class Reign {
+export class Leadership {
   readonly entries: EntryWriter;
   readonly clients: WaitingClients;
   private readonly controls: ControlWriter;
@@ -96,8 +96,8 @@ export class Reign {
   constructor(
     readonly id: EpochId,
     private readonly self: Voter,
-    private readonly parts: ReignParts,
-    private readonly start: ReignStart,
+    private readonly parts: LeadershipParts,
+    private readonly start: LeadershipStart,
   ) {
     this.entries = new EntryWriter(id, parts);
     // The reign itself or an operator waits for the commit of a control record.

@@ -1,8 +1,8 @@
-import { ReignHarness, reignOfThree } from '../reign-harness';
+import { LeadershipHarness, leadershipOfThree } from '../leadership-harness';
 
 describe('a change of the list', () => {
   test('comes one at a time, each after the last is committed', () => {
-    const harness = new ReignHarness(['s1', 's2']);
+    const harness = new LeadershipHarness(['s1', 's2']);
     const change = (): boolean => {
       const changed = harness.changeList();
       harness.store();
@@ -24,12 +24,12 @@ describe('a change of the list', () => {
   });
 
   test('takes in nobody who lacks a committed record or is not up', () => {
-    const harness = new ReignHarness(['s1']);
+    const harness = new LeadershipHarness(['s1']);
     harness.begin();
     harness.ack('s1', 1);
     harness.hear('s1');
     expect(harness.changeList()).toBe(false);
-    const silent = new ReignHarness(['s1']);
+    const silent = new LeadershipHarness(['s1']);
     silent.begin();
     silent.ack('s1');
     expect(silent.changeList()).toBe(false);
@@ -38,12 +38,12 @@ describe('a change of the list', () => {
   });
 
   test('a member that is removed is waited for no more, and the removal is told when it is committed', () => {
-    const harness = reignOfThree();
+    const harness = leadershipOfThree();
     const all = harness.append('text', 'all');
     harness.store();
     harness.ack('s1');
     expect(harness.outcomeOf(all)).toBeNull();
-    harness.do((out) => harness.reign.awaitChange({ type: 'remove', request: 900, node: 's2' }, out));
+    harness.do((out) => harness.leadership.awaitChange({ type: 'remove', request: 900, node: 's2' }, out));
     harness.membership.want({ type: 'remove', node: 's2' });
     harness.changeList();
     expect(harness.outcomeOf(all)).toBe('acknowledged');
@@ -59,9 +59,9 @@ describe('a change of the list', () => {
   });
 
   test('that takes a node in is told when it is committed, and takes no queue away', () => {
-    const harness = reignOfThree();
+    const harness = leadershipOfThree();
     const told = () => harness.effects.filter((effect) => effect.do === 'reply');
-    harness.do((out) => harness.reign.awaitChange({ type: 'admit', request: 901, node: 's3' }, out));
+    harness.do((out) => harness.leadership.awaitChange({ type: 'admit', request: 901, node: 's3' }, out));
     harness.membership.want({ type: 'admit', node: 's3' });
     harness.changeList();
     harness.store();
@@ -75,7 +75,7 @@ describe('a change of the list', () => {
   });
 
   test('without members nothing is kept for them: what is published to the next one has no hole', () => {
-    const harness = new ReignHarness(['s1']);
+    const harness = new LeadershipHarness(['s1']);
     const change = (): void => {
       harness.changeList();
       harness.store();
