@@ -25,7 +25,7 @@ interface MemberShown {
 const EFFECT_MS = 8_000;
 const ALL_VOTE_MS = 30_000;
 const ANSWER_MS = 1_500;
-const REIGNING = ['ok', 'degraded', 'read-only'];
+const LEADER_STATUSES = ['ok', 'degraded', 'read-only'];
 
 export class ChaosView {
   constructor(private readonly parts: Pick<ChaosParts, 'cluster' | 'observer'>) {}
@@ -34,11 +34,11 @@ export class ChaosView {
   holder(): string {
     const { observer, cluster } = this.parts;
     const { masters } = cluster.cast;
-    const isReigning = (node: string): boolean => {
+    const isLeader = (node: string): boolean => {
       const look = observer.latest(node);
-      return look?.role === 'master' && REIGNING.includes(look.status);
+      return look?.role === 'master' && LEADER_STATUSES.includes(look.status);
     };
-    return masters.find(isReigning) ?? masters[0] ?? '';
+    return masters.find(isLeader) ?? masters[0] ?? '';
   }
 
   /** Who follows, as last seen, up or not. */

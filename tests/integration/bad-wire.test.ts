@@ -223,7 +223,7 @@ describe('an epoch that nobody reigns in', () => {
       async (what: string, place: Place, messageOf: (sender: Sender) => WireMessage) => {
         const unknown = unknownAfter(await currentSender());
         await putMessage(place, messageOf(unknown));
-        await untilReignsAfter(unknown);
+        await untilLeadsAfter(unknown);
         await appendEverywhere(`after ${what} of an unknown epoch`);
       },
     ),
@@ -240,7 +240,7 @@ describe('an epoch that nobody reigns in', () => {
         await publish((channel) =>
           channel.publish(cluster.topology.controlExchange, '', content, { type: message.type }),
         );
-        await untilReignsAfter(unknown);
+        await untilLeadsAfter(unknown);
         await appendEverywhere('after an announcement to all');
       },
     ),
@@ -291,7 +291,7 @@ function currentSender(): Promise<Sender> {
 async function raiseEpoch(): Promise<void> {
   const unknown = unknownAfter(await currentSender());
   await putMessage('replies queue', heartbeatOf(unknown));
-  await untilReignsAfter(unknown);
+  await untilLeadsAfter(unknown);
   await appendEverywhere('in a higher epoch');
 }
 
@@ -300,7 +300,7 @@ function unknownAfter({ epoch, log }: Sender): Sender {
   return { epoch: epoch + 998, reign: randomReign(), log };
 }
 
-async function untilReignsAfter({ epoch }: Sender): Promise<void> {
+async function untilLeadsAfter({ epoch }: Sender): Promise<void> {
   const look = async () => expect((await master.health()).epoch).toBeGreaterThan(epoch);
   await eventually(`the master reigns in an epoch above ${epoch}`, look);
 }

@@ -2,13 +2,13 @@
 import type { Nemesis } from '../nemesis/nemesis';
 
 /** Who reigns and has the lock; null: nobody. */
-export function reigningMaster(nemesis: Nemesis): string | null {
+export function leadingMaster(nemesis: Nemesis): string | null {
   const { world, profile } = nemesis;
-  const isReigning = (node: string): boolean => {
+  const isLeader = (node: string): boolean => {
     const process = world.masterOf(node);
     return process?.isUp === true && process.machine.view.phaseName === 'reigning' && world.broker.holder === node;
   };
-  return profile.masters.find(isReigning) ?? null;
+  return profile.masters.find(isLeader) ?? null;
 }
 
 /** Has the master been elected, whether it takes appends yet or not? */

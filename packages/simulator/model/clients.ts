@@ -350,8 +350,8 @@ export class Clients {
   private someMaster(): MasterProcess | null {
     const up = this.world.options.masters.map((node) => this.world.masterOf(node)).filter((master) => master !== null);
     if (up.length === 0) return null;
-    const reigning = up.find(({ machine }) => machine.view.phaseName === 'reigning');
-    return reigning !== undefined && this.random.chance(0.8) ? reigning : this.random.pick(up);
+    const leader = up.find(({ machine }) => machine.view.phaseName === 'reigning');
+    return leader !== undefined && this.random.chance(0.8) ? leader : this.random.pick(up);
   }
 
   private text(paddedShare = 0.1): string {

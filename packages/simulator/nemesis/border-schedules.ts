@@ -7,7 +7,7 @@
  * lost majority  most nodes are away, an operator forces a list with the rest; then those who were away go on, or are forced, without the others
  */
 import { majority, nodeCount } from '#protocol/write-concern';
-import { isElected, reigningMaster, when } from '../checks/watching';
+import { isElected, leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
 /**
@@ -21,7 +21,7 @@ export function listChanges(nemesis: Nemesis): void {
   if (profile.secondaries.length >= 4 && random.chance(0.7)) return grow();
   when(
     nemesis,
-    () => reigningMaster(nemesis) !== null,
+    () => leadingMaster(nemesis) !== null,
     () => nemesis.plan(random.between(500, 2_500), begin),
     6_000,
   );
@@ -33,7 +33,7 @@ export function listChanges(nemesis: Nemesis): void {
   function grow(): void {
     const [old, young] = [profile.secondaries.slice(0, 2), profile.secondaries.slice(2)];
     for (const node of young) nemesis.cut(node);
-    const voters = () => world.masterOf(reigningMaster(nemesis) ?? '')?.machine.view.voters.length ?? 0;
+    const voters = () => world.masterOf(leadingMaster(nemesis) ?? '')?.machine.view.voters.length ?? 0;
     when(
       nemesis,
       () => voters() === 3,
@@ -42,7 +42,7 @@ export function listChanges(nemesis: Nemesis): void {
     );
 
     function takeIn(): void {
-      const first = reigningMaster(nemesis) ?? random.pick(profile.masters);
+      const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
       const second = profile.masters.find((node) => node !== first) ?? first;
       for (const node of young) world.allow(node);
       nemesis.plan(random.below(600), () => {
@@ -57,7 +57,7 @@ export function listChanges(nemesis: Nemesis): void {
   }
 
   function begin(): void {
-    const first = reigningMaster(nemesis) ?? random.pick(profile.masters);
+    const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
     const away = some(0.3);
     for (const node of away) nemesis.cut(node);
@@ -198,7 +198,7 @@ export function splitVotes(nemesis: Nemesis): void {
    * they, are asked by the other master.
    */
   function forget(): void {
-    const first = reigningMaster(nemesis) ?? random.pick(profile.masters);
+    const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
     const voters = profile.secondaries.filter((node) => node !== first && node !== second);
     const kept = random.shuffle(voters).slice(0, majority(nodeCount(voters.length)) - 1);
@@ -261,7 +261,7 @@ export function lostMajority(nemesis: Nemesis): void {
   const { masters, secondaries } = nemesis.profile;
   when(
     nemesis,
-    () => reigningMaster(nemesis) !== null,
+    () => leadingMaster(nemesis) !== null,
     () => nemesis.plan(random.between(800, 3_000), random.chance(0.4) ? behind : begin),
     6_000,
   );
@@ -271,7 +271,7 @@ export function lostMajority(nemesis: Nemesis): void {
    * of its followers.
    */
   function behind(): void {
-    const first = reigningMaster(nemesis) ?? random.pick(masters);
+    const first = leadingMaster(nemesis) ?? random.pick(masters);
     const second = masters.find((node) => node !== first) ?? first;
     nemesis.cut(first);
     nemesis.start(second);
@@ -292,9 +292,9 @@ export function lostMajority(nemesis: Nemesis): void {
   }
 
   function begin(): void {
-    const reigning = reigningMaster(nemesis);
+    const leader = leadingMaster(nemesis);
     const gone = random.shuffle(nodes).slice(0, Math.floor(nodes.length / 2) + random.below(2));
-    if (reigning !== null && random.chance(0.4) && !gone.includes(reigning)) gone.push(reigning);
+    if (leader !== null && random.chance(0.4) && !gone.includes(leader)) gone.push(leader);
     for (const node of gone) {
       if (random.chance(0.15)) nemesis.lose(node, 'wipe');
       else if (random.chance(0.5)) nemesis.kill(node);

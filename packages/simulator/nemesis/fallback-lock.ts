@@ -5,7 +5,7 @@
  * again; after a partition both masters hold a name until one is deposed. Then the brokers raise an alarm.
  */
 import { Violation } from '../checks/violation';
-import { reigningMaster, when } from '../checks/watching';
+import { leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
 /** Time for the brokers to give the host up, and for the standby to take the lock. */
@@ -15,7 +15,7 @@ const SETTLE_MS = 10_000;
 
 export function fallbackLock(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
-  when(nemesis, () => reigningMaster(nemesis) !== null, loseHost);
+  when(nemesis, () => leadingMaster(nemesis) !== null, loseHost);
 
   function loseHost(): void {
     nemesis.breakHostOf(world.broker.holder ?? '', OUTAGE_MS, ['power loss', 'partition']);

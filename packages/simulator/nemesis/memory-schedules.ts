@@ -8,7 +8,7 @@
  *                          acks of the old stores reach it under its new lock
  */
 import type { MasterEvent } from '#master/core/events';
-import { reigningMaster, when } from '../checks/watching';
+import { leadingMaster, when } from '../checks/watching';
 import type { Nemesis } from './nemesis';
 
 /** Time for all nodes to reconnect, and to answer a read round. */
@@ -25,7 +25,7 @@ export function restarts(nemesis: Nemesis): void {
     };
     if (random.chance(0.5)) return again();
     for (const node of [master, ...profile.secondaries]) nemesis.act('blink', node);
-    nemesis.plan(RECONNECTED_MS, () => (reigningMaster(nemesis) === master ? again() : undefined));
+    nemesis.plan(RECONNECTED_MS, () => (leadingMaster(nemesis) === master ? again() : undefined));
   });
 }
 
@@ -41,7 +41,7 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
   whenAllVote(nemesis, (former) => {
     world.onStep = onStep;
     nemesis.cut(former);
-    const isReplaced = (): boolean => ![null, former].includes(reigningMaster(nemesis));
+    const isReplaced = (): boolean => ![null, former].includes(leadingMaster(nemesis));
     when(nemesis, isReplaced, () => nemesis.plan(random.between(200, 1_500), () => restartAll(former)), 6_000);
   });
 
@@ -69,7 +69,7 @@ export function restartsAfterFailover(nemesis: Nemesis): void {
 /** Goes on only if a master reigns with every node as a voter in time. */
 function whenAllVote(nemesis: Nemesis, next: (master: string) => void): void {
   const complete = (): string | null => {
-    const master = reigningMaster(nemesis);
+    const master = leadingMaster(nemesis);
     return nemesis.world.masterOf(master ?? '')?.machine.view.isConfigurationComplete === true ? master : null;
   };
   const proceed = (): void => {

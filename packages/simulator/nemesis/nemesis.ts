@@ -123,7 +123,7 @@ export class Nemesis {
       case 'remove':
         return this.remove(node);
       case 'admit': {
-        const master = this.reigningMaster();
+        const master = this.leadingMaster();
         return master === null ? undefined : this.admit(master, node);
       }
     }
@@ -152,7 +152,7 @@ export class Nemesis {
 
   /** An operator wants another master. */
   private transfer(to: string | null): void {
-    const master = this.reigningMaster();
+    const master = this.leadingMaster();
     if (master === null) return;
     this.note('transfer', to ?? '');
     master.enter(() => master.dispatch({ type: 'transfer', request: this.world.nextRequest(), to }));
@@ -270,7 +270,7 @@ export class Nemesis {
   }
 
   /** Whoever takes itself for the reigning master. */
-  private reigningMaster(): MasterProcess | null {
+  private leadingMaster(): MasterProcess | null {
     const processes = this.profile.masters.map((master) => this.world.masterOf(master));
     return processes.find((process) => process?.machine.view.phaseName === 'reigning') ?? null;
   }

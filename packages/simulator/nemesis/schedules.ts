@@ -12,7 +12,7 @@
  * fallback-lock.ts.
  */
 
-import { isElected, reigningMaster, when } from '../checks/watching';
+import { isElected, leadingMaster, when } from '../checks/watching';
 import { bitRot } from './bit-rot';
 import { births, listChanges, lostMajority, splitVotes } from './border-schedules';
 import { fallbackLock } from './fallback-lock';
@@ -90,11 +90,11 @@ function chosenOrder(nemesis: Nemesis): void {
 function shortLeaderships(nemesis: Nemesis): void {
   const { random, profile } = nemesis;
   nemesis.plan(20, () => {
-    const reigning = reigningMaster(nemesis);
-    if (reigning === null) return shortLeaderships(nemesis);
+    const leader = leadingMaster(nemesis);
+    if (leader === null) return shortLeaderships(nemesis);
     const restMs = random.chance(0.2) ? random.below(2_500) : random.below(120);
     nemesis.plan(restMs, () => {
-      nemesis.act(random.pick(['kill', 'cut', 'cut', 'freeze', 'blink']), reigning);
+      nemesis.act(random.pick(['kill', 'cut', 'cut', 'freeze', 'blink']), leader);
       if (random.chance(0.3)) nemesis.act(random.pick(['kill', 'cut', 'slow disk']), random.pick(profile.secondaries));
       shortLeaderships(nemesis);
     });
@@ -110,7 +110,7 @@ function wipeAfterAck(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   when(
     nemesis,
-    () => reigningMaster(nemesis) !== null,
+    () => leadingMaster(nemesis) !== null,
     () => nemesis.plan(random.between(100, 1_500), begin),
     8_000,
   );
@@ -124,7 +124,7 @@ function wipeAfterAck(nemesis: Nemesis): void {
   }
 
   function lose(away: readonly string[], here: readonly string[]): void {
-    const master = reigningMaster(nemesis);
+    const master = leadingMaster(nemesis);
     const victim = random.pick(random.chance(0.8) && here.length > 0 ? here : nemesis.nodes);
     const isLost = nemesis.lose(victim, random.chance(0.7) ? 'wipe' : 'damage');
     const gone = here.filter((node) => node !== victim && random.chance(0.7));
@@ -136,7 +136,7 @@ function wipeAfterAck(nemesis: Nemesis): void {
     nemesis.plan(random.below(300), () => {
       for (const node of away) world.allow(node);
       if (isLost) nemesis.start(victim);
-      const isSucceeded = (): boolean => ![null, master].includes(reigningMaster(nemesis));
+      const isSucceeded = (): boolean => ![null, master].includes(leadingMaster(nemesis));
       when(nemesis, isSucceeded, () => comeBack(gone), random.between(500, 4_000));
     });
   }
@@ -160,13 +160,13 @@ function figure8(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   when(
     nemesis,
-    () => reigningMaster(nemesis) !== null,
+    () => leadingMaster(nemesis) !== null,
     () => nemesis.plan(random.between(50, 1_500), begin),
     6_000,
   );
 
   function begin(): void {
-    const first = reigningMaster(nemesis) ?? random.pick(profile.masters);
+    const first = leadingMaster(nemesis) ?? random.pick(profile.masters);
     const second = profile.masters.find((node) => node !== first) ?? first;
     if (random.chance(0.5)) for (const node of profile.secondaries) if (random.chance(0.4)) nemesis.cut(node);
     nemesis.plan(random.chance(0.5) ? random.below(60) : random.below(400), () => {

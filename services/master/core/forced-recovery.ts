@@ -46,7 +46,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     isStuck: raft.phase.canForce,
     contradictedBy: raft.contradictedBy(now),
     isLockedOut: raft.isLockedOut,
-    isReigning: isLeader,
+    isLeader,
     hasListened: listening.isComplete(now) && !awaitsLogReport,
     isBlocked: broker.blocked,
     identity,

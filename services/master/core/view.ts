@@ -154,13 +154,13 @@ export class MasterView extends ElectionView implements GateFacts {
   }
 
   /** The master that reigns instead, as last heard; null: none. */
-  get reigningElsewhere(): LockOwner | null {
+  get otherLeader(): LockOwner | null {
     return this.raft.isLockedOut ? this.state.broker.owner : null;
   }
 
   /** Is this a standby beside nodes of which any may lead? It would be one node more, so it never leads. */
   get isUseless(): boolean {
-    return this.reigningElsewhere?.equal === true && this.state.settings.promotable !== true;
+    return this.otherLeader?.equal === true && this.state.settings.promotable !== true;
   }
 
   /** Epoch in which an operator last forced a configuration; null: never in this log. */

@@ -51,7 +51,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     commit,
     commitQuorum: quorum,
     forcedEpoch,
-    reigningElsewhere: holder,
+    otherLeader: holder,
     identity,
     young,
   } = view;

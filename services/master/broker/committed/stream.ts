@@ -90,7 +90,7 @@ export class CommittedStream implements SessionWork {
   private async serve(session: AmqpSession): Promise<void> {
     for (let attempt = 1; this.isUp(session); attempt += 1) {
       try {
-        if (this.reigns) await this.publishWhileLeading(session);
+        if (this.isLeader) await this.publishWhileLeading(session);
         attempt = 1;
       } catch (error) {
         if (!(error instanceof AmqpError || error instanceof StorageError)) throw error;
@@ -106,7 +106,7 @@ export class CommittedStream implements SessionWork {
   }
 
   /** Only while it reigns, the entries that are committed at this node are those of the log. */
-  private get reigns(): boolean {
+  private get isLeader(): boolean {
     const { reader, canTrim } = this.options;
     return (reader.position().logHead !== null || canTrim?.() === true) && reader.foreign() === null;
   }
@@ -148,7 +148,7 @@ export class CommittedStream implements SessionWork {
   }
 
   private isCurrent({ session, publisher, epoch }: Run): boolean {
-    const isSameLeadership = this.reigns && this.options.reader.position().epoch === epoch;
+    const isSameLeadership = this.isLeader && this.options.reader.position().epoch === epoch;
     return isSameLeadership && publisher.isOpen && this.isUp(session);
   }
 

@@ -33,7 +33,7 @@ export interface GateFacts {
   readonly isStopping: boolean;
   readonly phaseName: 'standby' | 'recovering' | 'reigning';
   /** The master that reigns instead; null: none was heard. */
-  readonly reigningElsewhere: LockOwner | null;
+  readonly otherLeader: LockOwner | null;
   /** There is no log yet, as far as is known. */
   isBeginning(now: number): boolean;
   /** The missing condition, as words that follow "waiting for". */
@@ -80,8 +80,8 @@ export function refusalOf(master: GateFacts, now: number, entries?: readonly New
   if (master.isStopping) return refuse('shutting-down', 'This master is shutting down.');
   if (phaseName === 'standby') {
     // An alarm keeps a master from the lock, whether or not another process has it.
-    if (master.link.blocked && master.reigningElsewhere === null) return refuse('overloaded', ALARM);
-    const holder = master.reigningElsewhere?.node ?? 'Another process';
+    if (master.link.blocked && master.otherLeader === null) return refuse('overloaded', ALARM);
+    const holder = master.otherLeader?.node ?? 'Another process';
     return refuse('standby', `${capitalLabel(holder)} is the current master: it holds the lock of this log.`);
   }
   const anotherLog = master.anotherLog(now);

@@ -42,7 +42,7 @@ export interface ForceFacts {
    * This master was elected. Its log has every committed entry, unless another master was elected
    * while the connection was lost.
    */
-  readonly isReigning: boolean;
+  readonly isLeader: boolean;
   /** This node has listened so long that every node that is up was heard. */
   readonly hasListened: boolean;
   /** The broker blocks publishers: no node can be heard. */
@@ -94,9 +94,9 @@ export type ForcePlan =
 
 /** Decides what a forced configuration would begin with. */
 export function planForce(facts: ForceFacts): ForcePlan {
-  const { isStuck, isLockedOut, isReigning, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
+  const { isStuck, isLockedOut, isLeader, hasListened, own, ownSeq, heard, best, isAmbiguous } = facts;
   if (isLockedOut) return lockedOut(facts);
-  if (!isStuck && !isReigning) return NOT_A_CANDIDATE;
+  if (!isStuck && !isLeader) return NOT_A_CANDIDATE;
   if (!isStuck)
     return refuse(
       'not-recovering',
@@ -104,7 +104,7 @@ export function planForce(facts: ForceFacts): ForcePlan {
     );
   if (facts.contradictedBy !== null)
     return refuse('ambiguous', `This master waits for ${contradiction(facts.contradictedBy)}.`);
-  if (isReigning && hasListened) return ready(facts);
+  if (isLeader && hasListened) return ready(facts);
   if (isAmbiguous)
     return refuse('ambiguous', `The reachable nodes hold several logs (${describe(heard)}). ${CHOOSE_A_LOG}`);
   if (hasListened && !holdsLog(facts))
@@ -133,7 +133,7 @@ export function planNew(facts: ForceFacts): ForcePlan {
       `There is a log on ${describe([...holders, ...foreign.map(asHeard)])}. To keep it, force from it. To bootstrap a new one, back it up and wipe it first.`,
     );
   if (isLockedOut) return lockedOut(facts);
-  if (!isStuck && !facts.isReigning) return NOT_A_CANDIDATE;
+  if (!isStuck && !facts.isLeader) return NOT_A_CANDIDATE;
   if (!isStuck) return refuse('not-recovering', 'This master is not waiting for a log.');
   if (!hasListened) return listening('a log', facts);
   return {

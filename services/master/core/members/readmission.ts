@@ -55,9 +55,9 @@ export class Readmission {
   }
 
   /** Takes the message of any node, a member or not. */
-  recordHeard(message: MemberMessage, isReigning: boolean): void {
+  recordHeard(message: MemberMessage, isLeader: boolean): void {
     if (!this.settings.inMemory) return;
-    if (isReigning && message.epoch > this.claim.epoch) this.claim.isOutbid = true;
+    if (isLeader && message.epoch > this.claim.epoch) this.claim.isOutbid = true;
     if ('canLead' in message && message.canLead) this.hasHeardPromotable = true;
     if (!('storeKind' in message) || message.storeKind !== 'memory' || includesVoter(this.inMemory, message)) return;
     const { node, store } = message;

@@ -130,7 +130,7 @@ describe('a master that lost the lock while clients wait', () => {
     const { epoch } = lone.machine.view.epoch;
     lone.tell(announce(epoch + 1), announce(epoch + 1));
     expect(lone.answers.get(waiting)).toMatchObject({ problem: 'deposed', stored: 'unknown' });
-    expect(lone.machine.view.reigningElsewhere).toEqual({ node: 'standby', httpUrl: '', log: LOG });
+    expect(lone.machine.view.otherLeader).toEqual({ node: 'standby', httpUrl: '', log: LOG });
     expect(lone.machine.view.waiting).toBe(0);
   });
 

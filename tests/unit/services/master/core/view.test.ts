@@ -280,9 +280,9 @@ test.each([
 test('a master that another process locks out is a standby, though its reign goes on', () => {
   const { state, view } = openMaster();
   state.broker.recordOwner({ node: 'other', httpUrl: 'http://o:1', log: LOG });
-  expect([view.phaseName, view.reigningElsewhere]).toEqual(['reigning', null]);
+  expect([view.phaseName, view.otherLeader]).toEqual(['reigning', null]);
   state.broker.becomeLockedOut();
-  expect([view.phaseName, view.reigningElsewhere?.node]).toEqual(['standby', 'other']);
+  expect([view.phaseName, view.otherLeader?.node]).toEqual(['standby', 'other']);
   expect(view.leadership).not.toBeNull();
 });
 

@@ -9,7 +9,7 @@ const MISSING = [{ id: 's2', status: 'Unhealthy', lastSeenMs: 2_000 }] as const;
 const OPEN: GateFacts = {
   isStopping: false,
   phaseName: 'reigning',
-  reigningElsewhere: null,
+  otherLeader: null,
   isCutOff: false,
   successor: null,
   isBeginning: () => false,
@@ -38,7 +38,7 @@ const GATES: readonly Gate[] = [
   { name: 'it stops', closed: { isStopping: true }, problem: 'shutting-down', says: /shutting down/ },
   {
     name: 'another one reigns',
-    closed: { phaseName: 'standby', reigningElsewhere: { node: 'other', httpUrl: '', log: null } },
+    closed: { phaseName: 'standby', otherLeader: { node: 'other', httpUrl: '', log: null } },
     problem: 'standby',
     says: /^other is the current master/,
   },

@@ -22,7 +22,7 @@ const STUCK: ForceFacts = {
   isStuck: true,
   contradictedBy: null,
   isLockedOut: false,
-  isReigning: false,
+  isLeader: false,
   hasListened: true,
   isBlocked: false,
   identity: LOG,
@@ -81,7 +81,7 @@ describe('an operator who gives a lost majority up', () => {
   const blanks = [heard('s1', EMPTY), heard('s2', EMPTY)];
   const two = [heard('s1', endAt(3)), heard('s2', endAt(3, 2, OTHER))];
   test.each<[what: string, problem: ForceRefusal, facts: ForceFacts]>([
-    ['while nothing is missing', 'not-recovering', { ...STUCK, isStuck: false, isReigning: true }],
+    ['while nothing is missing', 'not-recovering', { ...STUCK, isStuck: false, isLeader: true }],
     ['while a log that is ahead lacks committed entries', 'ambiguous', { ...STUCK, contradictedBy: 's1' }],
     ['while another process has the lock', 'standby', { ...STUCK, isStuck: false, isLockedOut: true }],
     ['when several logs were heard, and none is its own', 'ambiguous', { ...WAITING, heard: two, isAmbiguous: true }],
@@ -135,7 +135,7 @@ describe('an operator who gives a lost majority up', () => {
   });
 
   test('fetches nothing when the master reigns: its log has all that is committed, once nobody was heard of a later reign', () => {
-    const facts = { ...STUCK, isReigning: true, best: heard('s1', endAt(99)) };
+    const facts = { ...STUCK, isLeader: true, best: heard('s1', endAt(99)) };
     expect(planForce(facts)).toMatchObject({ state: 'ready', from: 'master', lastSeq: 7 });
     expect(planForce({ ...facts, hasListened: false })).toMatchObject({ state: 'listening' });
   });
@@ -203,7 +203,7 @@ describe('an operator who wants a new log', () => {
       'log-exists',
       { ...WAITING, heard: [heard('s9', endAt(4))], hasListened: false },
     ],
-    ['while the master waits for none', 'not-recovering', { ...WAITING, isStuck: false, isReigning: true }],
+    ['while the master waits for none', 'not-recovering', { ...WAITING, isStuck: false, isLeader: true }],
     ['while another process has the lock', 'standby', { ...WAITING, isStuck: false, isLockedOut: true }],
   ])('is refused %s', (_, problem, facts) => {
     expect(planNew(facts)).toMatchObject({ state: 'refused', problem });
