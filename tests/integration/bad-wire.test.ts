@@ -214,7 +214,7 @@ describe('an epoch that nobody reigns in', () => {
 
   it.each([
     ['an announcement', 'control queue', announcementOf],
-    ['a claim', 'control queue', claimOf],
+    ['a claim', 'control queue', voteRequestOf],
     ['a heartbeat', 'replies queue', heartbeatOf],
   ] as const)(
     'costs an election when %s in the %s tells of it, and appends go on by themselves',
@@ -319,7 +319,7 @@ function announcementOf(sender: Sender): WireMessage {
   return { type: 'announce', ...sender, node, headIndex: 7, head: 5, commit: 7, removed: [], httpUrl: '' };
 }
 
-function claimOf(sender: Sender): WireMessage {
+function voteRequestOf(sender: Sender): WireMessage {
   const end = endIn(sender, 1_000_000, sender.epoch - 1);
   return { type: 'claim', ...sender, node: 'stranger', store: 'store', ...end };
 }

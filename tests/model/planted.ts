@@ -41,7 +41,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     name: 'takes the log of a minority',
     rules: {
       ...REAL_RULES,
-      mayAdopt: (claimant, source, adoptable) => REAL_RULES.mayAdopt(claimant, source, adoptable, true),
+      mayAdopt: (candidate, source, adoptable) => REAL_RULES.mayAdopt(candidate, source, adoptable, true),
     },
     setup: { ...SMALL, secondaries: 4, most: { ...most, losses: 2, strangeFolders: 'secondaries' } },
     start: 'grown',

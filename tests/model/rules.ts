@@ -53,8 +53,8 @@ export const REAL_RULES = {
    * May a claimant take the log of a node that it has heard? `adoptable`: the later one of which it
    * has heard enough.
    */
-  mayAdopt(claimant: Folder, source: Folder, adoptable: Identity | null, isNamed: boolean): boolean {
-    const [own, theirs] = [identityOf(claimant), identityOf(source)];
+  mayAdopt(candidate: Folder, source: Folder, adoptable: Identity | null, isNamed: boolean): boolean {
+    const [own, theirs] = [identityOf(candidate), identityOf(source)];
     if (theirs === null || theirs !== source.log.identity) return false;
     return theirs === own || (isPrefixOf(own, theirs) && (isNamed || theirs === adoptable));
   },
@@ -117,7 +117,7 @@ export function heardLogs(nodes: readonly { readonly name: string; readonly fold
   const heard = new HeardLogs(Number.POSITIVE_INFINITY);
   for (const { name, folder } of nodes) {
     const { log, store, hardStateEpoch: epoch, hardStateReign: reign } = folder;
-    const claim = { granted: false, claimed: epoch, storeKind: 'disk' } as const;
+    const voteRequest = { granted: false, claimed: epoch, storeKind: 'disk' } as const;
     const voters = [...(log.list?.voters ?? [])];
     const end = saidEnd(endOf(log), log.length);
     heard.record(0, {
@@ -127,7 +127,7 @@ export function heardLogs(nodes: readonly { readonly name: string; readonly fold
       log: identityOf(folder),
       node: name,
       store,
-      ...claim,
+      ...voteRequest,
       ...end,
       voters,
     });

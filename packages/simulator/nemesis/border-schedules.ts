@@ -231,13 +231,13 @@ export function splitVotes(nemesis: Nemesis): void {
     when(
       nemesis,
       () => world.broker.holder !== null,
-      () => claimTwice(random.between(1, 3)),
+      () => requestVotesTwice(random.between(1, 3)),
       2_000,
     );
   }
 
   /** The lock is free for the other one while the first goes on. */
-  function claimTwice(times: number): void {
+  function requestVotesTwice(times: number): void {
     const epochs = profile.secondaries.map((node) => world.secondaryOf(node)?.machine.epoch ?? 0);
     world.broker.forgetLock();
     const hasSavedEpoch = (): boolean =>
@@ -251,7 +251,7 @@ export function splitVotes(nemesis: Nemesis): void {
       nemesis.kill(node);
       nemesis.plan(random.below(100), () => nemesis.start(node));
     }
-    if (times > 1) return nemesis.plan(random.below(500), () => claimTwice(times - 1));
+    if (times > 1) return nemesis.plan(random.below(500), () => requestVotesTwice(times - 1));
     nemesis.plan(random.between(500, 2_500), next);
   }
 }

@@ -93,11 +93,11 @@ export class Raft implements RaftNode {
   becomeCandidate(candidacy: Candidacy): void {
     this.phase = new Candidate(this, candidacy);
     this.state.counters.electionsStarted += 1;
-    this.state.readmission.recordClaim(candidacy.claim.epoch);
+    this.state.readmission.recordVoteRequest(candidacy.voteRequest.epoch);
   }
 
-  becomeLeader(claim: Sender, step: Step): void {
-    this.phase = new Leader(this, claim, step.now);
+  becomeLeader(voteRequest: Sender, step: Step): void {
+    this.phase = new Leader(this, voteRequest, step.now);
     this.state.isNominated = false;
     this.state.counters.electionsWon += 1;
     this.phase.start(step);

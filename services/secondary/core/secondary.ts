@@ -225,7 +225,7 @@ export class SecondaryMachine {
     if (message.type === 'claim' || message.type === 'announce') this.hear(now, message, replyTo, out);
     switch (message.type) {
       case 'claim':
-        return this.claimed({ claim: message, replyTo }, out);
+        return this.voteRequested({ message, replyTo }, out);
       case 'announce':
         return this.announced(now, message, replyTo, out);
       case 'prevote':
@@ -273,7 +273,7 @@ export class SecondaryMachine {
   private refuseForeign(now: number, message: WireMessage, replyTo: string | null, out: SecondaryEffect[]): void {
     const { session, foreign, log: own } = this.parts;
     if (message.type !== 'claim' && message.type !== 'announce') return;
-    if (message.type === 'claim') this.vote({ claim: message, replyTo }, out);
+    if (message.type === 'claim') this.vote({ message, replyTo }, out);
     else this.join(now, out, replyTo);
     const { identity } = this.view;
     const { node, log } = message;
@@ -287,20 +287,20 @@ export class SecondaryMachine {
   }
 
   /** A node whose log is not the master's does not vote: it may lack what it acknowledged. */
-  private claimed(request: VoteRequest, out: SecondaryEffect[]): void {
+  private voteRequested(request: VoteRequest, out: SecondaryEffect[]): void {
     const { ballot, foreign, integrity } = this.parts;
     foreign.clear();
     if (!integrity.agrees) return;
-    if (ballot.isAbove(request.claim)) {
+    if (ballot.isAbove(request.message)) {
       this.leaveEpoch();
       ballot.adoptEpochOfCandidate(request, out);
     } else if (ballot.isDurable) this.vote(request, out);
   }
 
-  private vote({ claim, replyTo }: VoteRequest, out: SecondaryEffect[]): void {
+  private vote({ message, replyTo }: VoteRequest, out: SecondaryEffect[]): void {
     const { session, integrity, ballot, reporter } = this.parts;
     if (replyTo === null || !session.connected || !integrity.agrees) return;
-    ballot.sendVote(claim, replyTo, out, reporter.ability);
+    ballot.sendVote(message, replyTo, out, reporter.ability);
   }
 
   /**

@@ -58,7 +58,7 @@ export class Candidates {
           add(`takes ${what} of ${names[from]} ${words}`, this.adopt(state, at, from, heard, piece));
         }
       }
-      const won = this.claim(state, at, heard);
+      const won = this.requestVotes(state, at, heard);
       add(won !== null && node(won, at).leadership === null ? `becomes another store ${words}` : `wins ${words}`, won);
       if (!setup.most.forces) continue;
       const forced = this.force(state, at, heard, false);
@@ -134,7 +134,7 @@ export class Candidates {
   }
 
   /** Wins, or becomes another store where it can not be as far behind as it is. */
-  claim(state: State, at: number, heard: readonly number[]): State | null {
+  requestVotes(state: State, at: number, heard: readonly number[]): State | null {
     const { rules, setup } = this.shape;
     const own = node(state, at);
     const { log } = own;

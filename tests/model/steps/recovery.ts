@@ -48,7 +48,7 @@ function stepTowardsLeadership(cluster: Cluster, state: State, at: number): Stat
     if (adopted !== null) return adopted;
   }
   const known = all.filter((each) => !cluster.rules.isForeign(identityOf(node(state, each)), identityOf(own)));
-  return candidates.claim(state, at, known);
+  return candidates.requestVotes(state, at, known);
 }
 
 function serves(cluster: Cluster, start: State, at: number): boolean {

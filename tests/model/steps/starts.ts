@@ -54,7 +54,7 @@ function takenOver(cluster: Cluster): State {
   const state = grown(cluster);
   const nodes = state.nodes.map((each) => ({ ...each, leadership: null }));
   const taken = must(cluster.candidates.adopt({ ...state, nodes }, 1, cluster.masters, all, 'all'));
-  return caughtUp(cluster, must(cluster.candidates.claim(taken, 1, all)), 1);
+  return caughtUp(cluster, must(cluster.candidates.requestVotes(taken, 1, all)), 1);
 }
 
 /** The master and the first secondary have an entry and its trim, and have dropped nothing yet. */

@@ -32,7 +32,7 @@ import { VotePace } from './vote-pace';
 /** The facts that a candidacy begins with. */
 interface CandidacyOptions extends Timers {
   /** The claim. Its `log` is the claimed log; null: this node knows of none. */
-  readonly claim: Sender;
+  readonly voteRequest: Sender;
   readonly self: Voter;
   /** Members named by the settings. */
   readonly secondaries: readonly string[];
@@ -66,13 +66,13 @@ export class Candidacy {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
   /** Time of the first claim. */
-  claimedAt: number = Number.POSITIVE_INFINITY;
+  requestedAt: number = Number.POSITIVE_INFINITY;
   private readonly pace: VotePace;
   private readonly election: Election;
   /** Last index of this node's log at the time of the claim. */
-  private readonly claimedIndex: number;
+  private readonly requestLastIndex: number;
   private isOwnVoteDurable = false;
-  private nextClaimAt = 0;
+  private nextRequestAt = 0;
   private catchUp: CatchUp | null = null;
   private isOver = false;
   private isForced: boolean;
@@ -83,14 +83,14 @@ export class Candidacy {
   ) {
     const { outline } = log;
     const voters = outline.newestConfiguration().members?.voters ?? [];
-    this.election = new Election(options.claim, options.self, outline.last, voters);
-    this.claimedIndex = outline.lastIndex;
+    this.election = new Election(options.voteRequest, options.self, outline.last, voters);
+    this.requestLastIndex = outline.lastIndex;
     this.isForced = options.forced;
     this.pace = new VotePace(repeatMs(options));
   }
 
-  get claim(): Sender {
-    return this.options.claim;
+  get voteRequest(): Sender {
+    return this.options.voteRequest;
   }
 
   get isCatchingUp(): boolean {
@@ -137,7 +137,7 @@ export class Candidacy {
 
   /** Has a connected node with a log that is ahead had the time to say so? */
   hadTimeToAnswer(now: number): boolean {
-    return now >= this.claimedAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
+    return now >= this.requestedAt + ANSWER_INTERVALS * this.options.heartbeatIntervalMs;
   }
 
   /** An operator forces this candidacy. */
@@ -150,7 +150,7 @@ export class Candidacy {
     if (this.catchUp?.isContradicted === true) return 'contradicted';
     if (this.isOver) return 'retry';
     // Votes are granted to the log as it was claimed. A catch-up may have changed it since.
-    const isUnchanged = this.log.outline.lastIndex === this.claimedIndex && this.log.isIdle && this.progress === 0;
+    const isUnchanged = this.log.outline.lastIndex === this.requestLastIndex && this.log.isIdle && this.progress === 0;
     if (this.election.won && isUnchanged && this.isWhole) return 'won';
     if (this.catchUp !== null) return 'pending';
     if (mayBegin(this.birthFacts(now, birth))) return 'won';
@@ -170,39 +170,39 @@ export class Candidacy {
   /** This node has begun to save its own vote. */
   start(now: number, out: MasterEffect[]): void {
     this.pace.start(now);
-    this.sendClaim(now, out);
+    this.sendVoteRequest(now, out);
   }
 
   recordOwnVoteDurable(now: number, out: MasterEffect[]): void {
     if (this.isOwnVoteDurable) return;
     this.pace.recordVote(now);
     this.isOwnVoteDurable = true;
-    this.claimedAt = now;
-    this.sendClaim(now, out);
+    this.requestedAt = now;
+    this.sendVoteRequest(now, out);
   }
 
-  sendClaim(now: number, out: MasterEffect[]): void {
+  sendVoteRequest(now: number, out: MasterEffect[]): void {
     const { heartbeatIntervalMs: intervalMs, isNominated = false } = this.options;
     // A node whose disk has stopped falls silent, and lets another one stand.
     const isAwaited = isNominated && this.waitsForDisks;
     if (!this.isOwnVoteDurable && !isAwaited) return;
-    const isRecent = isAwaited || now - this.claimedAt < electionTimeoutMs(this.options);
-    this.nextClaimAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
+    const isRecent = isAwaited || now - this.requestedAt < electionTimeoutMs(this.options);
+    this.nextRequestAt = now + Math.min(intervalMs, isRecent ? repeatMs(this.options) : intervalMs);
     out.push({ do: 'broadcast', message: this.message() });
   }
 
   /** Sends the claim to a node that has not received it. */
-  sendClaimTo(to: string, out: MasterEffect[]): void {
+  sendVoteRequestTo(to: string, out: MasterEffect[]): void {
     if (this.isOwnVoteDurable) out.push({ do: 'send', to, message: this.message() });
   }
 
   recordVote(now: number, vote: MessageOf<'vote'>, replyTo: string | null, out: MasterEffect[]): void {
-    if (isSameEpoch(vote, this.claim)) this.pace.recordVote(now);
+    if (isSameEpoch(vote, this.voteRequest)) this.pace.recordVote(now);
     this.election.recordVote(vote, replyTo);
     const ahead = this.election.mostUpToDate;
     if (!this.isOwnVoteDurable || this.catchUp !== null || (this.election.won && this.isWhole)) return;
-    if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.claim)) return;
-    const asker = { ...this.claim, node: this.options.self.node };
+    if (ahead === null || ahead.replyTo === null || !isSameEpoch(vote, this.voteRequest)) return;
+    const asker = { ...this.voteRequest, node: this.options.self.node };
     this.catchUp = new CatchUp(this.log, { ...ahead, replyTo: ahead.replyTo }, asker, now, this.options.stalls);
     const { node, last } = ahead;
     const facts = { from: node, log: `${this.log.outline}`, index: last.index, epoch: last.epoch };
@@ -212,7 +212,7 @@ export class Candidacy {
 
   /** Takes an answer of the source of the catch-up. */
   receive(now: number, message: MessageOf<'entries' | 'diverged' | 'trimmed'>, out: MasterEffect[]): void {
-    if (this.catchUp === null || !isSameEpoch(message, this.claim)) return;
+    if (this.catchUp === null || !isSameEpoch(message, this.voteRequest)) return;
     if (message.type === 'entries') this.catchUp.receive(now, message, out);
     else if (message.type === 'trimmed') this.catchUp.trimmed(now, message, out);
     else this.catchUp.diverged(now, message, out);
@@ -227,7 +227,7 @@ export class Candidacy {
 
   tick(now: number, out: MasterEffect[]): void {
     this.waitsForDisks = this.pace.isWaiting(now);
-    if (now >= this.nextClaimAt) this.sendClaim(now, out);
+    if (now >= this.nextRequestAt) this.sendVoteRequest(now, out);
     this.catchUp?.ask(now, out);
     this.checkIsOver(now);
   }
@@ -266,7 +266,7 @@ export class Candidacy {
    * knows only the identity, unless an operator gives that branch up.
    */
   private get isWhole(): boolean {
-    return this.log.outline.identity !== null && this.log.outline.identity === this.claim.log;
+    return this.log.outline.identity !== null && this.log.outline.identity === this.voteRequest.log;
   }
 
   /** Did this store begin the log, with a first write that was torn after its first record? */
@@ -278,16 +278,16 @@ export class Candidacy {
     const { secondaries, needsVotes } = this.options;
     // A node that belongs to a log without holding it begins none. Neither does a node that has
     // fetched only the first records of a log.
-    const isBlank = this.isBlank && (this.claim.log === null || this.isTornBirth);
-    const hasSettled = now >= this.claimedAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
+    const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBirth);
+    const hasSettled = now >= this.requestedAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
     return { ...birth, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 
   private wordOfALog({ mode, freshBroker, someoneHoldsALog }: BirthSituation): string {
     const silent = this.options.secondaries.filter((node) => !this.election.hasHeard(node));
     const from = silent.length === 0 ? '' : `; no answer yet: ${silent.map(nodeLabel).join(', ')}`;
-    if (this.claim.log !== null)
-      return `the log ${this.claim.log}, which this node belongs to and does not hold${from}`;
+    if (this.voteRequest.log !== null)
+      return `the log ${this.voteRequest.log}, which this node belongs to and does not hold${from}`;
     if (someoneHoldsALog) return `a majority of the voters of a log that another node holds${from}`;
     if (mode === 'never') return `a master that may bootstrap the log: this one may not${from}`;
     if (silent.length > 0) return `answers from ${silent.map(nodeLabel).join(', ')}, which may hold the log`;
@@ -300,7 +300,7 @@ export class Candidacy {
 
   private message(): MessageOf<'claim'> {
     const { outline } = this.log;
-    return { type: 'claim', ...this.claim, ...this.options.self, ...saidEnd(outline.last, outline.lastSeq) };
+    return { type: 'claim', ...this.voteRequest, ...this.options.self, ...saidEnd(outline.last, outline.lastSeq) };
   }
 }
 

@@ -48,7 +48,7 @@ export class Election {
    * @param voters empty: the candidate's log has no configuration, and the claim cannot be won
    */
   constructor(
-    readonly claim: EpochId & { readonly log: Identity | null },
+    readonly voteRequest: EpochId & { readonly log: Identity | null },
     readonly self: Voter,
     private readonly last: LogEnd,
     readonly voters: readonly Voter[],
@@ -61,15 +61,19 @@ export class Election {
     const last = endOf(vote);
     this.stores.set(vote.node, vote.store);
     if (vote.voters.length > 0) this.reported = vote.voters;
-    if (isSameEpoch(vote, this.claim))
+    if (isSameEpoch(vote, this.voteRequest))
       this.answers.set(vote.node, { holdsLog: vote.log !== null, inMemory: vote.storeKind === 'memory' });
     if (vote.granted) {
-      if (vote.claimed === this.claim.epoch && vote.reign === this.claim.reign && !includesVoter(this.granted, voter)) {
+      if (
+        vote.claimed === this.voteRequest.epoch &&
+        vote.reign === this.voteRequest.reign &&
+        !includesVoter(this.granted, voter)
+      ) {
         this.granted.push(voter);
       }
       return;
     }
-    if (vote.log === null || vote.log !== this.claim.log || !isAtLeastAsUpToDate(last, this.last)) return;
+    if (vote.log === null || vote.log !== this.voteRequest.log || !isAtLeastAsUpToDate(last, this.last)) return;
     if (isAtLeastAsUpToDate(this.last, last)) return;
     if (this.ahead === null || !isAtLeastAsUpToDate(this.ahead.last, last))
       this.ahead = { ...voter, last, lastSeq: vote.lastSeq, replyTo };
@@ -119,6 +123,6 @@ export class Election {
   }
 
   toString(): string {
-    return `claim ${this.claim.epoch} granted ${this.granted.length}/${this.voters.length}`;
+    return `claim ${this.voteRequest.epoch} granted ${this.granted.length}/${this.voters.length}`;
   }
 }

@@ -33,7 +33,7 @@ export class Readmission {
   /** The stores that have reported LOG_STORE=memory: the voters, and each member's newest. */
   private inMemory: readonly Voter[] = [];
   private hasHeardPromotable = false;
-  private claim = { epoch: 0, lock: 0, isOutbid: false };
+  private voteRequest = { epoch: 0, lock: 0, isOutbid: false };
   private proposal: Proposal | null = null;
   private rounds = 0;
 
@@ -44,20 +44,20 @@ export class Readmission {
   ) {}
 
   /** This node claims an epoch, and may be elected in it. */
-  recordClaim(epoch: number): void {
-    this.claim = { epoch, lock: this.broker.locksTaken, isOutbid: false };
+  recordVoteRequest(epoch: number): void {
+    this.voteRequest = { epoch, lock: this.broker.locksTaken, isOutbid: false };
     this.proposal = null;
   }
 
   /** A majority of the voters has answered a read round that began under the present lock. */
   trustLock(): void {
-    this.claim.lock = this.broker.locksTaken;
+    this.voteRequest.lock = this.broker.locksTaken;
   }
 
   /** Takes the message of any node, a member or not. */
   recordHeard(message: MemberMessage, isLeader: boolean): void {
     if (!this.settings.inMemory) return;
-    if (isLeader && message.epoch > this.claim.epoch) this.claim.isOutbid = true;
+    if (isLeader && message.epoch > this.voteRequest.epoch) this.voteRequest.isOutbid = true;
     if ('canLead' in message && message.canLead) this.hasHeardPromotable = true;
     if (!('storeKind' in message) || message.storeKind !== 'memory' || includesVoter(this.inMemory, message)) return;
     const { node, store } = message;
@@ -77,8 +77,8 @@ export class Readmission {
     if (!settings.inMemory || !stores.every((each) => includesVoter(known, each)))
       return 'not every voter is known to have LOG_STORE=memory';
     if (settings.promotable === true || this.hasHeardPromotable) return 'a promotable node may have been elected';
-    if (this.claim.isOutbid) return 'a node has reported a higher epoch';
-    if (!broker.hasLock || broker.locksTaken !== this.claim.lock)
+    if (this.voteRequest.isOutbid) return 'a node has reported a higher epoch';
+    if (!broker.hasLock || broker.locksTaken !== this.voteRequest.lock)
       return 'this master has lost its lock and no majority has confirmed it since, so a standby may have been elected';
     return null;
   }

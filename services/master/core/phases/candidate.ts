@@ -24,7 +24,7 @@ export class Candidate implements Phase {
     const { now, out } = step;
     switch (event.type) {
       case 'promiseSaved':
-        if (!isSameEpoch(candidacy.claim, event.hardState)) return;
+        if (!isSameEpoch(candidacy.voteRequest, event.hardState)) return;
         candidacy.recordOwnVoteDurable(now, out);
         return this.poll(step);
       case 'vote':
@@ -44,9 +44,9 @@ export class Candidate implements Phase {
       case 'lockConfirmed':
         return event.round === undefined && raft.state.broker.hasLock ? this.poll(step, true) : undefined;
       case 'connected':
-        return candidacy.sendClaim(now, out);
+        return candidacy.sendVoteRequest(now, out);
       case 'fromStaleMember':
-        return event.replyTo === null ? undefined : candidacy.sendClaimTo(event.replyTo, out);
+        return event.replyTo === null ? undefined : candidacy.sendVoteRequestTo(event.replyTo, out);
       case 'logReported':
         return this.adoptReportedLog(step);
       case 'stored':
@@ -109,7 +109,7 @@ export class Candidate implements Phase {
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
-    if (now >= this.candidacy.claimedAt + settings.unhealthyAfterMs) return false;
+    if (now >= this.candidacy.requestedAt + settings.unhealthyAfterMs) return false;
     return listening.heard
       .all(now)
       .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.candidacy.hasHeard(node));
@@ -163,7 +163,7 @@ export class Candidate implements Phase {
     if (candidacy.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
     if (this.mustAwaitMembers(step.now)) return;
     if (this.mustConfirmLock && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
-    else raft.becomeLeader(candidacy.claim, step);
+    else raft.becomeLeader(candidacy.voteRequest, step);
   }
 
   /** A sole voter that is behind a member has lost records. */

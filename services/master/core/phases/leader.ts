@@ -35,7 +35,7 @@ export class Leader implements Phase {
 
   constructor(
     private readonly raft: RaftNode,
-    claim: Sender,
+    voteRequest: Sender,
     now: number,
   ) {
     const { state } = raft;
@@ -43,7 +43,7 @@ export class Leader implements Phase {
     this.state = state;
     this.ledUnder = state.broker.locksTaken;
     this.publisher = new Publisher(state.broker, state.sizeLimit, state.counters, settings);
-    this.leadership = this.createLeadership(claim, now);
+    this.leadership = this.createLeadership(voteRequest, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
     this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: state }, settings, inboxes);
@@ -196,7 +196,7 @@ export class Leader implements Phase {
     return `${this.name} (${this.publisher.window})`;
   }
 
-  private createLeadership({ epoch, reign, log: claimed }: Sender, now: number): Leadership {
+  private createLeadership({ epoch, reign, log: requestedLog }: Sender, now: number): Leadership {
     const { self, log, force, membership, pendingIds: pending, settings } = this.state;
     const parts = { log, window: this.publisher.window, positions: membership.table.tracker, pending, membership };
     const held = log.outline.identity;
@@ -204,7 +204,7 @@ export class Leader implements Phase {
       forced: force.isBranchForced,
       restoredAt: force.restoredAt,
       // Only a forced leader starts without records of the log that it claimed.
-      lost: held === null || claimed === null ? [] : branchesBetween(held, claimed),
+      lost: held === null || requestedLog === null ? [] : branchesBetween(held, requestedLog),
       format: bootstrapFormat(this.state, now),
       withoutQuorum: !settings.quorumAppend,
       namesNodes: settings.promotable === true,

@@ -69,7 +69,7 @@ export interface RaftNode {
   readonly isLockedOut: boolean;
   becomeStandby(step: Step, contradictedBy?: Voter | null): void;
   becomeCandidate(candidacy: Candidacy): void;
-  becomeLeader(claim: Sender, step: Step): void;
+  becomeLeader(voteRequest: Sender, step: Step): void;
   stepDown(epoch: number, step: Step): void;
   adoptLog(log: Identity, step: Step): void;
   revokeForce(step: Step): void;

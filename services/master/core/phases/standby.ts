@@ -96,9 +96,9 @@ export class Standby implements Phase {
     if (membership.isOutsider) return raft.releaseLock(step);
     const epoch = this.nextEpoch(step.now);
     const { identity } = hardState;
-    const claim: Sender = { epoch, reign, log: identity };
+    const voteRequest: Sender = { epoch, reign, log: identity };
     const terms = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
-    const candidacy = new Candidacy(log, { ...settings, ...terms, claim, self, stalls });
+    const candidacy = new Candidacy(log, { ...settings, ...terms, voteRequest, self, stalls });
     raft.becomeCandidate(candidacy);
     hardState.save({ epoch, reign, votedFor: `${self.node}/${self.store}` }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));

@@ -25,7 +25,7 @@ import type { SecondaryEffect } from '../events';
 
 /** A candidate's claim (Raft: RequestVote), and the queue for the vote; null: none was named. */
 export interface VoteRequest {
-  readonly claim: MessageOf<'claim'>;
+  readonly message: MessageOf<'claim'>;
   readonly replyTo: string | null;
 }
 
@@ -106,12 +106,12 @@ export class Ballot {
    * up to date as this one. The vote waits for `recordSaved`, then `takeWaiting` returns the claim.
    */
   adoptEpochOfCandidate(request: VoteRequest, out: SecondaryEffect[]): void {
-    const { claim } = request;
-    const { epoch, reign } = claim;
+    const { message } = request;
+    const { epoch, reign } = message;
     // A candidate without a log counts as one that looks for this log.
-    const log = claim.log ?? this.identity;
+    const log = message.log ?? this.identity;
     const identity = this.identity === null ? null : log;
-    const votedFor = this.isUpToDate(claim, identity) ? voterKey(claim) : null;
+    const votedFor = this.isUpToDate(message, identity) ? voterKey(message) : null;
     this.save({ epoch, reign, votedFor, log, identity }, out);
     this.waiting = request;
   }
@@ -157,8 +157,8 @@ export class Ballot {
   }
 
   /** Whether the candidate has this node's vote in exactly this epoch. */
-  grants(claim: MessageOf<'claim'>): boolean {
-    return this.follows(claim) && this.hardState.votedFor === voterKey(claim);
+  grants(message: MessageOf<'claim'>): boolean {
+    return this.follows(message) && this.hardState.votedFor === voterKey(message);
   }
 
   /**
@@ -166,23 +166,23 @@ export class Ballot {
    * @param ability whether this node could lead itself, as the next master needs to know
    */
   sendVote(
-    claim: MessageOf<'claim'>,
+    message: MessageOf<'claim'>,
     to: string,
     out: SecondaryEffect[],
     ability: Pick<MessageOf<'vote'>, 'canLead' | 'knowsStreams'> = {},
   ): void {
-    const granted = this.grants(claim);
+    const granted = this.grants(message);
     const { self, log, inMemory } = this.parts;
     const { outline } = log;
     const end = saidEnd(outline.last, outline.lastSeq);
     const voters = [...(outline.newestConfiguration().members?.voters ?? [])];
     const storeKind = inMemory ? 'memory' : 'disk';
-    const { epoch: claimed } = claim;
+    const { epoch: claimed } = message;
     const vote = { granted, claimed, ...end, storeKind, voters, ...log.saidFirst, ...ability } as const;
     out.push({ do: 'send', to, message: { type: 'vote', ...this.id, ...self, ...vote } });
     const event = granted ? 'vote.granted' : 'vote.refused';
-    const key = `${voterKey(claim)} ${claimed}`;
-    if (this.traced[event] !== key) out.push(trace('info', event, { peer: claim.node, epoch: claimed }));
+    const key = `${voterKey(message)} ${claimed}`;
+    if (this.traced[event] !== key) out.push(trace('info', event, { peer: message.node, epoch: claimed }));
     this.traced[event] = key;
   }
 
@@ -190,9 +190,9 @@ export class Ballot {
    * Raft's election restriction (§5.4.1), within one log. A log that ends below this node's commit
    * index never passes.
    */
-  private isUpToDate(claim: MessageOf<'claim'>, identity: Identity | null): boolean {
+  private isUpToDate(message: MessageOf<'claim'>, identity: Identity | null): boolean {
     const { log } = this.parts;
-    const theirs = endOf(claim);
+    const theirs = endOf(message);
     if (!isPrefixOf(identity, theirs.log) || theirs.index < log.commitIndex) return false;
     return isAtLeastAsUpToDate(theirs, log.outline.last);
   }

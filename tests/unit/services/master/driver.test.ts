@@ -5,7 +5,7 @@ import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import { MemoryLogStore } from '#storage/memory';
 
 const EPOCH = { epoch: 1, reign: 'r', log: 'l' };
-const CLAIM: MessageOf<'claim'> = {
+const VOTE_REQUEST: MessageOf<'claim'> = {
   type: 'claim',
   ...EPOCH,
   lastIndex: 0,
@@ -58,8 +58,8 @@ function driverOf(effects: MasterEffect[], edge: Partial<MasterDriverParts['brok
 }
 
 test('announcements and claims go to the control exchange', () => {
-  const { sent, lines } = driverOf([{ do: 'broadcast', message: CLAIM }]);
-  expect(sent).toEqual([CLAIM]);
+  const { sent, lines } = driverOf([{ do: 'broadcast', message: VOTE_REQUEST }]);
+  expect(sent).toEqual([VOTE_REQUEST]);
   expect(lines).toEqual([]);
 });
 

@@ -19,8 +19,8 @@ describe('a recovery waits for', () => {
       'its next election, after listening for another master for up to 20000 ms (ELECTION_TIMEOUT_MS)',
       () => new ViewHarness({ settings: { promotable: true, electionTimeoutMs: 20_000 } }).up(),
     ],
-    ['1 more vote from s1, s2', () => new ViewHarness().up().claim()],
-    ['answers from s1, s2, which may hold the log', () => new ViewHarness({ voters: [] }).up().claim()],
+    ['1 more vote from s1, s2', () => new ViewHarness().up().requestVotes()],
+    ['answers from s1, s2, which may hold the log', () => new ViewHarness({ voters: [] }).up().requestVotes()],
     ['a majority to hold the first record of epoch 2', () => new ViewHarness().up().lead()],
     ['a majority of the voters (master, s1, s2) to hold the newest record', openMaster],
   ])('%s', (what, create) => {
@@ -28,7 +28,7 @@ describe('a recovery waits for', () => {
   });
 
   test('what is said first: the trouble with the broker, then an operator, then the votes', () => {
-    const { state, raft, view } = new ViewHarness().up().claim();
+    const { state, raft, view } = new ViewHarness().up().requestVotes();
     raft.becomeStandby({ now: 0, out: [] }, { node: 's1', store: 'disk-s1' });
     expect(view.waitingFor(0)).toContain('an operator: entries that are committed here are missing from the log of s1');
     state.broker.setTrouble('ACCESS_REFUSED');
@@ -40,7 +40,8 @@ describe('a recovery waits for', () => {
 });
 
 describe('a master without a log', () => {
-  const blank = (settings: Partial<typeof SETTINGS> = {}) => new ViewHarness({ voters: [], settings }).up().claim();
+  const blank = (settings: Partial<typeof SETTINGS> = {}) =>
+    new ViewHarness({ voters: [], settings }).up().requestVotes();
   const onFreshBroker = (master: ViewHarness): ViewHarness => {
     master.state.declaration.recordSession(true, false);
     return master;
@@ -53,7 +54,7 @@ describe('a master without a log', () => {
     ['a node has another one', false, () => onFreshBroker(blank()).meet('s9')],
     ['it is told that there is none', true, () => blank({ birth: 'new' })],
     ['it may begin none', false, () => onFreshBroker(blank({ birth: 'never' }))],
-    ['it has one', false, () => onFreshBroker(new ViewHarness().up().claim())],
+    ['it has one', false, () => onFreshBroker(new ViewHarness().up().requestVotes())],
     ['it claims none', false, () => onFreshBroker(new ViewHarness({ voters: [] }).up())],
   ])('waits to begin one when %s: %s', (_, isBeginning, create) => {
     expect(create().view.isBeginning(0)).toBe(isBeginning);
@@ -68,7 +69,7 @@ describe('a master without a log', () => {
 });
 
 describe('a master whose own vote is enough', () => {
-  const alone = () => new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().claim();
+  const alone = () => new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().requestVotes();
 
   test('listens until as many members as an append needs have answered it, or for long enough', () => {
     const master = alone();
@@ -86,7 +87,7 @@ describe('a master whose own vote is enough', () => {
   });
 
   test('gives the members the time to answer a claim that comes late', () => {
-    const master = new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().claim(LISTENED);
+    const master = new ViewHarness({ voters: VOTERS.slice(0, 1) }).up().requestVotes(LISTENED);
     expect([LISTENED, 2 * LISTENED].map((now) => master.candidate.mustAwaitMembers(now))).toEqual([true, false]);
   });
 
@@ -94,11 +95,11 @@ describe('a master whose own vote is enough', () => {
     const master = alone();
     expect(master.candidate.mustConfirmLock).toBe(true);
     expect(master.answer('s1').candidate.mustConfirmLock).toBe(false);
-    expect(new ViewHarness().up().claim().candidate.mustConfirmLock).toBe(false);
+    expect(new ViewHarness().up().requestVotes().candidate.mustConfirmLock).toBe(false);
   });
 
   test('does not listen alone when others have a vote', () => {
-    expect(new ViewHarness().up().claim().candidate.mustAwaitMembers(0)).toBe(false);
+    expect(new ViewHarness().up().requestVotes().candidate.mustAwaitMembers(0)).toBe(false);
   });
 
   test.each([
@@ -114,24 +115,24 @@ describe('a force', () => {
   const plan = (master: ViewHarness, now = LISTENED) => master.view.forcePlan(now, 'best');
 
   test('begins with the own log, and names the voters that were not heard', () => {
-    const ready = plan(new ViewHarness().up().claim());
+    const ready = plan(new ViewHarness().up().requestVotes());
     expect(ready).toMatchObject({ state: 'ready', from: 'master', lastSeq: ENTRIES });
     expect(ready.detail).toContain('Entries that only s1, s2 may hold are lost');
   });
 
   test('names a node that came back with another store by its former store', () => {
-    const master = new ViewHarness().up().claim().report('s1').report('s2', { store: 'new' });
+    const master = new ViewHarness().up().requestVotes().report('s1').report('s2', { store: 'new' });
     expect(plan(master).detail).toContain("Entries that only s2's former store may hold are lost");
   });
 
   test('names its own former store, if that one has the vote', () => {
     const voters = [{ node: 'master', store: 'lost' }, ...VOTERS.slice(1)];
-    const master = new ViewHarness({ voters }).up().claim().report('s1').report('s2');
+    const master = new ViewHarness({ voters }).up().requestVotes().report('s1').report('s2');
     expect(plan(master).detail).toContain("Entries that only master's former store may hold are lost");
   });
 
   test('fetches the best log that was heard first', () => {
-    const master = new ViewHarness().up().claim().report('s1', endAhead(2)).report('s2', endAhead(1));
+    const master = new ViewHarness().up().requestVotes().report('s1', endAhead(2)).report('s2', endAhead(1));
     expect(plan(master)).toMatchObject({ state: 'fetching', from: 's1' });
   });
 
@@ -144,26 +145,26 @@ describe('a force', () => {
   });
 
   test('listens as long as a node that is up may be silent', () => {
-    const master = new ViewHarness().up().claim();
+    const master = new ViewHarness().up().requestVotes();
     expect([plan(master, LISTENED - 1).state, plan(master).state]).toEqual(['listening', 'ready']);
   });
 
   test('waits as long for the vote of a node that holds a log, counted from the claim', () => {
-    const master = new ViewHarness().up().claim(500).report('s1');
+    const master = new ViewHarness().up().requestVotes(500).report('s1');
     expect([499, 500].map((ms) => plan(master, LISTENED + ms).state)).toEqual(['listening', 'ready']);
   });
 
   test.each<[problem: string, create: () => ViewHarness]>([
     ['not-recovering', openMaster],
     ['standby', () => lockedOut()],
-    ['nothing-to-force', () => new ViewHarness({ voters: [] }).up().claim()],
+    ['nothing-to-force', () => new ViewHarness({ voters: [] }).up().requestVotes()],
     ['ambiguous', () => heardTwo()],
   ])('is refused: %s', (problem, create) => {
     expect(plan(create())).toMatchObject({ state: 'refused', problem });
   });
 
   test('that is to begin a new log is planned as such', () => {
-    const master = new ViewHarness({ voters: [] }).up().claim();
+    const master = new ViewHarness({ voters: [] }).up().requestVotes();
     expect(master.view.forcePlan(LISTENED, 'new')).toMatchObject({ state: 'ready', from: 'master', lastSeq: 0 });
     master.meet('s9');
     expect(master.view.forcePlan(LISTENED, 'new')).toMatchObject({ state: 'refused', problem: 'log-exists' });
@@ -171,6 +172,6 @@ describe('a force', () => {
 
   function heardTwo(): ViewHarness {
     const other = { ...endAhead(0), log: 'r9', lastLog: 'r9' };
-    return new ViewHarness({ voters: [] }).up().claim().report('s1', endAhead(0)).report('s2', other);
+    return new ViewHarness({ voters: [] }).up().requestVotes().report('s1', endAhead(0)).report('s2', other);
   }
 });

@@ -76,11 +76,11 @@ export class ViewHarness {
   }
 
   /** It claims an epoch; the claim is durable. */
-  claim(now = 0): this {
+  requestVotes(now = 0): this {
     const { settings, log, self } = this.state;
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
-    const claim = { epoch: 2, reign: REIGN, log: this.view.identity };
-    const options = { claim, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
+    const voteRequest = { epoch: 2, reign: REIGN, log: this.view.identity };
+    const options = { voteRequest, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
     this.raft.becomeCandidate(new Candidacy(log, options));
     this.candidate.candidacy.recordOwnVoteDurable(now, []);
     return this;
@@ -114,10 +114,10 @@ export class ViewHarness {
   /** The member answers this master's claim. */
   answer(node: string): this {
     const { candidacy } = this.candidate;
-    const { claim } = candidacy;
+    const { voteRequest } = candidacy;
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
-    const said = { granted: true, claimed: claim.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
-    candidacy.recordVote(0, { type: 'vote', ...claim, ...said, ...end, node, store: 'disk' }, null, []);
+    const said = { granted: true, claimed: voteRequest.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
+    candidacy.recordVote(0, { type: 'vote', ...voteRequest, ...said, ...end, node, store: 'disk' }, null, []);
     return this;
   }
 

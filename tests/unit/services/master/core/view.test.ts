@@ -21,7 +21,7 @@ describe('an append', () => {
     ['overloaded', 'bytes are in flight', (master) => void append(master, 'x'.repeat(SETTINGS.inFlightBytesMax))],
     ['no-quorum', '1 is alive', ({ state }) => state.membership.table.tick(LISTENED, [])],
     ['overloaded', 'alarm', ({ state }) => state.broker.setBlocked(true)],
-    ['recovering', 'Waiting for', (master) => void master.claim()],
+    ['recovering', 'Waiting for', (master) => void master.requestVotes()],
     ['another-log', 's1 (log r9/r10, up to 8)', (master) => void master.meet('s1')],
     ['standby', 'other is the current master', ({ state }) => lockOut(state)],
     [
@@ -78,7 +78,7 @@ describe('a master that hears no other node', () => {
   });
 
   test('works for an operator who forces its log', () => {
-    const master = new ViewHarness().up().claim();
+    const master = new ViewHarness().up().requestVotes();
     expect(master.view.worksAlone(0)).toBe(false);
     master.state.force.prepare(0);
     expect(master.view.worksAlone(0)).toBe(true);
@@ -298,6 +298,6 @@ test.each<[what: string, kept: ConstructorParameters<typeof ViewHarness>[0], ide
 
 test('one line says who it is, its phase and its epoch', () => {
   expect(`${new ViewHarness().view}`).toMatch(/^master standby e0 /);
-  expect(`${new ViewHarness().up().claim().view}`).toMatch(/^master candidate \(.+\) e0 /);
+  expect(`${new ViewHarness().up().requestVotes().view}`).toMatch(/^master candidate \(.+\) e0 /);
   expect(`${openMaster().view}`).toMatch(/^master leader \(.+\) e2 /);
 });

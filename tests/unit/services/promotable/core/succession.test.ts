@@ -27,7 +27,7 @@ const LEADS: Leading = {
   canAct: true,
   forceUntil: 0,
 };
-const CLAIMS: Leading = { ...LEADS, isLeading: false, progress: 0 };
+const VOTE_REQUESTS: Leading = { ...LEADS, isLeading: false, progress: 0 };
 
 function successionOf(settings: { isFounder?: boolean; hasPreVotes?: boolean } = {}): Succession {
   return new Succession({ node: 'b', heartbeatIntervalMs: 500, isFounder: false, hasPreVotes: true, ...settings });
@@ -171,22 +171,24 @@ describe('a master follows again', () => {
 
   test('after two timeouts as a nominated candidate without progress, however long its role change took', () => {
     const succession = nominated();
-    expect(succession.lead(5_000, CLAIMS, false)).toBe('stay');
-    const decisions = [6_900, 8_899, 8_900].map((now) => succession.lead(now, { ...CLAIMS, progress: 1 }, false));
+    expect(succession.lead(5_000, VOTE_REQUESTS, false)).toBe('stay');
+    const decisions = [6_900, 8_899, 8_900].map((now) =>
+      succession.lead(now, { ...VOTE_REQUESTS, progress: 1 }, false),
+    );
     expect(decisions).toEqual(['stay', 'stay', 'follow']);
   });
 
   test("not while an operator's force waits for it", () => {
     const succession = nominated();
     const decisions = [0, 8_999, 9_000, 11_000].map((now) =>
-      succession.lead(now, { ...CLAIMS, forceUntil: 9_000 }, false),
+      succession.lead(now, { ...VOTE_REQUESTS, forceUntil: 9_000 }, false),
     );
     expect(decisions).toEqual(['stay', 'stay', 'stay', 'follow']);
   });
 
   test('later by the time in which it could not act', () => {
     const succession = nominated();
-    const decide = (now: number, canAct: boolean) => succession.lead(now, { ...CLAIMS, canAct }, false);
+    const decide = (now: number, canAct: boolean) => succession.lead(now, { ...VOTE_REQUESTS, canAct }, false);
     const decisions = [
       decide(0, true),
       decide(500, true),
@@ -203,11 +205,15 @@ describe('a master follows again', () => {
     succession.follow(0, { ...WELL, hasMaster: false });
     succession.follow(0, { ...WELL, hasMaster: false, hasWonPreVote: true });
     succession.becomeMaster();
-    expect([0, 3_999, 4_000].map((now) => succession.lead(now, CLAIMS, false))).toEqual(['stay', 'stay', 'follow']);
+    expect([0, 3_999, 4_000].map((now) => succession.lead(now, VOTE_REQUESTS, false))).toEqual([
+      'stay',
+      'stay',
+      'follow',
+    ]);
   });
 
   test('not at once when it is the successor, needs the lock, and the former master still has it', () => {
-    expect(nominated().lead(10, { ...CLAIMS, isLockedOut: true }, false)).toBe('stay');
+    expect(nominated().lead(10, { ...VOTE_REQUESTS, isLockedOut: true }, false)).toBe('stay');
   });
 });
 

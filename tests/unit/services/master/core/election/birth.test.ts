@@ -190,15 +190,15 @@ describe('a claimant', () => {
   function answered(records: readonly LogRecord[], log: string | null): Candidacy {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
-    const claim = { epoch: 2, reign: 'eeeeeeeeeeeeeeee', log };
-    const options = { claim, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
+    const voteRequest = { epoch: 2, reign: 'eeeeeeeeeeeeeeee', log };
+    const options = { voteRequest, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
     const replica = new ReplicaLog({ outline, checksum: 0, commit: 0 });
     const candidacy = new Candidacy(replica, { ...options, heartbeatIntervalMs: 500 });
     candidacy.recordOwnVoteDurable(0, []);
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const store = { storeKind: 'disk', voters: [] as MessageOf<'vote'>['voters'] } as const;
     const voter = { node: 's2', store: 'B', granted: true, claimed: 2 };
-    candidacy.recordVote(0, { type: 'vote', ...claim, log: null, ...voter, ...end, ...store }, 's2', []);
+    candidacy.recordVote(0, { type: 'vote', ...voteRequest, log: null, ...voter, ...end, ...store }, 's2', []);
     return candidacy;
   }
 

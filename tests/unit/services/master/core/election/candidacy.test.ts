@@ -5,7 +5,6 @@ import {
   BEHIND,
   behind,
   Candidate,
-  CLAIM,
   entry,
   FOLLOWING,
   type Given,
@@ -16,14 +15,15 @@ import {
   S2,
   SELF,
   SITUATION,
+  VOTE_REQUEST,
 } from './candidate';
 
 describe('a claim', () => {
   test('is not sent before its promise is durable, nor won, although nobody else votes', () => {
     const candidate = new Candidate({ records: logOf([SELF]) });
     const out = candidate.tick(0);
-    candidate.candidacy.sendClaim(0, out);
-    candidate.candidacy.sendClaimTo('q1', out);
+    candidate.candidacy.sendVoteRequest(0, out);
+    candidate.candidacy.sendVoteRequestTo('q1', out);
     expect([out, candidate.verdict()]).toEqual([[], 'pending']);
     expect(candidate.hardState().verdict()).toBe('won');
   });
@@ -34,7 +34,7 @@ describe('a claim', () => {
     candidacy.recordOwnVoteDurable(0, out);
     candidacy.recordOwnVoteDurable(0, out);
     const end = { lastIndex: 4, lastEpoch: 1, lastReign: 'r1', lastLog: 'r1', lastSeq: 2 };
-    expect(out).toEqual([{ do: 'broadcast', message: { type: 'claim', ...CLAIM, ...SELF, ...end } }]);
+    expect(out).toEqual([{ do: 'broadcast', message: { type: 'claim', ...VOTE_REQUEST, ...SELF, ...end } }]);
   });
 
   test('is repeated quickly for an election timeout, then every heartbeat interval', () => {
@@ -45,7 +45,7 @@ describe('a claim', () => {
 
   test('is sent at once to a node that has not received it', () => {
     const out: MasterEffect[] = [];
-    new Candidate({}).hardState().candidacy.sendClaimTo('q1', out);
+    new Candidate({}).hardState().candidacy.sendVoteRequestTo('q1', out);
     expect(out).toMatchObject([{ do: 'send', to: 'q1', message: { type: 'claim', epoch: 5 } }]);
   });
 
@@ -79,7 +79,7 @@ describe('a candidate that is behind', () => {
     const asked = candidate.hear(S1, BEHIND);
     expect(asked).toMatchObject([
       { do: 'trace', event: 'log.catching-up', facts: { from: 's1', index: 6 } },
-      { do: 'send', to: 'q-s1', message: { type: 'fetch', ...CLAIM, node: 'master', from: 5 } },
+      { do: 'send', to: 'q-s1', message: { type: 'fetch', ...VOTE_REQUEST, node: 'master', from: 5 } },
     ]);
     expect([candidate.candidacy.isCatchingUp, candidate.candidacy.source?.node]).toEqual([true, 's1']);
     const stored = candidate.receive(FOLLOWING);
@@ -105,13 +105,13 @@ describe('a candidate that is behind', () => {
 
   test('stops where the source lacks a record that is committed here', () => {
     const candidate = behind({ commit: 4 });
-    candidate.receive({ type: 'diverged', ...CLAIM, endEpoch: 1, endReign: 'r1', endIndex: 3 });
+    candidate.receive({ type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 3 });
     expect([candidate.verdict(), candidate.log.outline.lastIndex]).toEqual(['contradicted', 4]);
   });
 
   test('truncates what is not committed where the logs part, and fetches from there', () => {
     const candidate = behind({ commit: 3 });
-    const out = candidate.receive({ type: 'diverged', ...CLAIM, endEpoch: 1, endReign: 'r1', endIndex: 3 });
+    const out = candidate.receive({ type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 3 });
     expect(out).toContainEqual({ do: 'truncate', index: 3 });
     expect(out.at(-1)).toMatchObject({ do: 'send', message: { type: 'fetch', from: 4 } });
   });

@@ -11,7 +11,7 @@ export const S1: Voter = { node: 's1', store: 'A' };
 export const S2: Voter = { node: 's2', store: 'B' };
 export const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
-export const CLAIM = { epoch: 5, reign: 'r5', log: 'r1' };
+export const VOTE_REQUEST = { epoch: 5, reign: 'r5', log: 'r1' };
 /** A broker that knows of the log, and nothing that speaks for a birth. */
 export const SITUATION: BirthSituation = {
   mode: 'auto',
@@ -54,7 +54,13 @@ export class Candidate {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
     this.log = new ReplicaLog({ outline, checksum: 0, commit });
-    const options = { claim: { ...CLAIM, log }, self: SELF, secondaries: ['s1', 's2'], needsVotes, forced };
+    const options = {
+      voteRequest: { ...VOTE_REQUEST, log },
+      self: SELF,
+      secondaries: ['s1', 's2'],
+      needsVotes,
+      forced,
+    };
     this.candidacy = new Candidacy(this.log, { ...options, heartbeatIntervalMs: INTERVAL_MS });
   }
 
@@ -70,9 +76,9 @@ export class Candidate {
   /** Takes a vote; by default it is granted to this claim. */
   hear(from: Voter, said: Partial<MessageOf<'vote'>> = {}, replyTo: string | null = `q-${from.node}`): MasterEffect[] {
     const end = { lastIndex: 4, lastEpoch: 1, lastReign: 'r1', lastLog: 'r1', lastSeq: 2 };
-    const about = { granted: true, claimed: CLAIM.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
+    const about = { granted: true, claimed: VOTE_REQUEST.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
     const out: MasterEffect[] = [];
-    this.candidacy.recordVote(0, { type: 'vote', ...CLAIM, ...from, ...end, ...about, ...said }, replyTo, out);
+    this.candidacy.recordVote(0, { type: 'vote', ...VOTE_REQUEST, ...from, ...end, ...about, ...said }, replyTo, out);
     return out;
   }
 
@@ -105,7 +111,7 @@ export const BEHIND = { granted: false, lastIndex: 6, lastSeq: 4 } as const;
 /** The answer to the first fetch of a candidate that is behind. */
 export const FOLLOWING = {
   type: 'entries',
-  ...CLAIM,
+  ...VOTE_REQUEST,
   prevIndex: 4,
   prevEpoch: 1,
   prevReign: 'r1',

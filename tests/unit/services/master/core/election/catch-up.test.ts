@@ -6,7 +6,7 @@ import { ReplicaLog } from '#protocol/log/replica-log';
 import { controlRecord, type LogRecord } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 
-const CLAIM = { epoch: 1_000, reign: 'claimed', log: 'r1' };
+const VOTE_REQUEST = { epoch: 1_000, reign: 'claimed', log: 'r1' };
 const LIMIT = 3;
 
 /** A log of control records alone: what matters here is which epoch is where. */
@@ -27,9 +27,9 @@ function answerOf(source: readonly LogRecord[], fetch: MessageOf<'fetch'>): Mess
   const outline = outlineOf(source);
   const { from, lastEpoch: prevEpoch, lastReign: prevReign } = fetch;
   const parting = outline.partingPoint({ index: from - 1, epoch: prevEpoch, reign: prevReign });
-  if (parting !== null) return { type: 'diverged', ...CLAIM, ...parting };
+  if (parting !== null) return { type: 'diverged', ...VOTE_REQUEST, ...parting };
   const records = source.slice(from - 1, from - 1 + LIMIT);
-  return { type: 'entries', ...CLAIM, prevIndex: from - 1, prevEpoch, prevReign, commit: 0, records };
+  return { type: 'entries', ...VOTE_REQUEST, prevIndex: from - 1, prevEpoch, prevReign, commit: 0, records };
 }
 
 function catchUpOf(own: readonly LogRecord[], source: readonly LogRecord[], commit = 0) {
@@ -37,7 +37,7 @@ function catchUpOf(own: readonly LogRecord[], source: readonly LogRecord[], comm
   const log = new ReplicaLog({ outline, checksum: 0, commit });
   const { last, lastSeq } = outlineOf(source);
   const refuser = { node: 's1', store: 'disk', last, lastSeq, replyTo: 's1' };
-  return { outline, log, catchUp: new CatchUp(log, refuser, { ...CLAIM, node: 'm' }, 0) };
+  return { outline, log, catchUp: new CatchUp(log, refuser, { ...VOTE_REQUEST, node: 'm' }, 0) };
 }
 
 const epochs = fc.array(fc.integer({ min: 1, max: 6 }), { maxLength: 20 }).map((all) => all.sort((a, b) => a - b));
@@ -108,7 +108,7 @@ test('a source that has nothing to give is given up', () => {
   const { catchUp } = catchUpOf(logOf([1]), logOf([1, 1, 3]));
   const empty = {
     type: 'entries',
-    ...CLAIM,
+    ...VOTE_REQUEST,
     prevIndex: 1,
     prevEpoch: 1,
     prevReign: 'r1',
@@ -122,7 +122,7 @@ test('a source that has nothing to give is given up', () => {
 test('what is committed is never cut', () => {
   const { outline, catchUp } = catchUpOf(logOf([1, 1, 1]), logOf([1, 2]), 2);
   const out: MasterEffect[] = [];
-  const parting = { type: 'diverged', ...CLAIM, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;
+  const parting = { type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;
   catchUp.diverged(0, parting, out);
   expect(catchUp.isContradicted).toBe(true);
   expect(outline.lastIndex).toBe(3);
@@ -132,7 +132,7 @@ test('what is committed is never cut', () => {
 test('what is above the commit index is cut, and what follows is asked for', () => {
   const { outline, catchUp } = catchUpOf(logOf([1, 1, 1]), logOf([1, 2]), 1);
   const out: MasterEffect[] = [];
-  const parting = { type: 'diverged', ...CLAIM, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;
+  const parting = { type: 'diverged', ...VOTE_REQUEST, endEpoch: 1, endReign: 'r1', endIndex: 1 } as const;
   catchUp.diverged(0, parting, out);
   expect(catchUp.isContradicted).toBe(false);
   expect(outline.lastIndex).toBe(1);
@@ -145,7 +145,7 @@ test('an answer that follows the same epoch of another reign is not taken', () =
   const records = logOf([1, 1, 3]).slice(2);
   const answer = {
     type: 'entries',
-    ...CLAIM,
+    ...VOTE_REQUEST,
     prevIndex: 2,
     prevEpoch: 1,
     prevReign: 'other',

@@ -4,7 +4,7 @@ import type { LogEnd } from '#protocol/log/outline';
 import type { Voter } from '#protocol/record';
 import type { MessageOf } from '#protocol/wire/messages';
 
-const CLAIM = { epoch: 5, reign: 'r5', log: 'r1' };
+const VOTE_REQUEST = { epoch: 5, reign: 'r5', log: 'r1' };
 const voter = (node: string, store = `${node}-disk`): Voter => ({ node, store });
 const MASTER = voter('master');
 const S1 = voter('s1');
@@ -12,13 +12,22 @@ const S2 = voter('s2');
 const OWN_END: LogEnd = { index: 10, epoch: 4, reign: 'r4', log: 'r1' };
 
 function electionOf(voters: readonly Voter[], { self = MASTER, last = OWN_END } = {}): Election {
-  return new Election(CLAIM, self, last, voters);
+  return new Election(VOTE_REQUEST, self, last, voters);
 }
 
 function vote(from: Voter, changes: Partial<MessageOf<'vote'>> = {}): MessageOf<'vote'> {
   const end = { lastIndex: 10, lastEpoch: 4, lastReign: 'r4', lastLog: 'r1', lastSeq: 8 };
   const store = { storeKind: 'disk', voters: [] as Voter[] } as const;
-  return { type: 'vote', ...CLAIM, ...from, granted: true, claimed: CLAIM.epoch, ...end, ...store, ...changes };
+  return {
+    type: 'vote',
+    ...VOTE_REQUEST,
+    ...from,
+    granted: true,
+    claimed: VOTE_REQUEST.epoch,
+    ...end,
+    ...store,
+    ...changes,
+  };
 }
 
 test('a voter that claims has its own vote, and one more of three makes a majority', () => {
@@ -144,7 +153,7 @@ test('it is won exactly when more than half of the voters granted, whoever else 
       node: fc.constantFrom(...nodes.slice(1)),
       store: fc.constantFrom('disk', 'other'),
       granted: fc.boolean(),
-      claimed: fc.constantFrom(CLAIM.epoch, CLAIM.epoch, 4),
+      claimed: fc.constantFrom(VOTE_REQUEST.epoch, VOTE_REQUEST.epoch, 4),
     }),
     { maxLength: 20 },
   );
@@ -155,7 +164,7 @@ test('it is won exactly when more than half of the voters granted, whoever else 
       const granted = new Set(inList.includes('master') && !wiped ? ['master'] : []);
       for (const { node, store, ...rest } of all) {
         election.recordVote(vote({ node, store }, rest), null);
-        if (store === 'disk' && rest.granted && rest.claimed === CLAIM.epoch && inList.includes(node))
+        if (store === 'disk' && rest.granted && rest.claimed === VOTE_REQUEST.epoch && inList.includes(node))
           granted.add(node);
       }
       expect(election.won).toBe(granted.size * 2 > voters.length);

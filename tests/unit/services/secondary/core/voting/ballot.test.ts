@@ -44,7 +44,7 @@ function ballotOf({ epochs = [], commit = 0, hardState = {}, ...parts }: Given =
   return new Ballot(given, { ...NO_HARD_STATE, commit, ...hardState });
 }
 
-interface Claimed {
+interface VoteRequested {
   readonly epoch?: number;
   readonly log?: Identity | null;
   readonly lastLog?: Identity | null;
@@ -55,17 +55,17 @@ interface Claimed {
 }
 
 /** Of one whose log ends at index 3, in epoch 2, of the log r1. */
-function claim({ epoch = 9, log = 'r1', lastLog = log, ...end }: Claimed = {}): MessageOf<'claim'> {
+function voteRequest({ epoch = 9, log = 'r1', lastLog = log, ...end }: VoteRequested = {}): MessageOf<'claim'> {
   const said = { lastIndex: 3, lastEpoch: 2, lastReign: 'r2', lastLog, lastSeq: 0 };
   return { type: 'claim', epoch, reign: `r${epoch}`, log, node: 'master', store: 'M', ...said, ...end };
 }
 
-const BLANK_CLAIM = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '' } as const;
+const BLANK_VOTE_REQUEST = { log: null, lastIndex: 0, lastEpoch: 0, lastReign: '' } as const;
 
 /** What is made durable when the claim is promised. */
 function promiseTo(ballot: Ballot, asked: MessageOf<'claim'>): HardState {
   const out: SecondaryEffect[] = [];
-  ballot.adoptEpochOfCandidate({ claim: asked, replyTo: 'q' }, out);
+  ballot.adoptEpochOfCandidate({ message: asked, replyTo: 'q' }, out);
   const [effect] = out;
   if (out.length !== 1 || effect?.do !== 'savePromise') throw new Error(`unexpected: ${JSON.stringify(out)}`);
   return effect.hardState;
@@ -137,14 +137,14 @@ describe('an epoch is above the promised one', () => {
 describe('a claim gets the vote', () => {
   // Index 1 and 2 of r1, index 3 of r2: where the claims below end.
   const own: Given = { epochs: [1, 2] };
-  test.each<[what: string, given: Given, claimed: Claimed, expected: boolean]>([
+  test.each<[what: string, given: Given, claimed: VoteRequested, expected: boolean]>([
     ['when its log is the own one, and ends where that does', own, {}, true],
     ['when it goes farther', own, { lastIndex: 4 }, true],
     ['when its last epoch is higher', own, { lastEpoch: 3, lastReign: 'r3', lastIndex: 2 }, true],
     ['not when it is shorter', own, { lastIndex: 2 }, false],
     ['not when its last epoch is lower', own, { lastEpoch: 1, lastReign: 'r1', lastIndex: 99 }, false],
     ['not when its last epoch is the own one under another reign', own, { lastReign: 'rx', lastIndex: 99 }, false],
-    ['not when it has no log', own, BLANK_CLAIM, false],
+    ['not when it has no log', own, BLANK_VOTE_REQUEST, false],
     [
       'not when its records are of another log',
       own,
@@ -169,59 +169,59 @@ describe('a claim gets the vote', () => {
       { log: 'r1/r7', lastLog: 'r1', lastIndex: 9 },
       false,
     ],
-    ['of a blank node when it has no log either', {}, BLANK_CLAIM, true],
+    ['of a blank node when it has no log either', {}, BLANK_VOTE_REQUEST, true],
     ['of a blank node when it has a log', {}, {}, true],
   ])('%s', (_, given, claimed, expected) => {
-    expect(grants(ballotOf(given), claim(claimed))).toBe(expected);
+    expect(grants(ballotOf(given), voteRequest(claimed))).toBe(expected);
   });
 
   test('not when it ends below what is known here to be committed, though its epoch is higher', () => {
     const higher = { lastEpoch: 3, lastReign: 'r3', lastIndex: 2 };
-    expect(grants(ballotOf({ ...own, commit: 3 }), claim(higher))).toBe(false);
-    expect(grants(ballotOf({ ...own, commit: 2 }), claim(higher))).toBe(true);
+    expect(grants(ballotOf({ ...own, commit: 3 }), voteRequest(higher))).toBe(false);
+    expect(grants(ballotOf({ ...own, commit: 2 }), voteRequest(higher))).toBe(true);
   });
 
   test('not when it is of a later branch that ends below what is known here to be committed', () => {
     const branch = { log: 'r1/r7', lastIndex: 2, lastEpoch: 1, lastReign: 'r1' };
-    expect(grants(ballotOf({ ...own, commit: 3 }), claim(branch))).toBe(false);
+    expect(grants(ballotOf({ ...own, commit: 3 }), voteRequest(branch))).toBe(false);
   });
 
   test('of a blank node, not below what it knew to be committed when it still had its log', () => {
-    expect(grants(ballotOf({ commit: 3 }), claim({ lastIndex: 2 }))).toBe(false);
-    expect(grants(ballotOf({ commit: 3 }), claim({ lastIndex: 3 }))).toBe(true);
+    expect(grants(ballotOf({ commit: 3 }), voteRequest({ lastIndex: 2 }))).toBe(false);
+    expect(grants(ballotOf({ commit: 3 }), voteRequest({ lastIndex: 3 }))).toBe(true);
   });
 
   test('once: another claimant of the same epoch, or of the same node with another store, has it not', () => {
     const ballot = ballotOf(own);
-    expect(grants(ballot, claim())).toBe(true);
-    expect(ballot.grants({ ...claim(), node: 'standby' })).toBe(false);
-    expect(ballot.grants({ ...claim(), store: 'wiped' })).toBe(false);
-    expect(ballot.grants({ ...claim(), reign: 'rx' })).toBe(false);
-    expect(ballot.isAbove({ ...claim(), node: 'standby' } as Sender)).toBe(false);
+    expect(grants(ballot, voteRequest())).toBe(true);
+    expect(ballot.grants({ ...voteRequest(), node: 'standby' })).toBe(false);
+    expect(ballot.grants({ ...voteRequest(), store: 'wiped' })).toBe(false);
+    expect(ballot.grants({ ...voteRequest(), reign: 'rx' })).toBe(false);
+    expect(ballot.isAbove({ ...voteRequest(), node: 'standby' } as Sender)).toBe(false);
   });
 });
 
 describe('what is promised to a claim', () => {
   test('is its epoch, the vote, the log and how far it is committed', () => {
     const expected = { epoch: 9, reign: 'r9', votedFor: 'master/M', log: 'r1', identity: 'r1', commit: 2 };
-    expect(promiseTo(ballotOf({ epochs: [1, 2], commit: 2 }), claim())).toEqual(expected);
+    expect(promiseTo(ballotOf({ epochs: [1, 2], commit: 2 }), voteRequest())).toEqual(expected);
   });
 
   test('teaches a blank node nothing of which log it belongs to', () => {
     const ballot = ballotOf();
-    expect(promiseTo(ballot, claim())).toMatchObject({ epoch: 9, log: 'r1', identity: null });
+    expect(promiseTo(ballot, voteRequest())).toMatchObject({ epoch: 9, log: 'r1', identity: null });
     expect(ballot.identity).toBeNull();
     expect(ballot.accepts({ log: 'r5' })).toBe(true);
   });
 
   test('of a later branch makes this node one of it', () => {
     const ballot = ballotOf({ epochs: [1, 2] });
-    expect(promiseTo(ballot, claim({ log: 'r1/r7' }))).toMatchObject({ log: 'r1/r7', identity: 'r1/r7' });
+    expect(promiseTo(ballot, voteRequest({ log: 'r1/r7' }))).toMatchObject({ log: 'r1/r7', identity: 'r1/r7' });
     expect(ballot.accepts({ log: 'r1' })).toBe(false);
   });
 
   test('of one who looks for a log is promised in the own one', () => {
-    const hardState = promiseTo(ballotOf({ epochs: [1, 2] }), claim(BLANK_CLAIM));
+    const hardState = promiseTo(ballotOf({ epochs: [1, 2] }), voteRequest(BLANK_VOTE_REQUEST));
     expect(hardState).toMatchObject({ epoch: 9, votedFor: null, log: 'r1', identity: 'r1' });
   });
 });
@@ -229,15 +229,15 @@ describe('what is promised to a claim', () => {
 describe('a promise', () => {
   test('is nothing to go by before it is durable, and a higher one replaces it', () => {
     const ballot = ballotOf();
-    const first = promiseTo(ballot, claim({ epoch: 9 }));
+    const first = promiseTo(ballot, voteRequest({ epoch: 9 }));
     expect(ballot.isDurable).toBe(false);
-    const second = promiseTo(ballot, claim({ epoch: 10 }));
+    const second = promiseTo(ballot, voteRequest({ epoch: 10 }));
     expect(ballot.recordSaved(first)).toBe(false);
     expect(ballot.isDurable).toBe(false);
     expect(ballot.recordSaved(second)).toBe(true);
     expect(ballot.isDurable).toBe(true);
     expect(ballot.recordSaved(second)).toBe(false);
-    expect(ballot.takeWaiting()?.claim.epoch).toBe(10);
+    expect(ballot.takeWaiting()?.message.epoch).toBe(10);
     expect(ballot.takeWaiting()).toBeNull();
   });
 
@@ -270,7 +270,7 @@ describe('a promise', () => {
 describe('when who was promised to is elected', () => {
   test('a blank node belongs to its log from then on, once that is durable, and keeps its vote', () => {
     const ballot = ballotOf();
-    const before = promiseTo(ballot, claim());
+    const before = promiseTo(ballot, voteRequest());
     ballot.recordSaved(before);
     const out: SecondaryEffect[] = [];
     expect(ballot.learnIdentity(sender(9, 'r1'), out)).toBe(true);
@@ -278,7 +278,7 @@ describe('when who was promised to is elected', () => {
     expect(out).toEqual([{ do: 'savePromise', hardState: learnt }]);
     expect(ballot.recordSaved(before)).toBe(false);
     expect(ballot.recordSaved(learnt)).toBe(true);
-    expect(ballot.grants(claim())).toBe(true);
+    expect(ballot.grants(voteRequest())).toBe(true);
     expect(ballot.identity).toBe('r1');
   });
 
@@ -311,7 +311,7 @@ test('the commit index is saved when it has risen, and nothing else is on its wa
   expect(saved()).toEqual([2]);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 3;
-  const hardState = promiseTo(ballot, claim());
+  const hardState = promiseTo(ballot, voteRequest());
   expect(hardState.commit).toBe(3);
   expect(saved()).toEqual([]);
   log.durableCommitIndex = 4;
@@ -329,25 +329,25 @@ describe('the answer to a claim', () => {
 
   test('says whether it has the vote, what this node belongs to, what it holds and how, and who has a vote', () => {
     const ballot = ballotOf({ epochs: [1, 2], inMemory: true });
-    promiseTo(ballot, claim());
+    promiseTo(ballot, voteRequest());
     const end = { lastIndex: 3, lastEpoch: 2, lastReign: 'r2', lastLog: 'r1', lastSeq: 0 };
     const told = { granted: true, claimed: 9, ...end, storeKind: 'memory', voters: VOTERS };
     const message = { type: 'vote', epoch: 9, reign: 'r9', log: 'r1', ...SELF, ...told };
-    expect(voteOf(ballot, claim())).toEqual({ do: 'send', to: 'q', message });
+    expect(voteOf(ballot, voteRequest())).toEqual({ do: 'send', to: 'q', message });
   });
 
   test('of a blank node says so, even in the epoch of a claimant that has a log', () => {
     const ballot = ballotOf();
-    promiseTo(ballot, claim());
+    promiseTo(ballot, voteRequest());
     const empty = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0, voters: [] };
     const message = { epoch: 9, reign: 'r9', log: null, granted: true, storeKind: 'disk', ...empty };
-    expect(voteOf(ballot, claim())).toMatchObject({ message });
+    expect(voteOf(ballot, voteRequest())).toMatchObject({ message });
   });
 
   test('to a claim of another log is a refusal that names the log held here, and changes nothing', () => {
     const ballot = ballotOf({ epochs: [1, 2], hardState: { epoch: 5, reign: 'r5', log: 'r1', identity: 'r1' } });
     const refusal = { granted: false, claimed: 9, epoch: 5, reign: 'r5', log: 'r1', lastIndex: 3, voters: VOTERS };
-    expect(voteOf(ballot, claim({ log: 'r9' }))).toMatchObject({ message: refusal });
+    expect(voteOf(ballot, voteRequest({ log: 'r9' }))).toMatchObject({ message: refusal });
     expect(ballot.id).toEqual({ epoch: 5, reign: 'r5', log: 'r1' });
     expect(ballot.isDurable).toBe(true);
   });
