@@ -108,7 +108,7 @@ export class ElectionView {
 
   /** The node whose log this candidate fetches; null: none. */
   get catchUpSource(): Refuser | null {
-    return this.candidate?.candidacy.source ?? null;
+    return this.candidate?.campaign.source ?? null;
   }
 
   /** Elections that have ended since the process started, with this node as the candidate. */
@@ -121,7 +121,7 @@ export class ElectionView {
   get tenure(): Tenure {
     const { phase, leader, isLockedOut, canSend, needsLock } = this.raft;
     const { broker, force, isNominated, isDiskStalled } = this.state;
-    const { progress = 0, waitsForDisks = false } = this.candidate?.candidacy ?? {};
+    const { progress = 0, waitsForDisks = false } = this.candidate?.campaign ?? {};
     return {
       isSuperseded: phase.name === 'standby' && phase.isSuperseded,
       isLockedOut,

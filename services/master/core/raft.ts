@@ -13,7 +13,7 @@ import type { Identity } from '#protocol/identity';
 import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import type { EpochId, Sender } from '#protocol/wire/messages';
-import type { Candidacy } from './election/candidacy';
+import type { Campaign } from './election/campaign';
 import { contradiction } from './election/force';
 import type { Step } from './events';
 import { Candidate } from './phases/candidate';
@@ -90,10 +90,10 @@ export class Raft implements RaftNode {
     return this.phase;
   }
 
-  becomeCandidate(candidacy: Candidacy): void {
-    this.phase = new Candidate(this, candidacy);
+  becomeCandidate(campaign: Campaign): void {
+    this.phase = new Candidate(this, campaign);
     this.state.counters.electionsStarted += 1;
-    this.state.readmission.recordVoteRequest(candidacy.voteRequest.epoch);
+    this.state.readmission.recordVoteRequest(campaign.voteRequest.epoch);
   }
 
   becomeLeader(voteRequest: Sender, step: Step): void {

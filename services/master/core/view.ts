@@ -142,13 +142,13 @@ export class MasterView extends ElectionView implements GateFacts {
   /** The quorum as it is reported: live nodes are not enough if their stores have no vote. */
   get commitQuorum(): Quorum {
     const { quorum } = this;
-    return { ...quorum, ok: quorum.ok && this.hasVoters && this.candidate?.candidacy.lacksVoters !== true };
+    return { ...quorum, ok: quorum.ok && this.hasVoters && this.candidate?.campaign.lacksVoters !== true };
   }
 
   get lostVoters(): LostVoters {
     const { membership, readmission, settings } = this.state;
     const { leader } = this.raft;
-    const nodes = this.candidate?.candidacy.lostVoters ?? membership.lostVoters;
+    const nodes = this.candidate?.campaign.lostVoters ?? membership.lostVoters;
     if (leader === null || !settings.inMemory) return { nodes, isReadmitting: false, obstacle: null };
     return { nodes, isReadmitting: nodes.length > 0 && leader.canReadmit, obstacle: readmission.obstacle };
   }

@@ -3,7 +3,7 @@
  * keeps beside the log.
  */
 
-import type { BirthSituation } from '#master/core/election/candidacy';
+import type { BirthSituation } from '#master/core/election/campaign';
 import { Listening } from '#master/core/election/listening';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Leadership } from '#master/core/leadership/leadership';

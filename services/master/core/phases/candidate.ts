@@ -1,12 +1,12 @@
 /**
- * Runs Raft's candidate, for one epoch. election/candidacy.ts counts the votes and fetches missing records.
+ * Runs Raft's candidate, for one epoch. election/campaign.ts counts the votes and fetches missing records.
  * This file acts on its verdict, and guards the two cases that no majority backs: bootstrap and sole voter.
  */
 import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';
 import { isSameEpoch, type MessageOf } from '#protocol/wire/messages';
 import { majority, nodeCount } from '#protocol/write-concern';
-import type { BirthSituation, Candidacy } from '../election/candidacy';
+import type { BirthSituation, Campaign } from '../election/campaign';
 import type { Step } from '../events';
 import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 
@@ -16,41 +16,41 @@ export class Candidate implements Phase {
 
   constructor(
     private readonly raft: RaftNode,
-    readonly candidacy: Candidacy,
+    readonly campaign: Campaign,
   ) {}
 
   step(event: PhaseEvent, step: Step): void {
-    const { raft, candidacy } = this;
+    const { raft, campaign } = this;
     const { now, out } = step;
     switch (event.type) {
       case 'promiseSaved':
-        if (!isSameEpoch(candidacy.voteRequest, event.hardState)) return;
-        candidacy.recordOwnVoteDurable(now, out);
+        if (!isSameEpoch(campaign.voteRequest, event.hardState)) return;
+        campaign.recordOwnVoteDurable(now, out);
         return this.poll(step);
       case 'vote':
         this.recordVote(event, step);
         return this.poll(step);
       case 'fetched':
-        candidacy.receive(now, event.message, out);
+        campaign.receive(now, event.message, out);
         // The fetched configuration may name other members than the settings do.
         raft.state.membership.followConfiguration();
         return this.poll(step);
       case 'tickElection':
-        candidacy.tick(now, out);
+        campaign.tick(now, out);
         return this.poll(step);
       case 'forced':
-        if (event.begin === 'best') candidacy.force();
+        if (event.begin === 'best') campaign.force();
         return this.poll(step);
       case 'lockConfirmed':
         return event.round === undefined && raft.state.broker.hasLock ? this.poll(step, true) : undefined;
       case 'connected':
-        return candidacy.sendVoteRequest(now, out);
+        return campaign.sendVoteRequest(now, out);
       case 'fromStaleMember':
-        return event.replyTo === null ? undefined : candidacy.sendVoteRequestTo(event.replyTo, out);
+        return event.replyTo === null ? undefined : campaign.sendVoteRequestTo(event.replyTo, out);
       case 'logReported':
         return this.adoptReportedLog(step);
       case 'stored':
-        return candidacy.recordStored(now, out);
+        return campaign.recordStored(now, out);
       case 'storeFailed':
         return event.fatal ? undefined : this.abandon(step);
       case 'up':
@@ -63,22 +63,22 @@ export class Candidate implements Phase {
   }
 
   progress(now: number): number | null {
-    return this.raft.state.force.keepsLock(now) ? null : this.candidacy.progress;
+    return this.raft.state.force.keepsLock(now) ? null : this.campaign.progress;
   }
 
   waitsForTime(now: number): boolean {
     const { listening, campaignAfter } = this.raft.state;
     const listensForLogs = this.isBootstrapping(now) && !listening.isComplete(now);
-    return listensForLogs || now < campaignAfter || this.candidacy.waitsForDisks;
+    return listensForLogs || now < campaignAfter || this.campaign.waitsForDisks;
   }
 
   waitingFor(now: number): string {
-    return this.candidacy.waitingFor(this.bootstrapFacts(now));
+    return this.campaign.waitingFor(this.bootstrapFacts(now));
   }
 
   /** Is there no log to recover, as far as is known? Then it only waits for the nodes to start one with. */
   isBootstrapping(now: number): boolean {
-    return this.candidacy.isBeginning(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
+    return this.campaign.isBeginning(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
   }
 
   bootstrapFacts(now: number): BirthSituation {
@@ -99,7 +99,7 @@ export class Candidate implements Phase {
    * answered with the ends of their logs, or for the longest time that a live node may be silent.
    */
   mustAwaitMembers(now: number): boolean {
-    const hasListened = this.raft.state.listening.isComplete(now) && this.candidacy.hadTimeToAnswer(now);
+    const hasListened = this.raft.state.listening.isComplete(now) && this.campaign.hadTimeToAnswer(now);
     return this.isUnansweredSoleVoter && !hasListened;
   }
 
@@ -109,10 +109,10 @@ export class Candidate implements Phase {
    */
   awaitsLogReport(now: number): boolean {
     const { listening, settings } = this.raft.state;
-    if (now >= this.candidacy.requestedAt + settings.unhealthyAfterMs) return false;
+    if (now >= this.campaign.requestedAt + settings.unhealthyAfterMs) return false;
     return listening.heard
       .all(now)
-      .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.candidacy.hasHeard(node));
+      .some(({ node, log, voters }) => log !== null && voters.length === 0 && !this.campaign.hasHeard(node));
   }
 
   /**
@@ -126,44 +126,44 @@ export class Candidate implements Phase {
   }
 
   toString(): string {
-    return `${this.name} (${this.candidacy})`;
+    return `${this.name} (${this.campaign})`;
   }
 
   private get isUnansweredSoleVoter(): boolean {
     const { members } = this.raft.state.membership;
-    const answered = members.filter((node) => this.candidacy.hasHeard(node)).length;
-    return this.candidacy.needsNobody && answered < majority(nodeCount(members.length)) - 1;
+    const answered = members.filter((node) => this.campaign.hasHeard(node)).length;
+    return this.campaign.needsNobody && answered < majority(nodeCount(members.length)) - 1;
   }
 
   /** A readmission needs an election under one unbroken lock (members/readmission.ts). */
   private get votesEndWithLock(): boolean {
     const { promotable, inMemory } = this.raft.state.settings;
-    return promotable !== true && (inMemory || this.candidacy.hasVoteFromMemory);
+    return promotable !== true && (inMemory || this.campaign.hasVoteFromMemory);
   }
 
   private recordVote({ message: vote, replyTo }: Addressed<MessageOf<'vote'>>, step: Step): void {
     const { hardState } = this.raft.state;
     if (vote.lastLog === hardState.identity) hardState.learnTrim(vote, step);
-    this.candidacy.recordVote(step.now, vote, replyTo, step.out);
+    this.campaign.recordVote(step.now, vote, replyTo, step.out);
     step.out.push(trace('debug', 'vote.received', { peer: vote.node, granted: vote.granted, epoch: vote.claimed }));
   }
 
   /** Ends the campaign if it is decided. `isLockConfirmed`: the broker has just confirmed the lock. */
   private poll(step: Step, isLockConfirmed = false): void {
-    const { raft, candidacy } = this;
+    const { raft, campaign } = this;
     const { state } = raft;
-    const verdict = candidacy.verdict(step.now, this.bootstrapFacts(step.now));
+    const verdict = campaign.verdict(step.now, this.bootstrapFacts(step.now));
     if (verdict === 'pending') return;
-    state.stalledCatchUps = verdict === 'retry' && candidacy.progress === 0 ? state.stalledCatchUps + 1 : 0;
+    state.stalledCatchUps = verdict === 'retry' && campaign.progress === 0 ? state.stalledCatchUps + 1 : 0;
     if (verdict === 'retry') return raft.becomeStandby(step);
     if (verdict === 'contradicted') {
-      raft.becomeStandby(step, candidacy.source);
+      raft.becomeStandby(step, campaign.source);
       return raft.revokeForce(step);
     }
-    if (candidacy.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
+    if (campaign.needsNobody && state.isBehind(step.now)) return this.renewStore(step);
     if (this.mustAwaitMembers(step.now)) return;
     if (this.mustConfirmLock && !isLockConfirmed) step.out.push({ do: 'confirmLock' });
-    else raft.becomeLeader(candidacy.voteRequest, step);
+    else raft.becomeLeader(campaign.voteRequest, step);
   }
 
   /** A sole voter that is behind a member has lost records. */
@@ -179,7 +179,7 @@ export class Candidate implements Phase {
   private adoptReportedLog(step: Step): void {
     const { force, self, listening, hardState } = this.raft.state;
     const { identity } = hardState;
-    if (this.candidacy.isCatchingUp) return;
+    if (this.campaign.isCatchingUp) return;
     const prepared = force.isPrepared(step.now) ? listening.heard.toForce(step.now, identity) : null;
     const log = listening.heard.adoptable(step.now, identity, self) ?? prepared;
     if (log === null || !extendsLog(log, identity)) return;

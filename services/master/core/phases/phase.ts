@@ -2,7 +2,7 @@
 import type { Identity } from '#protocol/identity';
 import type { LogRecord, Voter } from '#protocol/record';
 import type { MemberMessage, MessageOf, Sender } from '#protocol/wire/messages';
-import type { Candidacy } from '../election/candidacy';
+import type { Campaign } from '../election/campaign';
 import type { EventOf, Step } from '../events';
 import type { Refused } from '../refusals';
 import type { MasterState } from '../state';
@@ -68,7 +68,7 @@ export interface RaftNode {
   readonly canSend: boolean;
   readonly isLockedOut: boolean;
   becomeStandby(step: Step, contradictedBy?: Voter | null): void;
-  becomeCandidate(candidacy: Candidacy): void;
+  becomeCandidate(campaign: Campaign): void;
   becomeLeader(voteRequest: Sender, step: Step): void;
   stepDown(epoch: number, step: Step): void;
   adoptLog(log: Identity, step: Step): void;

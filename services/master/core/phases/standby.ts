@@ -7,8 +7,8 @@ import type { Voter } from '#protocol/record';
 import { trace } from '#protocol/trace';
 import { includesVoter, sameVoter } from '#protocol/voters';
 import { type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
-import { Candidacy } from '../election/candidacy';
-import { PreCandidacy } from '../election/pre-candidacy';
+import { Campaign } from '../election/campaign';
+import { PreCampaign } from '../election/pre-campaign';
 import type { Step } from '../events';
 import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 
@@ -16,14 +16,14 @@ export class Standby implements Phase {
   readonly name = 'standby';
   /** Another node leads, or has a better claim: this promotable node is to become a secondary. */
   isSuperseded = false;
-  private readonly preCandidacy: PreCandidacy;
+  private readonly preCampaign: PreCampaign;
 
   /** @param conflicting the store whose log is ahead, and lacks entries that are committed here */
   constructor(
     private readonly raft: RaftNode,
     private conflicting: Voter | null = null,
   ) {
-    this.preCandidacy = new PreCandidacy(raft.state.self, electionTimeoutMs(raft.state.settings) / 2);
+    this.preCampaign = new PreCampaign(raft.state.self, electionTimeoutMs(raft.state.settings) / 2);
   }
 
   step(event: PhaseEvent, step: Step): void {
@@ -34,7 +34,7 @@ export class Standby implements Phase {
       case 'tickPreVote':
         return this.requestPreVotes(event.random, step);
       case 'preVoted':
-        state.isNominated ||= this.preCandidacy.recordAnswer(event.message, state.membership.configuration.voters);
+        state.isNominated ||= this.preCampaign.recordAnswer(event.message, state.membership.configuration.voters);
         return;
       case 'preVote':
         return this.grantPreVote(event, step);
@@ -98,11 +98,11 @@ export class Standby implements Phase {
     const { identity } = hardState;
     const voteRequest: Sender = { epoch, reign, log: identity };
     const terms = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
-    const candidacy = new Candidacy(log, { ...settings, ...terms, voteRequest, self, stalls });
-    raft.becomeCandidate(candidacy);
+    const campaign = new Campaign(log, { ...settings, ...terms, voteRequest, self, stalls });
+    raft.becomeCandidate(campaign);
     hardState.save({ epoch, reign, votedFor: `${self.node}/${self.store}` }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));
-    candidacy.start(step.now, step.out);
+    campaign.start(step.now, step.out);
   }
 
   /** A forced epoch is also above those in every log that was heard: their branches end here. */
@@ -116,7 +116,7 @@ export class Standby implements Phase {
     const { self, log, broker, hardState, hasPreVotes, membership } = this.raft.state;
     const { voters } = membership.configuration;
     if (!hasPreVotes || !broker.hasControl || voters.length < 2 || !includesVoter(voters, self)) return;
-    const round = this.preCandidacy.takeRound(now, random);
+    const round = this.preCampaign.takeRound(now, random);
     if (round === null) return;
     const { epoch, reign } = hardState.current;
     const sender = { epoch, reign, log: hardState.identity, node: self.node };

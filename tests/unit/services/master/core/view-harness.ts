@@ -1,5 +1,5 @@
 /** The state of a master for the tests of its view: each part is set as the machine would set it. */
-import { Candidacy } from '#master/core/election/candidacy';
+import { Campaign } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import { Raft } from '#master/core/raft';
 import type { MasterCoreSettings } from '#master/core/settings';
@@ -81,8 +81,8 @@ export class ViewHarness {
     const { secondaries, quorumAppend: needsVotes, heartbeatIntervalMs } = settings;
     const voteRequest = { epoch: 2, reign: REIGN, log: this.view.identity };
     const options = { voteRequest, self, secondaries, needsVotes, forced: false, heartbeatIntervalMs };
-    this.raft.becomeCandidate(new Candidacy(log, options));
-    this.candidate.candidacy.recordOwnVoteDurable(now, []);
+    this.raft.becomeCandidate(new Campaign(log, options));
+    this.candidate.campaign.recordOwnVoteDurable(now, []);
     return this;
   }
 
@@ -113,11 +113,11 @@ export class ViewHarness {
 
   /** The member answers this master's claim. */
   answer(node: string): this {
-    const { candidacy } = this.candidate;
-    const { voteRequest } = candidacy;
+    const { campaign } = this.candidate;
+    const { voteRequest } = campaign;
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const said = { granted: true, claimed: voteRequest.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
-    candidacy.recordVote(0, { type: 'vote', ...voteRequest, ...said, ...end, node, store: 'disk' }, null, []);
+    campaign.recordVote(0, { type: 'vote', ...voteRequest, ...said, ...end, node, store: 'disk' }, null, []);
     return this;
   }
 

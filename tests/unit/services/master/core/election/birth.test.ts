@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { type Answer, type BirthFacts, type BirthMode, blanksNeeded, mayBegin } from '#master/core/election/birth';
-import { type BirthSituation, Candidacy } from '#master/core/election/candidacy';
+import { type BirthSituation, Campaign } from '#master/core/election/campaign';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { controlRecord, type LogRecord } from '#protocol/record';
@@ -187,19 +187,19 @@ describe('a claimant', () => {
   };
 
   /** One that has promised its claim and got the answer of a blank secondary. */
-  function answered(records: readonly LogRecord[], log: string | null): Candidacy {
+  function answered(records: readonly LogRecord[], log: string | null): Campaign {
     const outline = new LogOutline();
     for (const record of records) outline.append(record);
     const voteRequest = { epoch: 2, reign: 'eeeeeeeeeeeeeeee', log };
     const options = { voteRequest, self: SELF, secondaries: ['s1', 's2'], needsVotes: true, forced: false };
     const replica = new ReplicaLog({ outline, checksum: 0, commit: 0 });
-    const candidacy = new Candidacy(replica, { ...options, heartbeatIntervalMs: 500 });
-    candidacy.recordOwnVoteDurable(0, []);
+    const campaign = new Campaign(replica, { ...options, heartbeatIntervalMs: 500 });
+    campaign.recordOwnVoteDurable(0, []);
     const end = { lastIndex: 0, lastEpoch: 0, lastReign: '', lastLog: null, lastSeq: 0 };
     const store = { storeKind: 'disk', voters: [] as MessageOf<'vote'>['voters'] } as const;
     const voter = { node: 's2', store: 'B', granted: true, claimed: 2 };
-    candidacy.recordVote(0, { type: 'vote', ...voteRequest, log: null, ...voter, ...end, ...store }, 's2', []);
-    return candidacy;
+    campaign.recordVote(0, { type: 'vote', ...voteRequest, log: null, ...voter, ...end, ...store }, 's2', []);
+    return campaign;
   }
 
   test('waits with it until whoever is connected could answer', () => {

@@ -1,5 +1,5 @@
 /** A candidacy for the tests: what a master would do around it. */
-import { type BirthSituation, Candidacy } from '#master/core/election/candidacy';
+import { type BirthSituation, Campaign } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -48,7 +48,7 @@ export interface Given {
 /** A candidacy of the moment 0, with the log that it is about. */
 export class Candidate {
   readonly log: ReplicaLog;
-  readonly candidacy: Candidacy;
+  readonly campaign: Campaign;
 
   constructor({ records = logOf([SELF, S1, S2]), commit = 0, log = 'r1', needsVotes = true, forced = false }: Given) {
     const outline = new LogOutline();
@@ -61,16 +61,16 @@ export class Candidate {
       needsVotes,
       forced,
     };
-    this.candidacy = new Candidacy(this.log, { ...options, heartbeatIntervalMs: INTERVAL_MS });
+    this.campaign = new Campaign(this.log, { ...options, heartbeatIntervalMs: INTERVAL_MS });
   }
 
   hardState(): this {
-    this.candidacy.recordOwnVoteDurable(0, []);
+    this.campaign.recordOwnVoteDurable(0, []);
     return this;
   }
 
   verdict(now = 0, birth = SITUATION) {
-    return this.candidacy.verdict(now, birth);
+    return this.campaign.verdict(now, birth);
   }
 
   /** Takes a vote; by default it is granted to this claim. */
@@ -78,19 +78,19 @@ export class Candidate {
     const end = { lastIndex: 4, lastEpoch: 1, lastReign: 'r1', lastLog: 'r1', lastSeq: 2 };
     const about = { granted: true, claimed: VOTE_REQUEST.epoch, storeKind: 'disk', voters: [] as Voter[] } as const;
     const out: MasterEffect[] = [];
-    this.candidacy.recordVote(0, { type: 'vote', ...VOTE_REQUEST, ...from, ...end, ...about, ...said }, replyTo, out);
+    this.campaign.recordVote(0, { type: 'vote', ...VOTE_REQUEST, ...from, ...end, ...about, ...said }, replyTo, out);
     return out;
   }
 
   tick(now: number): MasterEffect[] {
     const out: MasterEffect[] = [];
-    this.candidacy.tick(now, out);
+    this.campaign.tick(now, out);
     return out;
   }
 
   receive(message: MessageOf<'entries' | 'diverged'>): MasterEffect[] {
     const out: MasterEffect[] = [];
-    this.candidacy.receive(0, message, out);
+    this.campaign.receive(0, message, out);
     return out;
   }
 
@@ -100,7 +100,7 @@ export class Candidate {
     for (const effect of effects) {
       if (effect.do !== 'store') continue;
       this.log.recordStored(effect.generation, 0);
-      this.candidacy.recordStored(0, out);
+      this.campaign.recordStored(0, out);
     }
     return out;
   }

@@ -30,7 +30,7 @@ import { Election, type Refuser } from './election';
 import { VotePace } from './vote-pace';
 
 /** The facts that a candidacy begins with. */
-interface CandidacyOptions extends Timers {
+interface CampaignOptions extends Timers {
   /** The claim. Its `log` is the claimed log; null: this node knows of none. */
   readonly voteRequest: Sender;
   readonly self: Voter;
@@ -62,7 +62,7 @@ const ANSWER_INTERVALS = 2;
 const SETTLING_INTERVALS = 0.5;
 
 /** One claim and the steps after it. Positions are indexes of records, times are milliseconds. */
-export class Candidacy {
+export class Campaign {
   /** As of the last tick, a vote may still be on its way to a disk. */
   waitsForDisks = true;
   /** Time of the first claim. */
@@ -79,7 +79,7 @@ export class Candidacy {
 
   constructor(
     private readonly log: ReplicaLog,
-    private readonly options: CandidacyOptions,
+    private readonly options: CampaignOptions,
   ) {
     const { outline } = log;
     const voters = outline.newestConfiguration().members?.voters ?? [];

@@ -1,4 +1,4 @@
-import type { BirthSituation } from '#master/core/election/candidacy';
+import type { BirthSituation } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import type { MessageOf } from '#protocol/wire/messages';
 import {
@@ -22,17 +22,17 @@ describe('a claim', () => {
   test('is not sent before its promise is durable, nor won, although nobody else votes', () => {
     const candidate = new Candidate({ records: logOf([SELF]) });
     const out = candidate.tick(0);
-    candidate.candidacy.sendVoteRequest(0, out);
-    candidate.candidacy.sendVoteRequestTo('q1', out);
+    candidate.campaign.sendVoteRequest(0, out);
+    candidate.campaign.sendVoteRequestTo('q1', out);
     expect([out, candidate.verdict()]).toEqual([[], 'pending']);
     expect(candidate.hardState().verdict()).toBe('won');
   });
 
   test('goes to all nodes once it is promised, with the end of the log and the store', () => {
-    const { candidacy } = new Candidate({});
+    const { campaign } = new Candidate({});
     const out: MasterEffect[] = [];
-    candidacy.recordOwnVoteDurable(0, out);
-    candidacy.recordOwnVoteDurable(0, out);
+    campaign.recordOwnVoteDurable(0, out);
+    campaign.recordOwnVoteDurable(0, out);
     const end = { lastIndex: 4, lastEpoch: 1, lastReign: 'r1', lastLog: 'r1', lastSeq: 2 };
     expect(out).toEqual([{ do: 'broadcast', message: { type: 'claim', ...VOTE_REQUEST, ...SELF, ...end } }]);
   });
@@ -45,7 +45,7 @@ describe('a claim', () => {
 
   test('is sent at once to a node that has not received it', () => {
     const out: MasterEffect[] = [];
-    new Candidate({}).hardState().candidacy.sendVoteRequestTo('q1', out);
+    new Candidate({}).hardState().campaign.sendVoteRequestTo('q1', out);
     expect(out).toMatchObject([{ do: 'send', to: 'q1', message: { type: 'claim', epoch: 5 } }]);
   });
 
@@ -81,9 +81,9 @@ describe('a candidate that is behind', () => {
       { do: 'trace', event: 'log.catching-up', facts: { from: 's1', index: 6 } },
       { do: 'send', to: 'q-s1', message: { type: 'fetch', ...VOTE_REQUEST, node: 'master', from: 5 } },
     ]);
-    expect([candidate.candidacy.isCatchingUp, candidate.candidacy.source?.node]).toEqual([true, 's1']);
+    expect([candidate.campaign.isCatchingUp, candidate.campaign.source?.node]).toEqual([true, 's1']);
     const stored = candidate.receive(FOLLOWING);
-    expect([candidate.verdict(), candidate.candidacy.progress]).toEqual(['pending', 1]);
+    expect([candidate.verdict(), candidate.campaign.progress]).toEqual(['pending', 1]);
     candidate.store(stored);
     expect(candidate.verdict()).toBe('retry');
   });
@@ -127,7 +127,7 @@ describe('a candidate that is behind', () => {
   test('stays with its first source, whoever refuses later', () => {
     const candidate = behind();
     expect(candidate.hear(S2, { ...BEHIND, lastIndex: 90 })).toEqual([]);
-    expect(candidate.candidacy.source?.node).toBe('s1');
+    expect(candidate.campaign.source?.node).toBe('s1');
   });
 
   test.each([
@@ -136,7 +136,7 @@ describe('a candidate that is behind', () => {
   ])('ignores an answer to the claim of another %s', (_, other) => {
     const candidate = behind();
     expect(candidate.receive({ ...FOLLOWING, ...other })).toEqual([]);
-    expect([candidate.log.outline.lastIndex, candidate.candidacy.progress]).toEqual([4, 0]);
+    expect([candidate.log.outline.lastIndex, candidate.campaign.progress]).toEqual([4, 0]);
   });
 });
 
@@ -148,7 +148,7 @@ test.each<[what: string, said: Partial<MessageOf<'vote'>>, replyTo: string | nul
 ])('nothing is fetched from a node %s', (_, said, replyTo) => {
   const candidate = new Candidate({}).hardState();
   expect(candidate.hear(S1, said, replyTo)).toEqual([]);
-  expect([candidate.candidacy.isCatchingUp, candidate.receive(FOLLOWING)]).toEqual([false, []]);
+  expect([candidate.campaign.isCatchingUp, candidate.receive(FOLLOWING)]).toEqual([false, []]);
 });
 
 test('a candidate that is elected fetches nothing from a node that is ahead', () => {
@@ -173,7 +173,7 @@ describe('an operator’s force', () => {
   test('may come during the claim', () => {
     const candidate = new Candidate({}).hardState();
     expect(candidate.verdict(60_000)).toBe('pending');
-    candidate.candidacy.force();
+    candidate.campaign.force();
     expect(candidate.verdict(60_000)).toBe('won');
   });
 
@@ -213,7 +213,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['the only voter, without a need of votes', false, { records: logOf([SELF]), needsVotes: false }],
   ['blank', false, { records: [], log: null }],
 ])('is its own vote enough for a candidate that is %s: %s', (_, expected, given) => {
-  expect(new Candidate(given).candidacy.needsNobody).toBe(expected);
+  expect(new Candidate(given).campaign.needsNobody).toBe(expected);
 });
 
 describe('what is missing, in words', () => {
@@ -236,26 +236,26 @@ describe('what is missing, in words', () => {
       { ...NOWHERE, mode: 'never' },
     ],
     ['answers from s1, s2, which may hold the log', blank(), NOWHERE],
-  ])('%s', (words, { candidacy }, birth) => {
-    expect(candidacy.waitingFor(birth)).toBe(words);
+  ])('%s', (words, { campaign }, birth) => {
+    expect(campaign.waitingFor(birth)).toBe(words);
   });
 
   test('only the nodes that have not answered are named as silent', () => {
     const candidate = blank();
     candidate.hear(S1, { log: null, granted: true });
-    expect(candidate.candidacy.waitingFor(NOWHERE)).toBe('answers from s2, which may hold the log');
-    expect(candidate.candidacy.waitingFor(SITUATION)).toMatch(/; no answer yet: s2$/);
+    expect(candidate.campaign.waitingFor(NOWHERE)).toBe('answers from s2, which may hold the log');
+    expect(candidate.campaign.waitingFor(SITUATION)).toMatch(/; no answer yet: s2$/);
   });
 
   test('when all have answered, and the broker knows of a log, it is an operator', () => {
     const candidate = blank();
     for (const voter of [S1, S2]) candidate.hear(voter, { log: null });
-    expect(candidate.candidacy.waitingFor(NOWHERE)).toMatch(/^an operator: .*rlog force --new$/);
-    expect(candidate.candidacy.waitingFor({ ...NOWHERE, freshBroker: true })).toBe('answers from its secondaries');
+    expect(candidate.campaign.waitingFor(NOWHERE)).toMatch(/^an operator: .*rlog force --new$/);
+    expect(candidate.campaign.waitingFor({ ...NOWHERE, freshBroker: true })).toBe('answers from its secondaries');
   });
 
   test('its line for logs names the votes, and the source of a catch-up', () => {
-    expect(`${new Candidate({}).candidacy}`).toBe('claim 5 granted 1/3');
-    expect(`${behind().candidacy}`).toBe('claim 5 granted 1/3 catching up from s1');
+    expect(`${new Candidate({}).campaign}`).toBe('claim 5 granted 1/3');
+    expect(`${behind().campaign}`).toBe('claim 5 granted 1/3 catching up from s1');
   });
 });

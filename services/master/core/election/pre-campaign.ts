@@ -6,7 +6,7 @@ import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority } from '#protocol/voters';
 import type { MessageOf } from '#protocol/wire/messages';
 
-export class PreCandidacy {
+export class PreCampaign {
   private round: { readonly id: number; readonly granted: Voter[] } | null = null;
   /** Null: the wait has not begun. */
   private nextRoundAt: number | null = null;
