@@ -213,9 +213,9 @@ function createQueueWatch(view: MasterView, { settings, logger }: Context): Queu
  */
 function coreSettings(settings: MasterSettings, store: LogStore): CoreSettings {
   const logId = namedLogId(settings);
-  const mode = settings.logId === 'new' || store.mayBegin ? 'new' : 'auto';
-  const birth = settings.standby || logId !== null ? 'never' : mode;
+  const mode = settings.logId === 'new' || store.mayBootstrap ? 'new' : 'auto';
+  const bootstrap = settings.standby || logId !== null ? 'never' : mode;
   const { nodeId: node, retention } = settings;
   const idRetention = retention?.ids ?? null;
-  return { ...settings, idRetention, node, store: store.storeId, birth, logId, inMemory: isInMemory(store.kind) };
+  return { ...settings, idRetention, node, store: store.storeId, bootstrap, logId, inMemory: isInMemory(store.kind) };
 }

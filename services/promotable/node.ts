@@ -71,7 +71,7 @@ export class PromotableNode {
       callbackThrew: (error) => handle.fail(error),
     });
     const hasPreVotes = settings.master.quorumAppend;
-    this.succession = new Succession({ ...settings[first], node, isFounder: first === 'master', hasPreVotes });
+    this.succession = new Succession({ ...settings[first], node, isBootstrapNode: first === 'master', hasPreVotes });
   }
 
   /** Starts in the first role. Rejects if the store or the port fails. */

@@ -130,7 +130,7 @@ export interface LogStore extends StreamLookups {
    * An operator has permitted this node to begin a log (begin-permission.ts), and the store held no
    * list of members when it was opened.
    */
-  readonly mayBegin: boolean;
+  readonly mayBootstrap: boolean;
   /** Null while there is room. Only entries are refused; promises and control records are taken. */
   readonly shortage: Shortage | null;
   /** What corruption has taken from this store and no repair has brought back, as sentences for the operator. */

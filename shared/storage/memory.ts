@@ -56,7 +56,7 @@ export class MemoryLogStore implements LogStore {
   readonly opened = new LogOutline();
   readonly openedPart: LogRecord['part'];
   /** The permission is a file in a folder, and this store has none. */
-  readonly mayBegin = false;
+  readonly mayBootstrap = false;
   readonly shortage = null;
   readonly losses = [];
   readonly damage = NO_DAMAGE;

@@ -339,10 +339,10 @@ export function logStoreContract(name: string, factory: LogStoreFactory): void {
     });
 
     test('without a permission to begin a log there is none to consume', async () => {
-      expect(store.mayBegin).toBe(false);
+      expect(store.mayBootstrap).toBe(false);
       await store.consumePermission();
       await store.consumePermission();
-      expect(store.mayBegin).toBe(false);
+      expect(store.mayBootstrap).toBe(false);
     });
 
     test('a closed store refuses everything', async () => {

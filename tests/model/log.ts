@@ -61,7 +61,7 @@ export class Log {
   static readonly EMPTY = new Log(null, null);
 
   /** Who began the log, as its first record says. */
-  get founder(): Voter | null {
+  get bootstrapVoter(): Voter | null {
     return this.path[1]?.record?.by ?? null;
   }
 

@@ -17,7 +17,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     name: 'begins on the word of m - 1 on any broker',
     rules: {
       ...REAL_RULES,
-      mayBegin: (facts) => REAL_RULES.mayBegin({ ...facts, freshBroker: true }),
+      mayBootstrap: (facts) => REAL_RULES.mayBootstrap({ ...facts, freshBroker: true }),
     },
     setup: { ...SMALL, most },
     start: 'young',
@@ -29,7 +29,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     name: 'begins on a broker that knows of no log without asking anybody',
     rules: {
       ...REAL_RULES,
-      mayBegin: (facts) => REAL_RULES.mayBegin({ ...facts, needsVotes: false }),
+      mayBootstrap: (facts) => REAL_RULES.mayBootstrap({ ...facts, needsVotes: false }),
     },
     setup: { ...SMALL, most: { ...most, brokerLosses: true } },
     start: 'grown',
@@ -144,7 +144,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
   {
     // Former fault: a log is begun a second time, under its own id.
     name: 'takes the first records of another store for a torn first write',
-    rules: { ...REAL_RULES, isTornBirth: (founder) => founder !== null },
+    rules: { ...REAL_RULES, isTornBootstrap: (bootstrapVoter) => bootstrapVoter !== null },
     setup: { ...SMALL, mode: 'new', most: { ...most, entries: 1 } },
     start: 'grown',
     depth: 6,

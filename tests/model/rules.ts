@@ -3,7 +3,7 @@
  * functions; the others are written down here, one each, as the design says them. A planted change
  * replaces one of them, and the search must find what that breaks.
  */
-import { isTornBirth, mayBegin } from '#master/core/election/birth';
+import { isTornBootstrap, mayBootstrap } from '#master/core/election/bootstrap';
 import { type HeardLog, HeardLogs } from '#master/core/election/heard-logs';
 import { nextConfiguration } from '#master/core/members/configuration-change';
 import { extendsLog, type Identity, isForeign, isPrefixOf } from '#protocol/identity';
@@ -20,8 +20,8 @@ interface Candidate {
 }
 
 export const REAL_RULES = {
-  mayBegin,
-  isTornBirth,
+  mayBootstrap,
+  isTornBootstrap,
   nextList: nextConfiguration,
   isForeign,
   /** Is a voter of a list this very node, with the store that it has now? */

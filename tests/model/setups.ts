@@ -1,10 +1,10 @@
 /** The clusters that are searched. */
-import type { BirthMode } from '#master/core/election/birth';
+import type { BootstrapMode } from '#master/core/election/bootstrap';
 
 export interface Setup {
   readonly secondaries: number;
   readonly standby: boolean;
-  readonly mode: BirthMode;
+  readonly mode: BootstrapMode;
   /** LOG_ID names the log that was begun first. */
   readonly logIdNamed: boolean;
   /** Every node keeps its log in memory: what is lost is lost by a restart. */

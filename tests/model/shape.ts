@@ -1,7 +1,7 @@
 /**
  * What a cluster is made of: its nodes by number and by name, and what the settings say of them.
  */
-import type { BirthMode } from '#master/core/election/birth';
+import type { BootstrapMode } from '#master/core/election/bootstrap';
 import type { MembersControl, Voter } from '#protocol/record';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { Log } from './log';
@@ -54,7 +54,7 @@ export class Shape {
     return { control: 'members', members: this.members, voters: [voter] };
   }
 
-  modeOf(at: number): BirthMode {
+  modeOf(at: number): BootstrapMode {
     return at === 0 ? this.setup.mode : 'never';
   }
 

@@ -186,7 +186,7 @@ describe('a master that is the only voter, with a disk that was set back, hears 
 });
 
 test('a master that is to begin a log, and was cut off without noticing, begins none beside that of the others', () => {
-  const toBegin: Cores['master'] = (settings, start) => REAL_CORES.master({ ...settings, birth: 'new' }, start);
+  const toBegin: Cores['master'] = (settings, start) => REAL_CORES.master({ ...settings, bootstrap: 'new' }, start);
   const cluster = settled({ secondaries: ['s1', 's2'], cores: { ...REAL_CORES, master: toBegin } });
   cluster.kill('master');
   cluster.wipe('master');

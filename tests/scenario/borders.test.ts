@@ -461,7 +461,7 @@ test('two masters that may both begin: who has lost the log still begins none be
   const both = {
     ...REAL_CORES,
     master: (...[settings, start]: Parameters<typeof REAL_CORES.master>) =>
-      REAL_CORES.master({ ...settings, birth: 'auto' }, start),
+      REAL_CORES.master({ ...settings, bootstrap: 'auto' }, start),
   };
   const cluster = settled({ secondaries: ['s1', 's2'], cores: both });
   cluster.kill('master', 's1', 's2');

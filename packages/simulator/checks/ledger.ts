@@ -3,7 +3,7 @@
  * force, or what was promised with w ≥ m would not have to survive (S4). A voter is lost when its
  * node has another store by now. And when a log may begin, or be taken, beside the one there is.
  */
-import { blanksNeeded } from '#master/core/election/birth';
+import { blanksNeeded } from '#master/core/election/bootstrap';
 import { logIdOf } from '#protocol/identity';
 import type { LogRecord, MembersControl, Voter } from '#protocol/record';
 import type { World } from '../model/world';
@@ -44,15 +44,18 @@ export interface Losses {
  * secondaries as an append needs, and a master that may lead them: one that is blank and may begin,
  * at a broker that knows of no log; or one that holds another log, or finds it at somebody's.
  */
-export function mayBeginBeside(world: World, { disks = [], brokerData = false, strangeDisk = false }: Losses): boolean {
+export function mayBootstrapBeside(
+  world: World,
+  { disks = [], brokerData = false, strangeDisk = false }: Losses,
+): boolean {
   const { masters, inMemory = false } = world.options;
-  const founder = masters[0] ?? '';
-  const secondaries = world.options.secondaries.filter((node) => node !== founder);
+  const bootstrapNode = masters[0] ?? '';
+  const secondaries = world.options.secondaries.filter((node) => node !== bootstrapNode);
   const blank = secondaries.filter((node) => disks.includes(node) || isBlank(world, node)).length;
   if (blank < blanksNeeded({ secondaries, needsVotes: true }) || logsOf(world).size === 0) return false;
   if (strangeDisk || logsOf(world).size > 1) return true;
   const isUnknown = brokerData || !world.broker.knowsLog || (inMemory && blank === secondaries.length);
-  return isUnknown && (disks.includes(founder) || isBlank(world, founder));
+  return isUnknown && (disks.includes(bootstrapNode) || isBlank(world, bootstrapNode));
 }
 
 /** Ids of all logs that some disk holds or belongs to. */

@@ -23,7 +23,7 @@ export class Promotion {
     settings: SuccessionSettings,
   ) {
     this.succession = new Succession(settings);
-    if (settings.isFounder) this.succession.becomeMaster();
+    if (settings.isBootstrapNode) this.succession.becomeMaster();
   }
 
   get isNominated(): boolean {

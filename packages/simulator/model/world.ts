@@ -165,13 +165,13 @@ export class World {
   start(node: string): void {
     if (this.processes.has(node) || this.promotions.has(node)) return;
     const { masters, quorumAppend: hasPreVotes, isPromotable = false } = this.options;
-    const isFounder = node === masters[0];
+    const isBootstrapNode = node === masters[0];
     if (isPromotable)
       this.promotions.set(
         node,
-        new Promotion(this, this.controlOf(node), { node, isFounder, hasPreVotes, ...this.timersOf(node) }),
+        new Promotion(this, this.controlOf(node), { node, isBootstrapNode, hasPreVotes, ...this.timersOf(node) }),
       );
-    this.startAs(node, masters.includes(node) && (isFounder || !isPromotable) ? 'master' : 'secondary');
+    this.startAs(node, masters.includes(node) && (isBootstrapNode || !isPromotable) ? 'master' : 'secondary');
   }
 
   /** The node stops in order, and starts in the other role after `delayMs`, unless it is killed meanwhile. */
@@ -391,7 +391,7 @@ export class World {
       promotable: isPromotable,
       isNominated: this.promotions.get(node)?.isNominated ?? false,
       openMembership,
-      birth: node === this.options.masters[0] && this.logId === null ? 'auto' : 'never',
+      bootstrap: node === this.options.masters[0] && this.logId === null ? 'auto' : 'never',
       logId: this.logId,
       inMemory: this.options.inMemory ?? false,
       quorumAppend,

@@ -129,9 +129,9 @@ export function listChanges(nemesis: Nemesis): void {
   }
 }
 
-export function births(nemesis: Nemesis): void {
+export function bootstraps(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
-  const [founder = ''] = profile.masters;
+  const [bootstrapNode = ''] = profile.masters;
   if (profile.secondaries.length >= 4 && random.chance(0.6)) young();
   else round(random.between(2, 6));
 
@@ -145,10 +145,10 @@ export function births(nemesis: Nemesis): void {
     nemesis.plan(random.between(2_000, 2_500), () => nemesis.act('remove', first));
     nemesis.plan(random.between(3_000, 3_500), () => nemesis.act('admit', first));
     nemesis.plan(random.between(4_000, 5_000), () => {
-      nemesis.lose(founder, 'wipe');
+      nemesis.lose(bootstrapNode, 'wipe');
       for (const node of others) nemesis.cut(node);
       for (const node of blank) world.allow(node);
-      nemesis.plan(random.below(300), () => nemesis.start(founder));
+      nemesis.plan(random.below(300), () => nemesis.start(bootstrapNode));
       nemesis.plan(random.between(1_000, 5_000), () => {
         for (const node of others) world.allow(node);
         nemesis.plan(random.below(1_000), () => round(2));
@@ -158,16 +158,16 @@ export function births(nemesis: Nemesis): void {
 
   function round(left: number): void {
     if (left === 0) return nemesis.startRandom();
-    nemesis.slowDisk(founder, random.chance(0.6) ? random.between(5, 150) : 0);
+    nemesis.slowDisk(bootstrapNode, random.chance(0.6) ? random.between(5, 150) : 0);
     when(
       nemesis,
-      () => isElected(nemesis, founder),
+      () => isElected(nemesis, bootstrapNode),
       () => {
         nemesis.plan(random.chance(0.7) ? random.below(40) : random.below(800), () => {
-          nemesis.kill(founder);
-          if (random.chance(0.2)) nemesis.act('lose broker data', founder);
+          nemesis.kill(bootstrapNode);
+          if (random.chance(0.2)) nemesis.act('lose broker data', bootstrapNode);
           for (const node of profile.secondaries) if (random.chance(0.3)) away(node);
-          nemesis.plan(random.below(1_200), () => nemesis.start(founder));
+          nemesis.plan(random.below(1_200), () => nemesis.start(bootstrapNode));
           nemesis.plan(random.below(2_500), () => round(left - 1));
         });
       },

@@ -5,7 +5,7 @@
  */
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { GuaranteeLedger } from '../checks/guarantee-ledger';
-import { type Losses, logAt, mayBeginBeside, mayLose } from '../checks/ledger';
+import { type Losses, logAt, mayBootstrapBeside, mayLose } from '../checks/ledger';
 import { CALM } from '../model/faults';
 import type { MasterProcess } from '../model/master-process';
 import type { World } from '../model/world';
@@ -263,7 +263,7 @@ export class Nemesis {
 
   /** May this be lost? What is not promised to be survived ends the promise, or is not done. */
   private mayDo(losses: Losses, isMinority = true): boolean {
-    if (!this.ledger.isGuaranteed || (isMinority && !mayBeginBeside(this.world, losses))) return true;
+    if (!this.ledger.isGuaranteed || (isMinority && !mayBootstrapBeside(this.world, losses))) return true;
     if (this.profile.wild?.isBeyond !== true) return false;
     this.ledger.giveUp(JSON.stringify(losses));
     return true;

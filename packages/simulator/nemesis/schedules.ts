@@ -14,7 +14,7 @@
 
 import { isElected, leadingMaster, when } from '../checks/watching';
 import { bitRot } from './bit-rot';
-import { births, listChanges, lostMajority, splitVotes } from './border-schedules';
+import { bootstraps, listChanges, lostMajority, splitVotes } from './border-schedules';
 import { fallbackLock } from './fallback-lock';
 import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
@@ -37,7 +37,7 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
     case 'list changes':
       return listChanges(nemesis);
     case 'births':
-      return births(nemesis);
+      return bootstraps(nemesis);
     case 'split votes':
       return splitVotes(nemesis);
     case 'lost majority':

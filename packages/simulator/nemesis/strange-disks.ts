@@ -9,7 +9,7 @@ import { withNodes } from '#protocol/nodes';
 import { controlRecord, entryRecords, type LogRecord } from '#protocol/record';
 import type { SeededRandom } from '#simulator/seeded-random';
 import type { GuaranteeLedger } from '../checks/guarantee-ledger';
-import { type Losses, logsOf, mayBeginBeside, mayLose } from '../checks/ledger';
+import { type Losses, logsOf, mayBootstrapBeside, mayLose } from '../checks/ledger';
 import { Violation } from '../checks/violation';
 import type { DiskSnapshot } from '../model/disk';
 import type { MasterProcess } from '../model/master-process';
@@ -87,7 +87,7 @@ export class StrangeDisks {
     const { ledger, profile } = this.nemesis;
     if (!ledger.isGuaranteed) return true;
     const isMinority = nodes.every((node) => mayLose(this.world, node, losses.arriving));
-    if (isMinority && !mayBeginBeside(this.world, { ...losses, disks: nodes })) return true;
+    if (isMinority && !mayBootstrapBeside(this.world, { ...losses, disks: nodes })) return true;
     if (profile.wild?.isBeyond !== true) return false;
     ledger.giveUp(what);
     return true;

@@ -79,7 +79,7 @@ export class ElectionView {
   }
 
   /** As `Candidate.isBootstrapping`. */
-  isBeginning(now: number): boolean {
+  isBootstrapping(now: number): boolean {
     return this.candidate?.isBootstrapping(now) === true;
   }
 

@@ -5,7 +5,7 @@ import type { LogOutline } from '#protocol/log/outline';
 import type { LogFormat, LogRecord, Voter } from '#protocol/record';
 import type { HeadOf } from './admission/conditions';
 import type { HadText, SeqOfId } from './admission/idempotency';
-import type { BirthMode } from './election/birth';
+import type { BootstrapMode } from './election/bootstrap';
 
 /** Settings of a master's core, with its node name and store id. Durations are milliseconds. */
 export interface MasterCoreSettings extends Timers, Voter {
@@ -14,7 +14,7 @@ export interface MasterCoreSettings extends Timers, Voter {
   /** May a node that the settings do not name become a member by joining? */
   readonly openMembership: boolean;
   /** In which case this master begins a log if there is none. */
-  readonly birth: BirthMode;
+  readonly bootstrap: BootstrapMode;
   /** Format of a log that this master bootstraps, if it has heard no older node. Left out: 2. */
   readonly logFormat?: LogFormat;
   /** The only log that this node may follow; null: any log, while it holds none. */

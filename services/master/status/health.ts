@@ -55,7 +55,7 @@ export function masterHealth(parts: HealthParts, now: number): MasterHealth {
     identity,
     young,
   } = view;
-  const phase = view.isBeginning(now) && !quorum.ok ? 'reigning' : view.phaseName;
+  const phase = view.isBootstrapping(now) && !quorum.ok ? 'reigning' : view.phaseName;
   const refusal = view.refusal(now);
   const readOnly = refusal !== null || shortage !== null;
   const unsurvivable = view.phaseName === 'reigning' && settings.quorumAppend ? unsurvivableLosses(view) : null;
@@ -166,7 +166,9 @@ function warningsOf(
       `LOG_ID=new, but the log already exists: set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,
     );
   // A master without its disk waits only for a majority of the nodes that its settings name. They omit the founder.
-  const unnamed = members.filter((node) => !settings.secondaries.includes(node) && node !== outline.founder?.node);
+  const unnamed = members.filter(
+    (node) => !settings.secondaries.includes(node) && node !== outline.bootstrapVoter?.node,
+  );
   if (hasLog && settings.logId === 'auto' && settings.openMembership && unnamed.length > 0)
     warnings.push(
       `OPEN_MEMBERSHIP=true with LOG_ID=auto, and SECONDARIES does not name ${unnamed.join(', ')}: complete it or set LOG_ID=${logId}, or a lost disk could bootstrap a second log`,

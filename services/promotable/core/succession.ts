@@ -65,7 +65,7 @@ export type Move = 'probe' | 'ask' | 'look' | 'lead';
 export interface SuccessionSettings extends Timers {
   readonly node: string;
   /** This node may begin the log, and leads without a vote if nobody else does. */
-  readonly isFounder: boolean;
+  readonly isBootstrapNode: boolean;
   /** False with QUORUM_APPEND=false: there are no votes, so only the lock can choose one node. */
   readonly hasPreVotes: boolean;
 }
@@ -201,7 +201,7 @@ export class Succession {
   /** The time from which this node tries to lead. */
   private overdueAt(standing: Following): number {
     const { quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt } = standing;
-    if (!isVoter && !this.settings.isFounder) return Number.POSITIVE_INFINITY;
+    if (!isVoter && !this.settings.isBootstrapNode) return Number.POSITIVE_INFINITY;
     // Without pre-votes, only a free lock lets a node lead, and a live master holds it.
     let at = this.asksForPreVotes(standing) ? standing.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);

@@ -284,7 +284,7 @@ export class LogOutline {
   }
 
   /** The node and store that began the log, by its first record; null: no record names them. */
-  get founder(): Voter | null {
+  get bootstrapVoter(): Voter | null {
     const [first] = this.controls;
     return first?.index === 1 && first.control.control === 'epoch' ? first.control : null;
   }

@@ -16,7 +16,7 @@ import type { Frame } from '../disk/format/frame';
 import type { LogStore } from '../log-store';
 import type { BackupPlace } from './format';
 import { movedEntry } from './moved-entry';
-import { beginningBy, type Origin } from './new-log';
+import { bootstrapRecordOf, type Origin } from './new-log';
 import type { RecordSink } from './restore-point';
 
 /** The folder is not empty, or the backups do not make a log. Nothing was changed. */
@@ -77,7 +77,7 @@ export class Filling implements RecordSink {
     const { lastIndex, lastEpoch, lastSeq: seq } = this.store.opened;
     if (lastIndex === 0)
       await this.appendControls([
-        beginningBy(self, this.options.origin),
+        bootstrapRecordOf(self, this.options.origin),
         { control: 'members', voters: [self], members: [] },
       ]);
     else if (lastEpoch <= epoch)

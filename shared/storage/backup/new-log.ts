@@ -20,13 +20,16 @@ import type { Snapshot } from '../disk/snapshots/snapshot';
 export type Origin = Pick<EpochControl, 'restoredAt' | 'formerLogs'>;
 
 /** The first record of a new log. */
-export function beginningBy(self: Voter, origin: Origin): EpochControl {
+export function bootstrapRecordOf(self: Voter, origin: Origin): EpochControl {
   return { control: 'epoch', reign: randomBytes(REIGN_LENGTH / 2).toString('hex'), ...self, ...origin };
 }
 
 /** The snapshot for a log that begins with this record. */
-export function asNewLog({ base, idCount, ids, streamCount, streams }: Snapshot, beginning: EpochControl): Snapshot {
-  const { reign, node, store } = beginning;
+export function asNewLog(
+  { base, idCount, ids, streamCount, streams }: Snapshot,
+  bootstrapRecord: EpochControl,
+): Snapshot {
+  const { reign, node, store } = bootstrapRecord;
   const former = new LogOutline();
   former.restore(base.outline);
   const { nodes } = former.newestConfiguration().members ?? {};
@@ -34,7 +37,7 @@ export function asNewLog({ base, idCount, ids, streamCount, streams }: Snapshot,
   const newest = (kind: Control['control']): Control[] =>
     base.outline.controls.flatMap(({ control }) => (control.control === kind ? [control] : [])).slice(-1);
   const controls: readonly Control[] = [
-    beginning,
+    bootstrapRecord,
     nodes === undefined ? list : { ...list, nodes: [node] },
     ...newest('format'),
     // It says which ids are forgotten.

@@ -33,7 +33,7 @@ import { type Deviations, deviationsAt } from './deviations';
 import type { Erased, Erasure } from './erasure';
 import { type BackupFile, scanBackup, startOf, withSnapshot } from './file';
 import { Filling, type FillingOptions, RestoreRefused } from './filling';
-import { asNewLog, beginningBy } from './new-log';
+import { asNewLog, bootstrapRecordOf } from './new-log';
 import { RestorePoint, type Until } from './restore-point';
 
 export { RestoreRefused };
@@ -182,7 +182,7 @@ async function beginTrimmed(
     try {
       const storeId = newStoreId();
       const self = { node, store: storeId };
-      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, beginningBy(self, origin)));
+      await beginWithSnapshot(place, storeId, sameLog ? snapshot : asNewLog(snapshot, bootstrapRecordOf(self, origin)));
       await createStore(place, { logName, storeId });
     } finally {
       await lock.release();

@@ -197,7 +197,7 @@ async function recoverStore(
     onDamage: options.onDamage ?? (() => undefined),
     report: options.onRepair ?? (() => undefined),
     found: { holes, controlCount: controls.count },
-    mayBegin: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
+    mayBootstrap: outline.newestConfiguration().members === null && (await hasBeginPermission(options)),
     opened,
     openedPart: part,
     log,

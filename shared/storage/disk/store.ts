@@ -85,7 +85,7 @@ import type { StoreParts } from './store-parts';
 export interface DiskLogStoreParts extends StoreParts {
   readonly syncs: SyncCount;
   /** The node has the permission to begin a log, and the store holds no log. */
-  readonly mayBegin: boolean;
+  readonly mayBootstrap: boolean;
   /** A copy of the outline, for the store's owner. */
   readonly opened: LogOutline;
   readonly openedPart: LogRecord['part'];
@@ -110,7 +110,7 @@ export class DiskLogStore implements LogStore {
   readonly storeId: string;
   readonly opened: LogOutline;
   readonly consumers: ConsumerNames;
-  mayBegin: boolean;
+  mayBootstrap: boolean;
   scrubbedAt: number | null = null;
   scrubSource?: ScrubSource;
 
@@ -134,7 +134,7 @@ export class DiskLogStore implements LogStore {
   constructor(private readonly parts: DiskLogStoreParts) {
     this.storeId = parts.files.storeId;
     this.opened = parts.opened;
-    this.mayBegin = parts.mayBegin;
+    this.mayBootstrap = parts.mayBootstrap;
     this.outline = parts.outline;
     this.consumers = parts.indexes.consumers;
     // A checkpoint saves the next start that reading, as it does for appended bytes.
@@ -299,7 +299,7 @@ export class DiskLogStore implements LogStore {
     await this.changes.keep('the permission to bootstrap a log could not be removed', (files) =>
       files.removePermission(),
     );
-    this.mayBegin = false;
+    this.mayBootstrap = false;
   }
 
   truncateAfter(index: number): Promise<void> {

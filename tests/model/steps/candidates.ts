@@ -2,7 +2,7 @@
  * A master without a reign: it begins a log, takes one that it hears of, wins the votes, is forced,
  * or finds that its store was set back.
  */
-import type { Answer } from '#master/core/election/birth';
+import type { Answer } from '#master/core/election/bootstrap';
 import type { HeardLogs } from '#master/core/election/heard-logs';
 import { branchesBetween, extendsLog, type Identity, isPrefixOf, longerOf } from '#protocol/identity';
 import { isAtLeastAsUpToDate } from '#protocol/log/outline';
@@ -94,9 +94,9 @@ export class Candidates {
     const identity = identityOf(own);
     const mode = this.shape.modeOf(at);
     if (mode === 'never') return null;
-    const may = rules.mayBegin({
+    const may = rules.mayBootstrap({
       mode,
-      isBlank: identity === null || (isWhole(own) && rules.isTornBirth(log.founder, self)),
+      isBlank: identity === null || (isWhole(own) && rules.isTornBootstrap(log.bootstrapVoter, self)),
       inMemory: setup.inMemory,
       freshBroker: !state.brokerKnows,
       secondaries: members,

@@ -3,7 +3,7 @@
  * keeps beside the log.
  */
 
-import type { BirthSituation } from '#master/core/election/campaign';
+import type { BootstrapSituation } from '#master/core/election/campaign';
 import { Listening } from '#master/core/election/listening';
 import type { MasterEffect, MasterEvent } from '#master/core/events';
 import { Leadership } from '#master/core/leadership/leadership';
@@ -25,10 +25,10 @@ class LeadsAtOnce extends MasterMachine {
   }
 }
 
-function beginsOnAnyBroker(): () => void {
+function bootstrapsOnAnyBroker(): () => void {
   const { bootstrapFacts } = Candidate.prototype;
   return replace(Candidate.prototype, 'bootstrapFacts', {
-    value(now: number): BirthSituation {
+    value(now: number): BootstrapSituation {
       return { ...bootstrapFacts.call(this, now), freshBroker: true };
     },
   });
@@ -57,14 +57,14 @@ export const PLANTED_BORDER_BUGS: readonly PlantedBug[] = [
     name: 'a birth on the word of m - 1 on any broker',
     seeds: 100,
     schedule: 'births',
-    plant: beginsOnAnyBroker,
+    plant: bootstrapsOnAnyBroker,
   },
   {
     name: 'announces before the first list is durable',
     seeds: 200,
     schedule: 'births',
     cores: { ...REAL_CORES, master: (settings, start) => new LeadsAtOnce(settings, start) },
-    plant: () => replace(Leadership.prototype, 'isFounded', { get: () => true }),
+    plant: () => replace(Leadership.prototype, 'isBootstrapped', { get: () => true }),
   },
   {
     name: 'the former acks of a foreign node count on',

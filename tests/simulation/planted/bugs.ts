@@ -99,7 +99,7 @@ const takesAnyEpoch = secondariesThatRead((batch, { ballot }) => {
   return { ...batch, epoch, reign };
 });
 
-const beginsAnywhere = secondariesThatRead((batch, { log }) => {
+const bootstrapsAnywhere = secondariesThatRead((batch, { log }) => {
   const [first] = batch.records;
   if (log.outline.lastIndex > 0 || first === undefined) return batch;
   const before = first.control === null ? first.seq - 1 : first.seq;
@@ -218,7 +218,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'prefix from the lowest seq',
     seeds: 250,
-    cores: beginsAnywhere,
+    cores: bootstrapsAnywhere,
   },
   {
     name: 'a position that outlives its store',

@@ -12,7 +12,7 @@ import { HOSTS, type Host } from './network';
 import type { Folders } from './sandbox/sandbox';
 
 /** Started from the master's entry point. */
-const FOUNDER: Host = 'host1';
+const BOOTSTRAP_NODE: Host = 'host1';
 const PORT = 8000;
 const ANSWER_MS_MAX = 5_000;
 const SETTLE = { withinMs: 90_000 };
@@ -69,13 +69,13 @@ export class Nodes {
     await eventually(`${master} has the master`, look, SETTLE);
   }
 
-  start(host: Host, settings: Settings = {}, role = host === FOUNDER ? 'master' : 'secondary'): void {
+  start(host: Host, settings: Settings = {}, role = host === BOOTSTRAP_NODE ? 'master' : 'secondary'): void {
     const env = {
       PATH: process.env.PATH,
       NODE_ID: host,
       LOG_NAME: this.name,
       DATA_DIR: this.dataDirOf(host),
-      SECONDARIES: HOSTS.filter((other) => other !== FOUNDER).join(','),
+      SECONDARIES: HOSTS.filter((other) => other !== BOOTSTRAP_NODE).join(','),
       PROMOTABLE: 'true',
       DEFAULT_W: 'majority',
       QUEUE_TYPE: 'quorum',
@@ -145,7 +145,7 @@ export class Nodes {
   async remove(): Promise<void> {
     await Promise.all([...this.processes.values()].map((node) => node.end('SIGKILL')));
     const { entriesQueue, appendsQueue, rejectedAppendsQueue, committedStream } = this.topology;
-    await this.deployment.brokers.use(FOUNDER, async (channel) => {
+    await this.deployment.brokers.use(BOOTSTRAP_NODE, async (channel) => {
       for (const queue of [...HOSTS.map(entriesQueue), appendsQueue, rejectedAppendsQueue, committedStream])
         await channel.deleteQueue(queue);
     });

@@ -110,7 +110,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
 /** As `/health` of a master says it (services/master/status/health.ts). */
 function masterState(view: MasterProcess['machine']['view'], now: number): NodeState {
   const { phaseName, members, voters, quorum } = view;
-  if (phaseName !== 'reigning' && !(view.isBeginning(now) && !quorum.ok)) return phaseName;
+  if (phaseName !== 'reigning' && !(view.isBootstrapping(now) && !quorum.ok)) return phaseName;
   if (view.refusal(now) !== null) return 'read-only';
   const isWell = members.every((id) => view.member(now, id).status === 'Healthy') && voters.length > members.length;
   return isWell ? 'ok' : 'degraded';

@@ -4,7 +4,7 @@
  */
 
 import type { GuaranteeLedger } from '#simulator/checks/guarantee-ledger';
-import { type Losses, mayBeginBeside, mayLose } from '#simulator/checks/ledger';
+import { type Losses, mayBootstrapBeside, mayLose } from '#simulator/checks/ledger';
 import { MasterProcess } from '#simulator/model/master-process';
 import { SecondaryProcess } from '#simulator/model/secondary-process';
 import type { World } from '#simulator/model/world';
@@ -142,7 +142,7 @@ function lose(node: string, how: 'lose disk' | 'damage disk', cluster: Performed
 
 /** Another log could begin beside this one. */
 function endGuarantee(losses: Losses, { world, ledger }: Performed): void {
-  if (mayBeginBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
+  if (mayBootstrapBeside(world, losses)) ledger.giveUp('a second log may be bootstrapped beside the existing one');
 }
 
 function heal(cluster: Performed): void {

@@ -35,7 +35,7 @@ export interface GateFacts {
   /** The master that reigns instead; null: none was heard. */
   readonly otherLeader: LockOwner | null;
   /** There is no log yet, as far as is known. */
-  isBeginning(now: number): boolean;
+  isBootstrapping(now: number): boolean;
   /** The missing condition, as words that follow "waiting for". */
   waitingFor(now: number): string;
   /** A sentence about members with another log that keep this one from reigning; null: none. */
@@ -87,7 +87,7 @@ export function refusalOf(master: GateFacts, now: number, entries?: readonly New
   const anotherLog = master.anotherLog(now);
   if (anotherLog !== null) return refuse('another-log', anotherLog);
   if (phaseName === 'recovering') {
-    if (master.isBeginning(now) && !quorum.ok) return withoutQuorum();
+    if (master.isBootstrapping(now) && !quorum.ok) return withoutQuorum();
     return refuse('recovering', `Waiting for ${master.waitingFor(now)}.`);
   }
   if (master.isCutOff)

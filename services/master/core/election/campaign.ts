@@ -2,7 +2,7 @@
  * Runs one candidacy of a master: its claim, the votes, and the fetches of the records it lacks.
  *
  *     promising ──promise durable──▶ claiming ──a majority grants──▶ `won`
- *                                       ├──no log exists, one may begin (birth.ts)──▶ `won`
+ *                                       ├──no log exists, one may begin (bootstrap.ts)──▶ `won`
  *                                       ├──an operator forces it, no log is ahead──▶ `won`
  *                                       └──refused as behind──▶ catching up
  *     catching up ──done, or the source is silent──▶ `retry`
@@ -24,7 +24,7 @@ import { trace } from '#protocol/trace';
 import { isSameEpoch, type MessageOf, type Sender, saidEnd } from '#protocol/wire/messages';
 import { majority } from '#protocol/write-concern';
 import type { MasterEffect } from '../events';
-import { type BirthFacts, isTornBirth, mayBegin } from './birth';
+import { type BootstrapFacts, isTornBootstrap, mayBootstrap } from './bootstrap';
 import { CatchUp } from './catch-up';
 import { Election, type Refuser } from './election';
 import { VotePace } from './vote-pace';
@@ -47,7 +47,10 @@ interface CampaignOptions extends Timers {
 }
 
 /** The facts about the birth of a log that may change during a claim. */
-export type BirthSituation = Omit<BirthFacts, 'answered' | 'secondaries' | 'needsVotes' | 'isBlank' | 'hasSettled'>;
+export type BootstrapSituation = Omit<
+  BootstrapFacts,
+  'answered' | 'secondaries' | 'needsVotes' | 'isBlank' | 'hasSettled'
+>;
 
 /**
  * Heartbeat intervals between a claim that needs no vote and its reign. A node with a log that is
@@ -145,7 +148,7 @@ export class Campaign {
     this.isForced = true;
   }
 
-  verdict(now: number, birth: BirthSituation): 'pending' | 'won' | 'retry' | 'contradicted' {
+  verdict(now: number, bootstrap: BootstrapSituation): 'pending' | 'won' | 'retry' | 'contradicted' {
     if (!this.isOwnVoteDurable) return 'pending';
     if (this.catchUp?.isContradicted === true) return 'contradicted';
     if (this.isOver) return 'retry';
@@ -153,7 +156,7 @@ export class Campaign {
     const isUnchanged = this.log.outline.lastIndex === this.requestLastIndex && this.log.isIdle && this.progress === 0;
     if (this.election.won && isUnchanged && this.isWhole) return 'won';
     if (this.catchUp !== null) return 'pending';
-    if (mayBegin(this.birthFacts(now, birth))) return 'won';
+    if (mayBootstrap(this.bootstrapFacts(now, bootstrap))) return 'won';
     if (this.isForced && !this.isBlank && this.hadTimeToAnswer(now)) return 'won';
     if (!this.isWhole) return 'pending';
     return this.options.needsVotes || this.isBlank ? 'pending' : 'won';
@@ -163,7 +166,7 @@ export class Campaign {
    * Is there no log yet, as far as is known? Then no log has to be recovered: the master only waits
    * for the nodes to begin one with.
    */
-  isBeginning({ mode, freshBroker, someoneHoldsALog }: BirthSituation): boolean {
+  isBootstrapping({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): boolean {
     return this.isBlank && !someoneHoldsALog && (mode === 'new' || (mode === 'auto' && freshBroker));
   }
 
@@ -233,7 +236,7 @@ export class Campaign {
   }
 
   /** The missing condition, as words that follow "waiting for". */
-  waitingFor(birth: BirthSituation): string {
+  waitingFor(bootstrap: BootstrapSituation): string {
     const force = this.lacksVoters ? ', or else for an operator to force the log (rlog force)' : '';
     if (this.lacksVoters && (this.isBlank || !this.isWhole))
       return `votes from the former stores of ${this.lostVoters.map(nodeLabel).join(', ')}${force}`;
@@ -241,12 +244,12 @@ export class Campaign {
       const { node, last } = this.catchUp.source;
       return `the log of ${nodeLabel(node)}, which is ahead (index ${last.index} of epoch ${last.epoch}; here ${this.log.outline.lastIndex})`;
     }
-    if (!this.isBlank && !this.isWhole) return this.wordOfALog(birth);
+    if (!this.isBlank && !this.isWhole) return this.wordOfALog(bootstrap);
     const { votes, from } = this.election.missing;
     if (from.length > 0)
       return `${votes} more ${votes === 1 ? 'vote' : 'votes'} from ${from.map(nodeLabel).join(', ')}${force}`;
     if (!this.isBlank) return 'answers from its members';
-    return this.wordOfALog(birth);
+    return this.wordOfALog(bootstrap);
   }
 
   toString(): string {
@@ -270,20 +273,20 @@ export class Campaign {
   }
 
   /** Did this store begin the log, with a first write that was torn after its first record? */
-  private get isTornBirth(): boolean {
-    return this.isWhole && isTornBirth(this.log.outline.founder, this.options.self);
+  private get isTornBootstrap(): boolean {
+    return this.isWhole && isTornBootstrap(this.log.outline.bootstrapVoter, this.options.self);
   }
 
-  private birthFacts(now: number, birth: BirthSituation): BirthFacts {
+  private bootstrapFacts(now: number, bootstrap: BootstrapSituation): BootstrapFacts {
     const { secondaries, needsVotes } = this.options;
     // A node that belongs to a log without holding it begins none. Neither does a node that has
     // fetched only the first records of a log.
-    const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBirth);
+    const isBlank = this.isBlank && (this.voteRequest.log === null || this.isTornBootstrap);
     const hasSettled = now >= this.requestedAt + SETTLING_INTERVALS * this.options.heartbeatIntervalMs;
-    return { ...birth, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
+    return { ...bootstrap, isBlank, secondaries, needsVotes, answered: this.election.answered, hasSettled };
   }
 
-  private wordOfALog({ mode, freshBroker, someoneHoldsALog }: BirthSituation): string {
+  private wordOfALog({ mode, freshBroker, someoneHoldsALog }: BootstrapSituation): string {
     const silent = this.options.secondaries.filter((node) => !this.election.hasHeard(node));
     const from = silent.length === 0 ? '' : `; no answer yet: ${silent.map(nodeLabel).join(', ')}`;
     if (this.voteRequest.log !== null)

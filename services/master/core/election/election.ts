@@ -16,7 +16,7 @@ import type { Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import { type EpochId, endOf, isSameEpoch, type MessageOf } from '#protocol/wire/messages';
 import { majority } from '#protocol/write-concern';
-import type { Answer } from './birth';
+import type { Answer } from './bootstrap';
 
 /** A node that refused its vote because its log is ahead. */
 export interface Refuser {

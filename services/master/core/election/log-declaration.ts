@@ -19,18 +19,18 @@ export class LogDeclaration {
 
   /**
    * A session with the broker has begun.
-   * @param isFounded the reign's configuration is durable, so the session has declared the exchange
+   * @param isBootstrapped the reign's configuration is durable, so the session has declared the exchange
    */
-  recordSession(isBrokerFresh: boolean, isFounded: boolean): void {
+  recordSession(isBrokerFresh: boolean, isBootstrapped: boolean): void {
     this.isBrokerFresh = isBrokerFresh;
-    if (!isFounded) return;
+    if (!isBootstrapped) return;
     this.recordConfirmed();
     this.isDue = false;
   }
 
   /** A reign has begun. */
-  recordLeadership(isBirth: boolean): void {
-    this.isDue = isBirth || this.isBrokerFresh;
+  recordLeadership(isBootstrap: boolean): void {
+    this.isDue = isBootstrap || this.isBrokerFresh;
     this.isDone = !this.isDue;
   }
 

@@ -25,7 +25,7 @@ export class ControlWriter {
    * Index of the configuration with which this reign begins a log or a branch; 0: it continues with
    * the configuration in the log.
    */
-  foundingIndex = 0;
+  bootstrapIndex = 0;
 
   /** @param onWritten gets the index of each record */
   constructor(
@@ -47,8 +47,8 @@ export class ControlWriter {
     const voters = [this.start.self];
     // Before the configuration: a write that is torn in between leaves no log, and is repeated.
     if (former === null && this.start.format === 3) this.writeFormat();
-    if (former === null) this.foundingIndex = this.writeList({ control: 'members', voters, members });
-    else if (forced) this.foundingIndex = this.writeList({ ...former, voters, members, forced: true });
+    if (former === null) this.bootstrapIndex = this.writeList({ control: 'members', voters, members });
+    else if (forced) this.bootstrapIndex = this.writeList({ ...former, voters, members, forced: true });
     return true;
   }
 

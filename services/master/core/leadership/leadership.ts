@@ -118,14 +118,14 @@ export class Leadership {
    * Is the reign's first configuration durable? Before, the reign is not announced: a crash could
    * remove the log or branch, and nodes that heard of it would be bound to it.
    */
-  get isFounded(): boolean {
-    return this.controls.foundingIndex <= this.parts.log.durableIndex;
+  get isBootstrapped(): boolean {
+    return this.controls.bootstrapIndex <= this.parts.log.durableIndex;
   }
 
   /** Are the reign's first records durable? */
   get isBegun(): boolean {
     return (
-      this.controls.openingIndex > 0 && this.controls.openingIndex <= this.parts.log.durableIndex && this.isFounded
+      this.controls.openingIndex > 0 && this.controls.openingIndex <= this.parts.log.durableIndex && this.isBootstrapped
     );
   }
 

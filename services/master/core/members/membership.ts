@@ -82,7 +82,7 @@ export class Membership {
     const isNamed = !this.settings.promotable || this.settings.secondaries.length > 0;
     const secondaries = isNamed ? this.settings.secondaries : members;
     // SECONDARIES omits the founder, which matters only to a node that may begin a log.
-    const mayOmit = this.settings.promotable === true && this.settings.birth === 'never';
+    const mayOmit = this.settings.promotable === true && this.settings.bootstrap === 'never';
     const ever = this.outline.everVoters;
     const named = [...new Set([...members, ...secondaries])].filter((node) => !removed.includes(node));
     return named.filter(

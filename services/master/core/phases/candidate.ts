@@ -6,7 +6,7 @@ import { extendsLog } from '#protocol/identity';
 import { trace } from '#protocol/trace';
 import { isSameEpoch, type MessageOf } from '#protocol/wire/messages';
 import { majority, nodeCount } from '#protocol/write-concern';
-import type { BirthSituation, Campaign } from '../election/campaign';
+import type { BootstrapSituation, Campaign } from '../election/campaign';
 import type { Step } from '../events';
 import type { Addressed, Phase, PhaseEvent, RaftNode } from './phase';
 
@@ -78,14 +78,14 @@ export class Candidate implements Phase {
 
   /** Is there no log to recover, as far as is known? Then it only waits for the nodes to start one with. */
   isBootstrapping(now: number): boolean {
-    return this.campaign.isBeginning(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
+    return this.campaign.isBootstrapping(this.bootstrapFacts(now)) || this.mustAwaitMembers(now);
   }
 
-  bootstrapFacts(now: number): BirthSituation {
+  bootstrapFacts(now: number): BootstrapSituation {
     const { settings, listening, declaration, force, hardState } = this.raft.state;
     const holders = listening.heard.holders(now, hardState.identity).length + listening.foreigners.all(now).length;
     return {
-      mode: settings.birth,
+      mode: settings.bootstrap,
       inMemory: settings.inMemory,
       freshBroker: declaration.isBrokerFresh && !listening.hasHeardOfALog,
       someoneHoldsALog: holders > 0,
@@ -122,7 +122,7 @@ export class Candidate implements Phase {
   get mustConfirmLock(): boolean {
     const { settings, force, log } = this.raft.state;
     const isBlank = log.outline.newestConfiguration().members === null;
-    return force.isGiven || this.isUnansweredSoleVoter || (isBlank && settings.birth === 'new');
+    return force.isGiven || this.isUnansweredSoleVoter || (isBlank && settings.bootstrap === 'new');
   }
 
   toString(): string {

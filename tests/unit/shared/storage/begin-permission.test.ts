@@ -25,17 +25,17 @@ test('the permission is there for a new folder until it is consumed, through res
   await writeBeginPermission(dataDir);
   for (let start = 0; start < 2; start += 1) {
     const store = await open();
-    expect(store.mayBegin).toBe(true);
+    expect(store.mayBootstrap).toBe(true);
     await store.close();
   }
   const store = await open();
   await store.consumePermission();
   await store.consumePermission();
-  expect(store.mayBegin).toBe(false);
+  expect(store.mayBootstrap).toBe(false);
   await store.close();
   expect(await readdir(dataDir)).not.toContain('begin');
   const again = await open();
-  expect(again.mayBegin).toBe(false);
+  expect(again.mayBootstrap).toBe(false);
   await again.close();
 });
 
@@ -43,7 +43,7 @@ test('a store that is still blank takes the permission too', async () => {
   await (await open()).close();
   await writeBeginPermission(dataDir);
   const store = await open();
-  expect(store.mayBegin).toBe(true);
+  expect(store.mayBootstrap).toBe(true);
   await store.close();
 });
 
@@ -81,9 +81,9 @@ test('a store with a list of members may not begin a log, whatever lies beside i
   const store = await storeOn(fileSystem);
   await store.append([source.epochRecord()]);
   await createBeginPermission({ fileSystem, directory: DIRECTORY });
-  expect((await storeOn(fileSystem)).mayBegin).toBe(true);
+  expect((await storeOn(fileSystem)).mayBootstrap).toBe(true);
   await store.append([source.membersRecord(['a'])]);
-  expect((await storeOn(fileSystem)).mayBegin).toBe(false);
+  expect((await storeOn(fileSystem)).mayBootstrap).toBe(false);
 });
 
 test('a permission that was consumed does not come back after a power loss', async () => {
@@ -92,6 +92,6 @@ test('a permission that was consumed does not come back after a power loss', asy
     await createBeginPermission({ fileSystem, directory: DIRECTORY });
     const store = await storeOn(fileSystem);
     await store.consumePermission();
-    expect((await storeOn(fileSystem.afterCrash('power loss', randomOf(seed)))).mayBegin).toBe(false);
+    expect((await storeOn(fileSystem.afterCrash('power loss', randomOf(seed)))).mayBootstrap).toBe(false);
   }
 });

@@ -148,7 +148,7 @@ test('wrong use, help, and a folder without a store', async () => {
 test('begin permits a folder without a log, and refuses one with a log', async () => {
   expect(await run('begin', dataDir)).toMatchObject({ code: 0, stdout: expect.stringContaining('lost with the disk') });
   const { store } = await written(1);
-  expect(store.mayBegin).toBe(true);
+  expect(store.mayBootstrap).toBe(true);
   await store.consumePermission();
   await store.close();
   const before = await hashes();

@@ -19,7 +19,7 @@ export const SETTINGS: MasterCoreSettings = {
   ...SELF,
   secondaries: ['s1', 's2'],
   openMembership: false,
-  birth: 'auto',
+  bootstrap: 'auto',
   logId: null,
   inMemory: false,
   quorumAppend: true,

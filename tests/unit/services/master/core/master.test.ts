@@ -11,7 +11,7 @@ const SETTINGS: MasterCoreSettings = {
   store: 'M',
   secondaries: ['s1', 's2'],
   openMembership: false,
-  birth: 'auto',
+  bootstrap: 'auto',
   logId: null,
   inMemory: false,
   quorumAppend: false,
@@ -177,7 +177,7 @@ describe('a master that lost the lock while clients wait', () => {
 });
 
 test('a master that listens before it begins a log keeps the lock until it has listened', () => {
-  const alone = new Lone({ birth: 'new', quorumAppend: true, secondaries: [] });
+  const alone = new Lone({ bootstrap: 'new', quorumAppend: true, secondaries: [] });
   alone.tell({ type: 'up', freshBroker: true, reign: LOG });
   const asks = () => alone.effects.some((effect) => effect.do === 'confirmLock');
   while (!asks() && alone.now < 60_000) {

@@ -47,17 +47,17 @@ describe('a master without a log', () => {
     return master;
   };
 
-  test.each<[what: string, isBeginning: boolean, create: () => ViewHarness]>([
+  test.each<[what: string, isBootstrapping: boolean, create: () => ViewHarness]>([
     ['the broker knows of none', true, () => onFreshBroker(blank())],
     ['the broker knows of one', false, blank],
     ['a node was heard to hold one', false, () => onFreshBroker(blank()).report('s1')],
     ['a node has another one', false, () => onFreshBroker(blank()).meet('s9')],
-    ['it is told that there is none', true, () => blank({ birth: 'new' })],
-    ['it may begin none', false, () => onFreshBroker(blank({ birth: 'never' }))],
+    ['it is told that there is none', true, () => blank({ bootstrap: 'new' })],
+    ['it may begin none', false, () => onFreshBroker(blank({ bootstrap: 'never' }))],
     ['it has one', false, () => onFreshBroker(new ViewHarness().up().requestVotes())],
     ['it claims none', false, () => onFreshBroker(new ViewHarness({ voters: [] }).up())],
-  ])('waits to begin one when %s: %s', (_, isBeginning, create) => {
-    expect(create().view.isBeginning(0)).toBe(isBeginning);
+  ])('waits to begin one when %s: %s', (_, isBootstrapping, create) => {
+    expect(create().view.isBootstrapping(0)).toBe(isBootstrapping);
   });
 
   test('has no evidence of a fresh broker once a node has reported a log', () => {
@@ -78,7 +78,7 @@ describe('a master whose own vote is enough', () => {
       true,
       false,
     ]);
-    expect(master.view.isBeginning(0)).toBe(true);
+    expect(master.view.isBootstrapping(0)).toBe(true);
     // A heartbeat does not say where the node's log ends.
     master.hear('s1');
     expect(master.candidate.mustAwaitMembers(0)).toBe(true);

@@ -11,7 +11,7 @@ const counted = { fetches: 1, dropped: 2, malformed: 3 };
 
 function healthOf(environment: Environment, hindrances: readonly string[] = []) {
   const settings = readMasterSettings(environment);
-  const self = { node: 'm', store: 'A', birth: 'auto', logId: null, inMemory: false } as const;
+  const self = { node: 'm', store: 'A', bootstrap: 'auto', logId: null, inMemory: false } as const;
   const start = {
     outline: new LogOutline(),
     hardState: NO_HARD_STATE,

@@ -29,8 +29,14 @@ const LEADS: Leading = {
 };
 const VOTE_REQUESTS: Leading = { ...LEADS, isLeading: false, progress: 0 };
 
-function successionOf(settings: { isFounder?: boolean; hasPreVotes?: boolean } = {}): Succession {
-  return new Succession({ node: 'b', heartbeatIntervalMs: 500, isFounder: false, hasPreVotes: true, ...settings });
+function successionOf(settings: { isBootstrapNode?: boolean; hasPreVotes?: boolean } = {}): Succession {
+  return new Succession({
+    node: 'b',
+    heartbeatIntervalMs: 500,
+    isBootstrapNode: false,
+    hasPreVotes: true,
+    ...settings,
+  });
 }
 
 /** The times of a move within a minute, asked every 5 ms. */
@@ -73,7 +79,7 @@ describe('a secondary looks at the lock', () => {
   });
 
   test('without a vote too, if it may begin the log, but after the others', () => {
-    expect(timesOf('look', { isVoter: false }, { succession: successionOf({ isFounder: true }) })[0]).toBe(5_500);
+    expect(timesOf('look', { isVoter: false }, { succession: successionOf({ isBootstrapNode: true }) })[0]).toBe(5_500);
   });
 
   test('again after a while, and never while a master is heard', () => {
@@ -113,7 +119,7 @@ describe('a secondary asks for pre-votes', () => {
   });
 
   test('never without a vote, or where there are no votes', () => {
-    expect(timesOf('ask', { isVoter: false }, { succession: successionOf({ isFounder: true }) })).toEqual([]);
+    expect(timesOf('ask', { isVoter: false }, { succession: successionOf({ isBootstrapNode: true }) })).toEqual([]);
     expect(timesOf('ask', {}, { succession: successionOf({ hasPreVotes: false }) })).toEqual([]);
   });
 });

@@ -12,7 +12,7 @@ const OPEN: GateFacts = {
   otherLeader: null,
   isCutOff: false,
   successor: null,
-  isBeginning: () => false,
+  isBootstrapping: () => false,
   waitingFor: () => 'votes',
   anotherLog: () => null,
   link: { blocked: false },
@@ -115,8 +115,8 @@ test.each([
   ['begins a log and too few are there: who is missing', true, TOO_FEW, 'no-quorum'],
   ['begins a log and enough are there: what it waits for', true, ENOUGH, 'recovering'],
   ['looks for votes in a log and too few are there: what it waits for', false, TOO_FEW, 'recovering'],
-])('one that %s', (_, isBeginning, quorum, problem) => {
-  const standing = { ...OPEN, phaseName: 'recovering' as const, isBeginning: () => isBeginning, quorum };
+])('one that %s', (_, isBootstrapping, quorum, problem) => {
+  const standing = { ...OPEN, phaseName: 'recovering' as const, isBootstrapping: () => isBootstrapping, quorum };
   expect(refusalOf({ ...standing, situation: () => ({ quorum, missing: MISSING }) }, 0)?.problem).toBe(problem);
 });
 

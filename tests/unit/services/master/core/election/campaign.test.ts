@@ -1,4 +1,4 @@
-import type { BirthSituation } from '#master/core/election/campaign';
+import type { BootstrapSituation } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import type { MessageOf } from '#protocol/wire/messages';
 import {
@@ -219,7 +219,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
 describe('what is missing, in words', () => {
   const blank = (given: Given = {}) => new Candidate({ records: [], log: null, ...given }).hardState();
 
-  test.each<[words: string, candidate: Candidate, birth: BirthSituation]>([
+  test.each<[words: string, candidate: Candidate, bootstrap: BootstrapSituation]>([
     ['1 more vote from s1, s2', new Candidate({}).hardState(), SITUATION],
     [
       "2 more votes from master's former store, s1, s2",
@@ -236,8 +236,8 @@ describe('what is missing, in words', () => {
       { ...NOWHERE, mode: 'never' },
     ],
     ['answers from s1, s2, which may hold the log', blank(), NOWHERE],
-  ])('%s', (words, { campaign }, birth) => {
-    expect(campaign.waitingFor(birth)).toBe(words);
+  ])('%s', (words, { campaign }, bootstrap) => {
+    expect(campaign.waitingFor(bootstrap)).toBe(words);
   });
 
   test('only the nodes that have not answered are named as silent', () => {

@@ -1,5 +1,5 @@
 /** A candidacy for the tests: what a master would do around it. */
-import { type BirthSituation, Campaign } from '#master/core/election/campaign';
+import { type BootstrapSituation, Campaign } from '#master/core/election/campaign';
 import type { MasterEffect } from '#master/core/events';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
@@ -13,7 +13,7 @@ export const INTERVAL_MS = 500;
 const TS = '2026-01-01T00:00:00.000Z';
 export const VOTE_REQUEST = { epoch: 5, reign: 'r5', log: 'r1' };
 /** A broker that knows of the log, and nothing that speaks for a birth. */
-export const SITUATION: BirthSituation = {
+export const SITUATION: BootstrapSituation = {
   mode: 'auto',
   inMemory: false,
   freshBroker: false,
@@ -22,7 +22,7 @@ export const SITUATION: BirthSituation = {
   isForced: false,
 };
 /** The same, and nobody was heard to hold a log. */
-export const NOWHERE: BirthSituation = { ...SITUATION, someoneHoldsALog: false };
+export const NOWHERE: BootstrapSituation = { ...SITUATION, someoneHoldsALog: false };
 
 /** An entry of the candidate’s log. */
 export const entry = (index: number, epoch = 1): LogRecord =>
@@ -69,8 +69,8 @@ export class Candidate {
     return this;
   }
 
-  verdict(now = 0, birth = SITUATION) {
-    return this.campaign.verdict(now, birth);
+  verdict(now = 0, bootstrap = SITUATION) {
+    return this.campaign.verdict(now, bootstrap);
   }
 
   /** Takes a vote; by default it is granted to this claim. */

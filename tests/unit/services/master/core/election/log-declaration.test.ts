@@ -12,14 +12,14 @@ test('before any reign nothing is to be declared', () => {
   expect([declaration.isDone, declaration.take()]).toEqual([true, false]);
 });
 
-test.each<[what: string, isDue: boolean, given: { isBrokerFresh: boolean; isBirth: boolean }]>([
-  ['a log begins on a fresh broker', true, { isBrokerFresh: true, isBirth: true }],
-  ['a log begins where the broker knows of an older one', true, { isBrokerFresh: false, isBirth: true }],
-  ['a reign finds a broker that has lost its memory', true, { isBrokerFresh: true, isBirth: false }],
-  ['a reign finds a broker that knows of the log', false, { isBrokerFresh: false, isBirth: false }],
-])('when %s, the exchange is to be declared: %s', (_, isDue, { isBrokerFresh, isBirth }) => {
+test.each<[what: string, isDue: boolean, given: { isBrokerFresh: boolean; isBootstrap: boolean }]>([
+  ['a log begins on a fresh broker', true, { isBrokerFresh: true, isBootstrap: true }],
+  ['a log begins where the broker knows of an older one', true, { isBrokerFresh: false, isBootstrap: true }],
+  ['a reign finds a broker that has lost its memory', true, { isBrokerFresh: true, isBootstrap: false }],
+  ['a reign finds a broker that knows of the log', false, { isBrokerFresh: false, isBootstrap: false }],
+])('when %s, the exchange is to be declared: %s', (_, isDue, { isBrokerFresh, isBootstrap }) => {
   const declaration = inSession(isBrokerFresh);
-  declaration.recordLeadership(isBirth);
+  declaration.recordLeadership(isBootstrap);
   expect([declaration.isDone, declaration.take()]).toEqual([!isDue, isDue]);
 });
 

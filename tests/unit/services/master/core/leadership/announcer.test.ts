@@ -140,12 +140,12 @@ test('it names the reign, its log, the node and its edge, and the nodes that wer
 test('the head is the durable one, not the appended one', () => {
   const { harness, announce } = announcing();
   harness.begin();
-  const founded = harness.log.durableIndex;
+  const bootstrapped = harness.log.durableIndex;
   harness.append('a', 1);
-  expect(harness.log.outline.lastIndex).toBe(founded + 1);
-  expect(announce()).toMatchObject([{ message: { headIndex: founded, head: 0 } }]);
+  expect(harness.log.outline.lastIndex).toBe(bootstrapped + 1);
+  expect(announce()).toMatchObject([{ message: { headIndex: bootstrapped, head: 0 } }]);
   harness.store();
-  expect(announce()).toMatchObject([{ message: { headIndex: founded + 1, head: 1 } }]);
+  expect(announce()).toMatchObject([{ message: { headIndex: bootstrapped + 1, head: 1 } }]);
 });
 
 test('the commit is an index of records, control records included; the head is a seq', () => {
@@ -160,14 +160,17 @@ test('the commit is an index of records, control records included; the head is a
     },
     500,
   );
-  const founded = harness.log.durableIndex;
+  const bootstrapped = harness.log.durableIndex;
   harness.append('a', 1);
   harness.store();
   const out: MasterEffect[] = [];
   announcer.announceToAll(0, harness.leadership, out);
   harness.ack('s1');
   announcer.announceToAll(0, harness.leadership, out);
-  expect(out).toMatchObject([{ message: { commit: founded, head: 1 } }, { message: { commit: founded + 1, head: 1 } }]);
+  expect(out).toMatchObject([
+    { message: { commit: bootstrapped, head: 1 } },
+    { message: { commit: bootstrapped + 1, head: 1 } },
+  ]);
 });
 
 test('a message that was sent does not change with the removed nodes', () => {
@@ -185,7 +188,7 @@ test('the checksum at the head is added where it is known, and left out where it
     outline.append(entryRecord(index, { seq: index - 1, epoch: 1, id: `i${index}`, ts: TS, message: '' }));
   const log = new ReplicaLog({ outline, checksum: 77, commit: 0 });
   const leadership = {
-    isFounded: true,
+    isBootstrapped: true,
     reads: new ReadRounds(),
     sender: { epoch: 1, reign: REIGN, log: REIGN },
   } as unknown as Leadership;

@@ -45,8 +45,8 @@ const VOTERS = [SELF, { node: 's1', store: 'disk' }];
 
 test('the founder is not young for a promoted node, although SECONDARIES omits it', () => {
   const list = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
-  expect(membershipOf(['s1'], list, { promotable: true, birth: 'never' }).young).toEqual([]);
-  expect(membershipOf(['s1'], list, { promotable: true, birth: 'auto' }).young).toEqual(['founder']);
+  expect(membershipOf(['s1'], list, { promotable: true, bootstrap: 'never' }).young).toEqual([]);
+  expect(membershipOf(['s1'], list, { promotable: true, bootstrap: 'auto' }).young).toEqual(['founder']);
 });
 
 describe.each<[what: string, secondaries: string[], list: List | null, expected: Record<string, string[]>]>([

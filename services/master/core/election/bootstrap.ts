@@ -31,7 +31,7 @@ import { sameVoter } from '#protocol/voters';
 import { majority, nodeCount } from '#protocol/write-concern';
 
 /** The cases in which a master may begin a log: see the rules above. */
-export type BirthMode = 'auto' | 'new' | 'never';
+export type BootstrapMode = 'auto' | 'new' | 'never';
 
 /** The facts that a node reports when it has promised this claim. */
 export interface Answer {
@@ -41,8 +41,8 @@ export interface Answer {
 }
 
 /** The facts that decide whether a log may begin. */
-export interface BirthFacts {
-  readonly mode: BirthMode;
+export interface BootstrapFacts {
+  readonly mode: BootstrapMode;
   /** This node's log has no members record. */
   readonly isBlank: boolean;
   /** This node's store ends with the process. */
@@ -66,7 +66,7 @@ export interface BirthFacts {
 }
 
 /** May this node begin a log now? */
-export function mayBegin(facts: BirthFacts): boolean {
+export function mayBootstrap(facts: BootstrapFacts): boolean {
   const { mode, isBlank, inMemory, freshBroker, secondaries, someoneHoldsALog, hasListened, isForced } = facts;
   if (!isBlank || someoneHoldsALog) return false;
   if (isForced || mode === 'new') return hasListened;
@@ -82,18 +82,18 @@ export function mayBegin(facts: BirthFacts): boolean {
  * record names this store as the founder.
  * @param founder the store that the first record names; null: the log has no such record
  */
-export function isTornBirth(founder: Voter | null, self: Voter): boolean {
-  return founder !== null && sameVoter(founder, self);
+export function isTornBootstrap(bootstrapVoter: Voter | null, self: Voter): boolean {
+  return bootstrapVoter !== null && sameVoter(bootstrapVoter, self);
 }
 
 /**
  * Number of blank secondaries that must have answered before a log begins on a broker that knows of
  * no log. With this node they are a majority. 0 if no votes are needed.
  */
-export function blanksNeeded({ secondaries, needsVotes }: Pick<BirthFacts, 'secondaries' | 'needsVotes'>): number {
+export function blanksNeeded({ secondaries, needsVotes }: Pick<BootstrapFacts, 'secondaries' | 'needsVotes'>): number {
   return needsVotes ? majority(nodeCount(secondaries.length)) - 1 : 0;
 }
 
-function blankSecondaries({ secondaries, answered }: BirthFacts): readonly string[] {
+function blankSecondaries({ secondaries, answered }: BootstrapFacts): readonly string[] {
   return secondaries.filter((node) => answered.get(node)?.holdsLog === false);
 }

@@ -1,6 +1,12 @@
 import fc from 'fast-check';
-import { type Answer, type BirthFacts, type BirthMode, blanksNeeded, mayBegin } from '#master/core/election/birth';
-import { type BirthSituation, Campaign } from '#master/core/election/campaign';
+import {
+  type Answer,
+  type BootstrapFacts,
+  type BootstrapMode,
+  blanksNeeded,
+  mayBootstrap,
+} from '#master/core/election/bootstrap';
+import { type BootstrapSituation, Campaign } from '#master/core/election/campaign';
 import { LogOutline } from '#protocol/log/outline';
 import { ReplicaLog } from '#protocol/log/replica-log';
 import { controlRecord, type LogRecord } from '#protocol/record';
@@ -12,7 +18,7 @@ const HOLDER: Answer = { holdsLog: true, inMemory: false };
 const HOLDER_IN_MEMORY: Answer = { holdsLog: true, inMemory: true };
 
 /** A master on disk, on a broker that knows of no log, of whom nobody has heard anything yet. */
-const ALONE: BirthFacts = {
+const ALONE: BootstrapFacts = {
   mode: 'auto',
   isBlank: true,
   inMemory: false,
@@ -26,14 +32,14 @@ const ALONE: BirthFacts = {
   needsVotes: true,
 };
 
-type Given = Partial<Omit<BirthFacts, 'answered'>> & { readonly answers?: Readonly<Record<string, Answer>> };
+type Given = Partial<Omit<BootstrapFacts, 'answered'>> & { readonly answers?: Readonly<Record<string, Answer>> };
 
-function factsOf({ answers = {}, ...changes }: Given): BirthFacts {
+function factsOf({ answers = {}, ...changes }: Given): BootstrapFacts {
   return { ...ALONE, ...changes, answered: new Map(Object.entries(answers)) };
 }
 
 /** Each of these begins a log. */
-const BIRTHS: Readonly<Record<string, Given>> = {
+const BOOTSTRAPS: Readonly<Record<string, Given>> = {
   auto: { answers: { s1: BLANK, s2: BLANK } },
   new: { mode: 'new', hasListened: true },
   'auto, forced': { freshBroker: false, isForced: true, hasListened: true },
@@ -42,17 +48,17 @@ const BIRTHS: Readonly<Record<string, Given>> = {
   'QUORUM_APPEND=false': { needsVotes: false },
 };
 
-describe.each(Object.entries(BIRTHS))('where a log begins (%s)', (_, given) => {
+describe.each(Object.entries(BOOTSTRAPS))('where a log begins (%s)', (_, given) => {
   test('it does', () => {
-    expect(mayBegin(factsOf(given))).toBe(true);
+    expect(mayBootstrap(factsOf(given))).toBe(true);
   });
 
   test('none begins beside one that anybody was heard to hold', () => {
-    expect(mayBegin(factsOf({ ...given, someoneHoldsALog: true }))).toBe(false);
+    expect(mayBootstrap(factsOf({ ...given, someoneHoldsALog: true }))).toBe(false);
   });
 
   test('none begins where the own log has a list', () => {
-    expect(mayBegin(factsOf({ ...given, isBlank: false }))).toBe(false);
+    expect(mayBootstrap(factsOf({ ...given, isBlank: false }))).toBe(false);
   });
 });
 
@@ -76,7 +82,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
     { freshBroker: false, hasListened: true, answers: { s1: BLANK, s2: BLANK } },
   ],
 ])('`auto`, when %s: %s', (_, expected, given) => {
-  expect(mayBegin(factsOf(given))).toBe(expected);
+  expect(mayBootstrap(factsOf(given))).toBe(expected);
 });
 
 test.each<[what: string, expected: boolean, given: Given]>([
@@ -84,7 +90,7 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['it has listened, and nobody has answered', true, { hasListened: true }],
   ['it has listened, and the broker knows of a log', true, { hasListened: true, freshBroker: false }],
 ])('`new`, when %s: %s', (_, expected, given) => {
-  expect(mayBegin(factsOf({ mode: 'new', ...given }))).toBe(expected);
+  expect(mayBootstrap(factsOf({ mode: 'new', ...given }))).toBe(expected);
 });
 
 test.each<[what: string, given: Given]>([
@@ -92,13 +98,13 @@ test.each<[what: string, given: Given]>([
   ['there are no secondaries', { hasListened: true, secondaries: [] }],
   ['no votes are needed', { hasListened: true, needsVotes: false }],
 ])('`never` begins nothing, though %s', (_, given) => {
-  expect(mayBegin(factsOf({ mode: 'never', ...given }))).toBe(false);
+  expect(mayBootstrap(factsOf({ mode: 'never', ...given }))).toBe(false);
 });
 
-test.each<BirthMode>(['auto', 'never'])('a force waits until everybody had the time to be heard: %s', (mode) => {
+test.each<BootstrapMode>(['auto', 'never'])('a force waits until everybody had the time to be heard: %s', (mode) => {
   const forced = { mode, freshBroker: false, isForced: true };
-  expect(mayBegin(factsOf(forced))).toBe(false);
-  expect(mayBegin(factsOf({ ...forced, hasListened: true }))).toBe(true);
+  expect(mayBootstrap(factsOf(forced))).toBe(false);
+  expect(mayBootstrap(factsOf({ ...forced, hasListened: true }))).toBe(true);
 });
 
 test.each<[what: string, expected: boolean, given: Given]>([
@@ -109,18 +115,20 @@ test.each<[what: string, expected: boolean, given: Given]>([
   ['the settings name nobody', true, { secondaries: [] }],
   ['it is `never` to begin', false, { mode: 'never', answers: { s1: BLANK_IN_MEMORY, s2: BLANK_IN_MEMORY } }],
 ])('in memory, on a broker that knows of a log, when %s: %s', (_, expected, given) => {
-  expect(mayBegin(factsOf({ inMemory: true, freshBroker: false, ...given }))).toBe(expected);
+  expect(mayBootstrap(factsOf({ inMemory: true, freshBroker: false, ...given }))).toBe(expected);
 });
 
 test('in memory, on a broker that knows of none, m − 1 are enough, on disk or not', () => {
-  expect(mayBegin(factsOf({ inMemory: true, answers: { s1: BLANK } }))).toBe(true);
-  expect(mayBegin(factsOf({ inMemory: true }))).toBe(false);
+  expect(mayBootstrap(factsOf({ inMemory: true, answers: { s1: BLANK } }))).toBe(true);
+  expect(mayBootstrap(factsOf({ inMemory: true }))).toBe(false);
 });
 
 test('with QUORUM_APPEND=false one node is enough, but only on a broker that knows of no log', () => {
-  expect(mayBegin(factsOf({ needsVotes: false }))).toBe(true);
-  expect(mayBegin(factsOf({ needsVotes: false, freshBroker: false }))).toBe(false);
-  expect(mayBegin(factsOf({ needsVotes: false, freshBroker: false, answers: { s1: BLANK, s2: BLANK } }))).toBe(false);
+  expect(mayBootstrap(factsOf({ needsVotes: false }))).toBe(true);
+  expect(mayBootstrap(factsOf({ needsVotes: false, freshBroker: false }))).toBe(false);
+  expect(mayBootstrap(factsOf({ needsVotes: false, freshBroker: false, answers: { s1: BLANK, s2: BLANK } }))).toBe(
+    false,
+  );
 });
 
 test.each([
@@ -136,8 +144,8 @@ test.each([
 });
 
 const answer = fc.record({ holdsLog: fc.boolean(), inMemory: fc.boolean() });
-const facts: fc.Arbitrary<BirthFacts> = fc.record({
-  mode: fc.constantFrom<BirthMode>('auto', 'new', 'never'),
+const facts: fc.Arbitrary<BootstrapFacts> = fc.record({
+  mode: fc.constantFrom<BootstrapMode>('auto', 'new', 'never'),
   isBlank: fc.boolean(),
   inMemory: fc.boolean(),
   freshBroker: fc.boolean(),
@@ -151,7 +159,7 @@ const facts: fc.Arbitrary<BirthFacts> = fc.record({
 });
 
 test('without an operator, votes needed and a disk, a log begins exactly beside a majority that is blank, and only where nothing speaks of one', () => {
-  const drawn = facts.map((each): BirthFacts => {
+  const drawn = facts.map((each): BootstrapFacts => {
     const mode = each.mode === 'new' ? 'auto' : each.mode;
     return { ...each, mode, isForced: false, needsVotes: true, inMemory: false };
   });
@@ -161,7 +169,7 @@ test('without an operator, votes needed and a disk, a log begins exactly beside 
       const blank = 1 + secondaries.filter((node) => answered.get(node)?.holdsLog === false).length;
       const isKnownNowhere = freshBroker && isBlank && !someoneHoldsALog && mode === 'auto';
       const isHeard = hasSettled || secondaries.length === 0;
-      expect(mayBegin(given)).toBe(isKnownNowhere && isHeard && blank * 2 > secondaries.length + 1);
+      expect(mayBootstrap(given)).toBe(isKnownNowhere && isHeard && blank * 2 > secondaries.length + 1);
     }),
     { numRuns: 500 },
   );
@@ -177,7 +185,7 @@ describe('a claimant', () => {
   );
   /** By then whoever is connected has answered a claim of the moment 0. */
   const SETTLED_MS = 250;
-  const SITUATION: BirthSituation = {
+  const SITUATION: BootstrapSituation = {
     mode: 'auto',
     inMemory: false,
     freshBroker: true,
@@ -220,7 +228,7 @@ describe('a claimant', () => {
     expect(answered([EPOCH, LIST], REIGN).verdict(SETTLED_MS, SITUATION)).toBe('pending');
   });
 
-  test.each<[string, Partial<BirthSituation>]>([
+  test.each<[string, Partial<BootstrapSituation>]>([
     ['by itself', {}],
     ['by the word of an operator', { isForced: true, hasListened: true }],
     ['as `new`', { mode: 'new', hasListened: true }],
@@ -232,13 +240,13 @@ describe('a claimant', () => {
   });
 
   test('says that it is beginning only while there is no word of a log, nor any list here', () => {
-    const isBeginning = (records: readonly LogRecord[], changes: Partial<BirthSituation> = {}) =>
-      answered(records, null).isBeginning({ ...SITUATION, ...changes });
-    expect(isBeginning([])).toBe(true);
-    expect(isBeginning([], { freshBroker: false })).toBe(false);
-    expect(isBeginning([], { freshBroker: false, mode: 'new' })).toBe(true);
-    expect(isBeginning([], { mode: 'never' })).toBe(false);
-    expect(isBeginning([], { someoneHoldsALog: true })).toBe(false);
-    expect(isBeginning([EPOCH, LIST])).toBe(false);
+    const isBootstrapping = (records: readonly LogRecord[], changes: Partial<BootstrapSituation> = {}) =>
+      answered(records, null).isBootstrapping({ ...SITUATION, ...changes });
+    expect(isBootstrapping([])).toBe(true);
+    expect(isBootstrapping([], { freshBroker: false })).toBe(false);
+    expect(isBootstrapping([], { freshBroker: false, mode: 'new' })).toBe(true);
+    expect(isBootstrapping([], { mode: 'never' })).toBe(false);
+    expect(isBootstrapping([], { someoneHoldsALog: true })).toBe(false);
+    expect(isBootstrapping([EPOCH, LIST])).toBe(false);
   });
 });
