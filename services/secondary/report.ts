@@ -52,9 +52,11 @@ export class SecondaryReporter {
 
 /** The nodes of the newest configuration. A log that one master leads names it among the voters. */
 function nodesOf({ outline }: SecondaryView): readonly string[] {
-  const { members: list } = outline.newestConfiguration();
-  if (list === null) return [];
-  return [...new Set([...(list.nodes ?? list.members), ...list.voters.map(({ node }) => node)])];
+  const { members: configuration } = outline.newestConfiguration();
+  if (configuration === null) return [];
+  return [
+    ...new Set([...(configuration.nodes ?? configuration.members), ...configuration.voters.map(({ node }) => node)]),
+  ];
 }
 
 function troubleOf({ broker, foreign, storage, warning }: SecondaryHealth): string | null {

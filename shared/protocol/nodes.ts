@@ -16,6 +16,6 @@ export function othersOf(
 }
 
 /** The list as `node` writes it when it is the master, with all nodes named. */
-export function withNodes(list: MembersControl, node: string): MembersControl {
-  return { ...list, nodes: [node, ...list.members].sort() };
+export function withNodes(configuration: MembersControl, node: string): MembersControl {
+  return { ...configuration, nodes: [node, ...configuration.members].sort() };
 }

@@ -44,7 +44,13 @@ import { setAsideAmong } from './disk/set-aside/folder';
 import { segmentsAmong } from './disk/set-aside/parts';
 import { inspectUnreached, type Unreached } from './inspect-set-aside';
 import { StorageError } from './log-store';
-import { type DamageFound, type EpochInspection, type ListInspection, type TakeEntries, walkLog } from './log-walk';
+import {
+  type ConfigurationInspection,
+  type DamageFound,
+  type EpochInspection,
+  type TakeEntries,
+  walkLog,
+} from './log-walk';
 import { readRestoreNote } from './restore-note';
 import { identityOfRecords } from './store-identity';
 
@@ -81,7 +87,7 @@ export interface Inspection {
   readonly incompleteUnit: { readonly first: number; readonly last: number } | null;
   readonly epochs: readonly EpochInspection[];
   /** The newest list of voters and members; null when the log has none. */
-  readonly list: ListInspection | null;
+  readonly list: ConfigurationInspection | null;
   /** The commit index that the store knows, and the seq of the last entry up to it. */
   readonly commit: { readonly index: number; readonly seq: number };
   /** Total size of the segment files. */
@@ -222,7 +228,7 @@ class Inspector {
       lastSeq: outline.lastSeq,
       incompleteUnit: outline.lastIndex < commit ? null : incompleteUnitOf(outline.lastSeq, walked.lastPart),
       epochs: walked.epochs,
-      list: walked.list,
+      list: walked.configuration,
       commit: { index: commit, seq: outline.seqAt(commit) },
       bytes: walked.bytes,
       segments: segments.length,

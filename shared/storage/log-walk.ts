@@ -23,7 +23,7 @@ export interface EpochInspection {
   readonly lastSeq: number | null;
 }
 
-export interface ListInspection {
+export interface ConfigurationInspection {
   readonly index: number;
   readonly voters: readonly Voter[];
   readonly members: readonly string[];
@@ -49,7 +49,7 @@ export type TakeEntries = (lines: readonly Buffer[]) => Promise<void>;
 interface Walked {
   readonly outline: LogOutline;
   readonly epochs: readonly EpochInspection[];
-  readonly list: ListInspection | null;
+  readonly configuration: ConfigurationInspection | null;
   readonly bytes: number;
   readonly tornBytes: number;
   /** Of the last record. */
@@ -116,8 +116,8 @@ async function walkFiles(place: StorePlace, sizes: ScanTerms['sizes'], options: 
   const [storeId = null] = storeIds;
   const nodeOf = (store: string): string | null =>
     storesIn(outline).findLast((each) => each.store === store)?.node ?? null;
-  const [epochs, list] = [epochsOf(outline), listOf(outline)];
-  return { outline, epochs, list, bytes: bytesTotal, tornBytes, lastPart, storeId, nodeOf };
+  const [epochs, configuration] = [epochsOf(outline), configurationOf(outline)];
+  return { outline, epochs, configuration, bytes: bytesTotal, tornBytes, lastPart, storeId, nodeOf };
 }
 
 /** The masters and the voters that the log names, the oldest first. */
@@ -128,11 +128,11 @@ function storesIn(outline: LogOutline): Voter[] {
   });
 }
 
-function listOf(outline: LogOutline): ListInspection | null {
-  const { index, members: list } = outline.newestConfiguration();
-  if (list === null) return null;
-  const { voters, members, removed = [] } = list;
-  return { index, voters, members, removed, forced: list.forced === true };
+function configurationOf(outline: LogOutline): ConfigurationInspection | null {
+  const { index, members: configuration } = outline.newestConfiguration();
+  if (configuration === null) return null;
+  const { voters, members, removed = [] } = configuration;
+  return { index, voters, members, removed, forced: configuration.forced === true };
 }
 
 function epochsOf(outline: LogOutline): EpochInspection[] {

@@ -12,7 +12,7 @@ export interface ModelRecord {
   readonly epoch: number;
   readonly reign: string;
   /** One of them is set; an epoch record has neither. */
-  readonly list: MembersControl | null;
+  readonly configuration: MembersControl | null;
   /** Entries are numbered from 1; 0: a control record. */
   readonly entry: number;
   /**
@@ -35,8 +35,8 @@ export class Log {
   /** The logs that this one goes on from, by their length; the last is this one. */
   readonly path: readonly Log[];
   readonly identity: Identity | null;
-  readonly list: MembersControl | null;
-  readonly listIndex: number;
+  readonly configuration: MembersControl | null;
+  readonly configurationIndex: number;
   /** Number of records that the trims in it give up. */
   readonly trimmed: number;
   /** Every node that was a voter in one of its lists. */
@@ -48,11 +48,12 @@ export class Log {
   ) {
     this.length = parent === null ? 0 : parent.length + 1;
     this.path = [...(parent?.path ?? []), this];
-    const list = record?.list ?? null;
-    this.list = list ?? parent?.list ?? null;
-    this.listIndex = list === null ? (parent?.listIndex ?? 0) : this.length;
+    const configuration = record?.configuration ?? null;
+    this.configuration = configuration ?? parent?.configuration ?? null;
+    this.configurationIndex = configuration === null ? (parent?.configurationIndex ?? 0) : this.length;
     this.trimmed = Math.max(parent?.trimmed ?? 0, record?.trims ?? 0);
-    this.everVoters = list === null ? (parent?.everVoters ?? new Set()) : withNames(parent, list.voters);
+    this.everVoters =
+      configuration === null ? (parent?.everVoters ?? new Set()) : withNames(parent, configuration.voters);
     this.identity = parent?.identity ?? record?.reign ?? null;
     if (record?.forced && this.identity !== null)
       this.identity = [...(record.lost ?? []), record.reign].reduce(branchOf, this.identity);
@@ -74,8 +75,8 @@ export class Log {
   }
 
   append(record: ModelRecord): Log {
-    const { epoch, reign, entry, forced, lost = '', trims = '', list } = record;
-    const key = `${epoch} ${reign} ${entry} ${trims} ${forced ? '!' : ''}${lost}${list === null ? '' : listKey(list)}`;
+    const { epoch, reign, entry, forced, lost = '', trims = '', configuration } = record;
+    const key = `${epoch} ${reign} ${entry} ${trims} ${forced ? '!' : ''}${lost}${configuration === null ? '' : configurationKey(configuration)}`;
     let child = this.children.get(key);
     if (child === undefined) {
       child = new Log(this, record);
@@ -98,14 +99,14 @@ export class Log {
       if (record === null) return '';
       if (record.entry > 0) return `x${record.entry}`;
       if (record.trims !== undefined) return `trim${record.trims}`;
-      if (record.list === null) return `${record.forced ? '!' : ''}e${record.epoch}`;
-      return `${record.list.forced ? '!' : ''}{${record.list.voters.map(({ node, store }) => node + (store === '0' ? '' : `'${store}`)).join(' ')}}`;
+      if (record.configuration === null) return `${record.forced ? '!' : ''}e${record.epoch}`;
+      return `${record.configuration.forced ? '!' : ''}{${record.configuration.voters.map(({ node, store }) => node + (store === '0' ? '' : `'${store}`)).join(' ')}}`;
     });
     return text.length === 0 ? '-' : text.join(' ');
   }
 }
 
-function listKey({ voters, members, forced }: MembersControl): string {
+function configurationKey({ voters, members, forced }: MembersControl): string {
   return `${voters.map(({ node, store }) => `${node}${store}`).join()} of ${members.join()}${forced ? '!' : ''}`;
 }
 
@@ -121,13 +122,13 @@ export function renamed(log: Log, names: ReadonlyMap<string, string>, memo: Map<
   if (log.parent === null || log.record === null) return log;
   let result = memo.get(log);
   if (result === undefined) {
-    const { list } = log.record;
+    const { configuration } = log.record;
     const name = (node: string) => names.get(node) ?? node;
-    const renamedList = list && {
-      ...list,
-      voters: list.voters.map(({ node, store }) => ({ node: name(node), store })).sort(byName),
+    const renamedConfiguration = configuration && {
+      ...configuration,
+      voters: configuration.voters.map(({ node, store }) => ({ node: name(node), store })).sort(byName),
     };
-    result = renamed(log.parent, names, memo).append({ ...log.record, list: renamedList });
+    result = renamed(log.parent, names, memo).append({ ...log.record, configuration: renamedConfiguration });
     memo.set(log, result);
   }
   return result;

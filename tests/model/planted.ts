@@ -108,10 +108,10 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     name: 'takes two voters in at once beside others',
     rules: {
       ...REAL_RULES,
-      nextList(list, wish) {
-        const next = REAL_RULES.nextList(list, wish);
-        if (next === null || list.voters.length < majority(list.members.length + 1)) return next;
-        const twice = REAL_RULES.nextList(next, wish);
+      nextConfiguration(configuration, wish) {
+        const next = REAL_RULES.nextConfiguration(configuration, wish);
+        if (next === null || configuration.voters.length < majority(configuration.members.length + 1)) return next;
+        const twice = REAL_RULES.nextConfiguration(next, wish);
         return twice ?? next;
       },
     },
@@ -126,13 +126,15 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
     name: 'takes a new store in beside the former one of its node',
     rules: {
       ...REAL_RULES,
-      nextList(list, wish) {
-        const next = REAL_RULES.nextList(list, wish);
+      nextConfiguration(configuration, wish) {
+        const next = REAL_RULES.nextConfiguration(configuration, wish);
         const fresh = wish.members
           .map((node) => ({ node, store: wish.caughtUp(node) ?? '' }))
-          .filter(({ node, store }) => store !== '' && list.voters.some((voter) => voter.node === node))
-          .find((each) => !includesVoter(list.voters, each));
-        return next === null && fresh !== undefined ? { ...list, voters: [...list.voters, fresh] } : next;
+          .filter(({ node, store }) => store !== '' && configuration.voters.some((voter) => voter.node === node))
+          .find((each) => !includesVoter(configuration.voters, each));
+        return next === null && fresh !== undefined
+          ? { ...configuration, voters: [...configuration.voters, fresh] }
+          : next;
       },
     },
     setup: { ...SMALL, most: { ...most, entries: 1, losses: 2 } },

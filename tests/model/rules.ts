@@ -22,7 +22,7 @@ interface Candidate {
 export const REAL_RULES = {
   mayBootstrap,
   isTornBootstrap,
-  nextList: nextConfiguration,
+  nextConfiguration,
   isForeign,
   /** Is a voter of a list this very node, with the store that it has now? */
   sameVoter,
@@ -64,7 +64,7 @@ export const REAL_RULES = {
    * becomes another store.
    */
   isRolledBack(own: Log, bestHeard: () => HeardLog | null): boolean {
-    const best = own.list?.voters.length === 1 ? bestHeard() : null;
+    const best = own.configuration?.voters.length === 1 ? bestHeard() : null;
     return best !== null && !isAtLeastAsUpToDate(endOf(own), best.end);
   },
 
@@ -91,7 +91,7 @@ export const REAL_RULES = {
 
   /** The newest list, as a node knows it that may have dropped its record. */
   listOf({ log }: Folder): MembersControl | null {
-    return log.list;
+    return log.configuration;
   },
 
   /** How many records a node may drop: a trim counts once the disk says that it is committed. */
@@ -106,7 +106,7 @@ export const REAL_RULES = {
 
   /** From which log a force may begin a branch. */
   mayForce(best: Log): boolean {
-    return best.list !== null;
+    return best.configuration !== null;
   },
 };
 
@@ -118,7 +118,7 @@ export function heardLogs(nodes: readonly { readonly name: string; readonly fold
   for (const { name, folder } of nodes) {
     const { log, store, hardStateEpoch: epoch, hardStateReign: reign } = folder;
     const voteRequest = { granted: false, claimed: epoch, storeKind: 'disk' } as const;
-    const voters = [...(log.list?.voters ?? [])];
+    const voters = [...(log.configuration?.voters ?? [])];
     const end = saidEnd(endOf(log), log.length);
     heard.record(0, {
       type: 'vote',

@@ -50,7 +50,7 @@ export class Shape {
   }
 
   /** The list that a log or a branch begins with. */
-  firstList(voter: Voter): MembersControl {
+  firstConfiguration(voter: Voter): MembersControl {
     return { control: 'members', members: this.members, voters: [voter] };
   }
 

@@ -16,8 +16,8 @@ function ready(options: SimOptions = {}): SimCluster {
 }
 
 function voters(cluster: SimCluster, master: string): string[] {
-  const list = cluster.masterOf(master).view.outline.newestConfiguration().members;
-  return list?.voters.map(({ node }) => node) ?? [];
+  const configuration = cluster.masterOf(master).view.outline.newestConfiguration().members;
+  return configuration?.voters.map(({ node }) => node) ?? [];
 }
 
 function acknowledge(cluster: SimCluster, message: string, to = 'master'): void {

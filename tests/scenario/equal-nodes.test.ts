@@ -12,12 +12,12 @@ const NODES = ['a', 'b', 'c'];
 function running(options: SimOptions = {}): SimCluster {
   const cluster = new SimCluster({ promotable: NODES, ...options });
   cluster.start(...cluster.members);
-  cluster.runUntil('all are voters', () => listOf(cluster)?.voters.length === cluster.members.length);
+  cluster.runUntil('all are voters', () => configurationOf(cluster)?.voters.length === cluster.members.length);
   return cluster;
 }
 
 /** The newest configuration of whoever leads. */
-function listOf(cluster: SimCluster): MembersControl | null {
+function configurationOf(cluster: SimCluster): MembersControl | null {
   const { leader } = cluster;
   return leader === null ? null : cluster.masterOf(leader).view.outline.newestConfiguration().members;
 }
@@ -43,7 +43,7 @@ test('the master dies, another node goes on, the first one is back and leads aga
   const cluster = running();
   expect(cluster.leader).toBe('a');
   append(cluster, 'first');
-  const list = listOf(cluster);
+  const configuration = configurationOf(cluster);
 
   cluster.append('only at a', 1, null, 'a');
   cluster.cut('a');
@@ -52,7 +52,7 @@ test('the master dies, another node goes on, the first one is back and leads aga
   const second = runUntilAnotherLeads(cluster, 'a');
   append(cluster, 'second');
   // A change of master changes no list: n, the voters and the names stay.
-  expect(listOf(cluster)).toEqual(list);
+  expect(configurationOf(cluster)).toEqual(configuration);
 
   cluster.reconnect('a');
   cluster.start('a');
@@ -146,8 +146,8 @@ test('a log that one node led is led by any once its master runs with PROMOTABLE
   cluster.run(20_000);
   expect(cluster.leader).toBeNull();
   cluster.start('master');
-  cluster.runUntil('the list names all nodes', () => listOf(cluster)?.nodes !== undefined, 5_000);
-  expect(listOf(cluster)?.nodes).toEqual(['b', 'c', 'master']);
+  cluster.runUntil('the list names all nodes', () => configurationOf(cluster)?.nodes !== undefined, 5_000);
+  expect(configurationOf(cluster)?.nodes).toEqual(['b', 'c', 'master']);
   append(cluster, 'first');
   cluster.kill('master');
   runUntilAnotherLeads(cluster, 'master');

@@ -21,8 +21,8 @@ import type { World } from '../model/world';
 export function mayLose(world: World, node: string, arriving: readonly LogRecord[] = []): boolean {
   // Where any node may lead, a new master drops nobody from the list.
   const masters = world.options.isPromotable === true ? [] : world.options.masters;
-  return [...listsInForce(world), ...newestLists(arriving)].every((list) => {
-    const concerned = concernedBy(world, list, node);
+  return [...configurationsInForce(world), ...newestConfigurations(arriving)].every((configuration) => {
+    const concerned = concernedBy(world, configuration, node);
     const lost = concerned.filter((voter) => isLost(world, voter)).length;
     const rest = lost === 0 ? concerned : concerned.filter((voter) => !masters.includes(voter.node));
     return [concerned, rest].every((voters) => lost + 1 <= Math.floor((voters.length - 1) / 2));
@@ -103,19 +103,19 @@ function isLost(world: World, { node, store }: Voter): boolean {
 }
 
 /** Of every log the newest two lists: the newest may be cut again. */
-function listsInForce(world: World): MembersControl[] {
-  const lists: MembersControl[] = [];
+function configurationsInForce(world: World): MembersControl[] {
+  const configurations: MembersControl[] = [];
   for (const { view, platter } of world.disks.values()) {
-    for (const log of view === platter ? [platter] : [view, platter]) lists.push(...newestLists(log));
+    for (const log of view === platter ? [platter] : [view, platter]) configurations.push(...newestConfigurations(log));
   }
-  return lists;
+  return configurations;
 }
 
-function newestLists(log: readonly LogRecord[]): MembersControl[] {
-  const lists: MembersControl[] = [];
-  for (let at = log.length - 1; at >= 0 && lists.length < 2; at -= 1) {
+function newestConfigurations(log: readonly LogRecord[]): MembersControl[] {
+  const configurations: MembersControl[] = [];
+  for (let at = log.length - 1; at >= 0 && configurations.length < 2; at -= 1) {
     const control = log[at]?.control;
-    if (control?.control === 'members') lists.push(control);
+    if (control?.control === 'members') configurations.push(control);
   }
-  return lists;
+  return configurations;
 }

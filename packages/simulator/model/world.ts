@@ -337,7 +337,7 @@ export class World {
     );
     const disks = [...this.disks.values()].map(
       ({ node, store, platter, hardState }) =>
-        `${node}/${store} has ${platter.at(-1)?.index ?? 0}@${platter.at(-1)?.epoch ?? 0}, promised ${hardState.epoch} ${hardState.reign} ${hardState.votedFor ?? ''}, lists ${listsOf(platter)}`,
+        `${node}/${store} has ${platter.at(-1)?.index ?? 0}@${platter.at(-1)?.epoch ?? 0}, promised ${hardState.epoch} ${hardState.reign} ${hardState.votedFor ?? ''}, lists ${configurationsOf(platter)}`,
     );
     return [`t=${this.now} lock ${this.broker.holder ?? 'free'}`, ...nodes, ...disks].join('\n');
   }
@@ -406,11 +406,11 @@ export class World {
 }
 
 /** The newest voters lists of a log, for people. */
-function listsOf(log: readonly LogRecord[]): string {
-  const lists = log.flatMap(({ index, epoch, control }) =>
+function configurationsOf(log: readonly LogRecord[]): string {
+  const configurations = log.flatMap(({ index, epoch, control }) =>
     control?.control === 'members'
       ? [`${index}@${epoch}: ${control.voters.map(({ node, store }) => `${node}/${store.slice(0, 4)}`).join(' ')}`]
       : [],
   );
-  return lists.slice(-3).join('; ');
+  return configurations.slice(-3).join('; ');
 }

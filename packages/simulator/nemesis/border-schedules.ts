@@ -15,7 +15,7 @@ import type { Nemesis } from './nemesis';
  * is stuck for good. (Raft's changes of one server at a time are safe only if a reign's first
  * record is committed before: two reigns could change one list in two ways.)
  */
-export function listChanges(nemesis: Nemesis): void {
+export function configurationChanges(nemesis: Nemesis): void {
   const { random, world, profile } = nemesis;
   const loses = random.chance(0.5);
   if (profile.secondaries.length >= 4 && random.chance(0.7)) return grow();
@@ -62,7 +62,7 @@ export function listChanges(nemesis: Nemesis): void {
     const away = some(0.3);
     for (const node of away) nemesis.cut(node);
     change();
-    const isUnderWay = (): boolean => listIsUnderWay(nemesis, first);
+    const isUnderWay = (): boolean => configurationIsUnderWay(nemesis, first);
     when(nemesis, isUnderWay, () => nemesis.plan(soon(), () => takeOver(first, second, away)), 1_500);
   }
 
@@ -79,7 +79,7 @@ export function listChanges(nemesis: Nemesis): void {
       () => isElected(nemesis, second),
       () => {
         if (random.chance(0.5)) change();
-        const isUnderWay = (): boolean => listIsUnderWay(nemesis, second);
+        const isUnderWay = (): boolean => configurationIsUnderWay(nemesis, second);
         when(nemesis, isUnderWay, () => nemesis.plan(soon(), () => comeBack(first, second, silent)), 600);
       },
     );
@@ -322,7 +322,7 @@ export function lostMajority(nemesis: Nemesis): void {
 }
 
 /** Is the newest list behind all that is known to be committed? */
-function listIsUnderWay({ world }: Nemesis, node: string): boolean {
+function configurationIsUnderWay({ world }: Nemesis, node: string): boolean {
   const machine = world.masterOf(node)?.machine;
   return (
     machine !== undefined &&

@@ -14,7 +14,7 @@
 
 import { isElected, leadingMaster, when } from '../checks/watching';
 import { bitRot } from './bit-rot';
-import { bootstraps, listChanges, lostMajority, splitVotes } from './border-schedules';
+import { bootstraps, configurationChanges, lostMajority, splitVotes } from './border-schedules';
 import { fallbackLock } from './fallback-lock';
 import { restarts, restartsAfterFailover } from './memory-schedules';
 import type { Nemesis } from './nemesis';
@@ -35,7 +35,7 @@ export function follow(schedule: Schedule, nemesis: Nemesis): void {
     case 'figure 8':
       return figure8(nemesis);
     case 'list changes':
-      return listChanges(nemesis);
+      return configurationChanges(nemesis);
     case 'births':
       return bootstraps(nemesis);
     case 'split votes':

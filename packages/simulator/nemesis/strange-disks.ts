@@ -228,8 +228,10 @@ function strangeLog(
     platter.push(controlRecord({ index: platter.length + 1, epoch, seq }, { control: 'epoch', reign, ...self }));
     if (platter.length === 1) {
       const members = nodes.filter((each) => each !== node);
-      const list = { control: 'members', voters: [self, ...others], members } as const;
-      platter.push(controlRecord({ index: 2, epoch, seq: 0 }, areNamed ? withNodes(list, node) : list));
+      const configuration = { control: 'members', voters: [self, ...others], members } as const;
+      platter.push(
+        controlRecord({ index: 2, epoch, seq: 0 }, areNamed ? withNodes(configuration, node) : configuration),
+      );
     }
     const entries = Array.from({ length: random.below(6) }, (_, at) => {
       const message = `strange-${reign}-${at}`;

@@ -54,7 +54,7 @@ export function forcePlanOf(raft: Raft, now: number, begin: 'best' | 'new'): For
     own: log.outline.last,
     ownFirst: log.firstSeq,
     ownSeq: log.wholeSeq,
-    hasList: configuration !== null,
+    hasConfiguration: configuration !== null,
     heard: all,
     best,
     isAmbiguous: heard.isAmbiguous(now, identity),

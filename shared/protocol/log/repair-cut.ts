@@ -46,7 +46,7 @@ function cutOf(node: string, outline: OutlineView, keptIndex: number): Cut {
   return { canRun: true, undone };
 }
 
-function onlyIn(list: MembersControl, other: MembersControl): string[] {
+function onlyIn(configuration: MembersControl, other: MembersControl): string[] {
   const known = other.nodes ?? [...other.members, ...other.voters.map(({ node }) => node)];
-  return (list.nodes ?? list.members).filter((node) => !known.includes(node));
+  return (configuration.nodes ?? configuration.members).filter((node) => !known.includes(node));
 }

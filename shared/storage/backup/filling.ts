@@ -62,8 +62,8 @@ export class Filling implements RecordSink {
   }
 
   get formerMembers(): readonly string[] {
-    const list = this.options.sameLog ? this.store.opened.newestConfiguration().members : this.configuration;
-    return (list?.nodes ?? list?.members ?? []).filter((node) => node !== this.self.node);
+    const configuration = this.options.sameLog ? this.store.opened.newestConfiguration().members : this.configuration;
+    return (configuration?.nodes ?? configuration?.members ?? []).filter((node) => node !== this.self.node);
   }
 
   /**

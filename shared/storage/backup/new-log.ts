@@ -33,12 +33,12 @@ export function asNewLog(
   const former = new LogOutline();
   former.restore(base.outline);
   const { nodes } = former.newestConfiguration().members ?? {};
-  const list = { control: 'members', voters: [{ node, store }], members: [] } as const;
+  const configuration = { control: 'members', voters: [{ node, store }], members: [] } as const;
   const newest = (kind: Control['control']): Control[] =>
     base.outline.controls.flatMap(({ control }) => (control.control === kind ? [control] : [])).slice(-1);
   const controls: readonly Control[] = [
     bootstrapRecord,
-    nodes === undefined ? list : { ...list, nodes: [node] },
+    nodes === undefined ? configuration : { ...configuration, nodes: [node] },
     ...newest('format'),
     // It says which ids are forgotten.
     ...newest('trim'),

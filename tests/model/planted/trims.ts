@@ -32,7 +32,7 @@ export const PLANTED_TRIMS: readonly PlantedChange[] = [
     name: 'forgets the list with its record',
     rules: {
       ...REAL_RULES,
-      listOf: ({ log, base }) => (log.listIndex <= base ? null : log.list),
+      listOf: ({ log, base }) => (log.configurationIndex <= base ? null : log.configuration),
     },
     setup: { ...SMALL, most: { ...most, losses: 0 } },
     start: 'trimmed',

@@ -86,11 +86,11 @@ function lose(cluster: Shape, state: State, at: number, folder: Folder): State {
 
 /** A log of another cluster whose nodes have the same names. */
 function strangeLog(members: readonly string[]): Log {
-  const record = { epoch: 1, reign: 'z', entry: 0, list: null };
-  const list: MembersControl = { control: 'members', members, voters: [{ node: 'M', store: 'z' }] };
+  const record = { epoch: 1, reign: 'z', entry: 0, configuration: null };
+  const configuration: MembersControl = { control: 'members', members, voters: [{ node: 'M', store: 'z' }] };
   const entry = { ...record, entry: STRANGE_ENTRY };
   return Log.EMPTY.append(record)
-    .append({ ...record, list })
+    .append({ ...record, configuration })
     .append(entry)
     .append(entry);
 }

@@ -112,7 +112,7 @@ export class Candidates {
     const id = this.shape.reignId(epoch, at, life);
     const opened = log.append(opening(epoch, id, self));
     if (how === 'torn') return withNode(state, at, { log: opened, hardStateEpoch: epoch, hardStateReign: id });
-    const begun = opened.append({ epoch, reign: id, entry: 0, list: this.shape.firstList(self) });
+    const begun = opened.append({ epoch, reign: id, entry: 0, configuration: this.shape.firstConfiguration(self) });
     const asked = mode === 'new' ? FLAGS.newAsked : 0;
     const untold = how === 'untold' ? FLAGS.brokerUntold : 0;
     const flags = state.flags | asked | untold;
@@ -138,8 +138,8 @@ export class Candidates {
     const { rules, setup } = this.shape;
     const own = node(state, at);
     const { log } = own;
-    const list = rules.listOf(own);
-    if (list === null || !this.shape.isAllowed(log) || !isWhole(own)) return null;
+    const configuration = rules.listOf(own);
+    if (configuration === null || !this.shape.isAllowed(log) || !isWhole(own)) return null;
     const identity = identityOf(own);
     // A foreign node changes nothing: the same choice without it is another one.
     if (heard.some((each) => rules.isForeign(identityOf(node(state, each)), identity))) return null;
@@ -148,7 +148,7 @@ export class Candidates {
     const granted: Voter[] = [this.shape.voter(state, at)];
     for (const each of heard)
       if (rules.grants(node(state, each), { log, identity })) granted.push(this.shape.voter(state, each));
-    if (!isMajority(list.voters, (voter) => granted.some((each) => rules.sameVoter(voter, each)))) return null;
+    if (!isMajority(configuration.voters, (voter) => granted.some((each) => rules.sameVoter(voter, each)))) return null;
     if (rules.isRolledBack(log, () => this.heard(state, heard).best(0, identity)))
       return withNode(state, at, { store: `${own.life + 1}`, life: own.life + 1 });
     const id = this.shape.reignId(epoch, at, own.life);
@@ -184,8 +184,8 @@ export class Candidates {
     const flags = taken.flags | FLAGS.forced;
     const next = hardStateOf({ ...taken, flags }, heard, { epoch, id, identity: continued });
     if (torn) return withNode(next, at, { log: opened, hardStateEpoch: epoch, hardStateReign: id });
-    const list: MembersControl = { ...this.shape.firstList(self), forced: true };
-    const branch = opened.append({ epoch, reign: id, entry: 0, list });
+    const configuration: MembersControl = { ...this.shape.firstConfiguration(self), forced: true };
+    const branch = opened.append({ epoch, reign: id, entry: 0, configuration });
     return this.leaderships.begin(next, at, branch, { epoch, id, opening: opened.length });
   }
 
@@ -245,7 +245,7 @@ function hardStateOf(
 }
 
 function opening(epoch: number, reign: string, by: Voter): ModelRecord {
-  return { epoch, reign, entry: 0, list: null, by };
+  return { epoch, reign, entry: 0, configuration: null, by };
 }
 
 /** Do the records go as far as the log that the node belongs to? */

@@ -49,9 +49,9 @@ export class Leaderships {
     const appended = state.entries < setup.most.entries ? this.appendEntry(state, at) : null;
     if (appended !== null) steps.push(step(`${name} appends x${appended.entries}`, appended));
     for (const alive of choices) {
-      const changed = this.changeList(state, at, alive);
+      const changed = this.changeConfiguration(state, at, alive);
       if (changed !== null)
-        steps.push(step(`${name} changes the list to ${listWords(node(changed, at).log)}`, changed));
+        steps.push(step(`${name} changes the list to ${configurationWords(node(changed, at).log)}`, changed));
     }
     const outside = (what: string, next: State) => steps.push({ what, state: next, fromOutside: true });
     outside(`${name} stops`, withNode(state, at, { leadership: null, commit: leadership.commit }));
@@ -90,15 +90,15 @@ export class Leaderships {
     const { leadership, log } = node(state, at);
     if (leadership === null || leadership.commit < leadership.opening) return null;
     const entry = state.entries + 1;
-    const longer = log.append({ epoch: leadership.epoch, reign: leadership.id, entry, list: null });
+    const longer = log.append({ epoch: leadership.epoch, reign: leadership.id, entry, configuration: null });
     return this.advance(withNode({ ...state, entries: entry }, at, { log: longer }), at);
   }
 
-  changeList(state: State, at: number, alive: readonly number[]): State | null {
+  changeConfiguration(state: State, at: number, alive: readonly number[]): State | null {
     const { leadership, log } = node(state, at);
-    if (leadership === null || log.list === null) return null;
-    if (leadership.commit < leadership.opening || log.listIndex > leadership.commit) return null;
-    const next = this.shape.rules.nextList(log.list, {
+    if (leadership === null || log.configuration === null) return null;
+    if (leadership.commit < leadership.opening || log.configurationIndex > leadership.commit) return null;
+    const next = this.shape.rules.nextConfiguration(log.configuration, {
       self: this.shape.voter(state, at),
       members: this.shape.members,
       caughtUp: (name) => {
@@ -111,7 +111,7 @@ export class Leaderships {
       epoch: leadership.epoch,
       reign: leadership.id,
       entry: 0,
-      list: { ...next, voters: [...next.voters].sort(byName) },
+      configuration: { ...next, voters: [...next.voters].sort(byName) },
     };
     return this.advance(withNode(state, at, { log: log.append(record) }), at);
   }
@@ -130,11 +130,11 @@ export class Leaderships {
   advance(state: State, at: number): State {
     const master = node(state, at);
     const { leadership, log } = master;
-    if (leadership === null || log.list === null) return state;
+    if (leadership === null || log.configuration === null) return state;
     const heldBy = (number: number) => (number === at ? log.length : this.held(state, at, number));
     const others = this.shape.secondaryNumbers;
     const voters = [at, ...others].map((number) => ({ voter: this.shape.voter(state, number), held: heldBy(number) }));
-    const index = majorityIndex(log.list.voters, (voter) => {
+    const index = majorityIndex(log.configuration.voters, (voter) => {
       const holder = voters.find((each) => this.shape.rules.sameVoter(voter, each.voter));
       return holder?.held ?? 0;
     });
@@ -160,13 +160,13 @@ export class Leaderships {
   private settle(state: State, at: number, commit: number): State {
     const { log } = node(state, at);
     let { lost, grownUp } = state;
-    if (log.listIndex <= commit && log.list !== null) {
+    if (log.configurationIndex <= commit && log.configuration !== null) {
       for (const number of [at, ...this.shape.secondaryNumbers]) {
         if ((lost & (1 << number)) === 0) continue;
         const { log: own } = node(state, number);
-        const isBack = own.length >= log.listIndex && own.length >= commit && log.contains(own);
+        const isBack = own.length >= log.configurationIndex && own.length >= commit && log.contains(own);
         const holdsAll = state.acked.every((each) => own.contains(each));
-        if (isBack && holdsAll && includesVoter(log.list.voters, this.shape.voter(state, number)))
+        if (isBack && holdsAll && includesVoter(log.configuration.voters, this.shape.voter(state, number)))
           lost &= ~(1 << number);
       }
     }
@@ -195,6 +195,6 @@ function lengthOf(how: Taken, own: Log, { log: master, base }: ModelNode, common
   }
 }
 
-function listWords(log: Log): string {
-  return `{${log.list?.voters.map(({ node: name }) => name).join(' ')}}`;
+function configurationWords(log: Log): string {
+  return `{${log.configuration?.voters.map(({ node: name }) => name).join(' ')}}`;
 }

@@ -38,11 +38,11 @@ function stepTowardsLeadership(cluster: Cluster, state: State, at: number): Stat
   const all = cluster.secondaryNumbers;
   const own = node(state, at);
   const { candidates } = cluster;
-  if (own.log.list === null) {
+  if (own.log.configuration === null) {
     const begun = candidates.begin(state, at, all, 'whole');
     if (begun !== null) return begun;
   }
-  const sources = all.filter((each) => isAhead(node(state, each).log, own.log) || own.log.list === null);
+  const sources = all.filter((each) => isAhead(node(state, each).log, own.log) || own.log.configuration === null);
   for (const source of sources) {
     const adopted = candidates.adopt(state, at, source, all, 'all');
     if (adopted !== null) return adopted;
@@ -57,7 +57,7 @@ function serves(cluster: Cluster, start: State, at: number): boolean {
     all.reduce((next, to) => cluster.leaderships.sync(next, at, to, 'all') ?? next, state);
   let state = catchUp(start);
   for (let change = 0; change < 2 * cluster.nodes; change += 1) {
-    const next = cluster.leaderships.changeList(state, at, all);
+    const next = cluster.leaderships.changeConfiguration(state, at, all);
     if (next === null) break;
     state = catchUp(next);
   }

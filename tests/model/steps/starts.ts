@@ -33,7 +33,7 @@ function young(cluster: Cluster): State {
 /** Everybody is a voter and knows it, and nothing has been appended. */
 function grown(cluster: Cluster): State {
   const changed = must(
-    cluster.leaderships.changeList(caughtUp(cluster, young(cluster), 0), 0, cluster.secondaryNumbers),
+    cluster.leaderships.changeConfiguration(caughtUp(cluster, young(cluster), 0), 0, cluster.secondaryNumbers),
   );
   return caughtUp(cluster, caughtUp(cluster, changed, 0), 0);
 }

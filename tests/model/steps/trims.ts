@@ -29,7 +29,7 @@ export class Trims {
     if (leadership === null || leadership.commit < leadership.opening || leadership.commit <= log.trimmed) return null;
     if (log.path.filter(({ record }) => record?.trims !== undefined).length >= this.shape.setup.most.trims) return null;
     const { epoch, id } = leadership;
-    const longer = log.append({ epoch, reign: id, entry: 0, list: null, trims: leadership.commit });
+    const longer = log.append({ epoch, reign: id, entry: 0, configuration: null, trims: leadership.commit });
     return this.leaderships.advance(withNode(state, at, { log: longer }), at);
   }
 

@@ -38,8 +38,8 @@ import { type Cores, REAL_CORES } from '#simulator/model/world';
 import { replace, secondariesThat } from '#simulator/planting';
 import { PLANTED_AVAILABILITY_BUGS } from './availability';
 import { PLANTED_BORDER_BUGS } from './borders';
+import { PLANTED_CONFIGURATION_BUGS } from './configurations';
 import { PLANTED_ID_BUGS } from './ids';
-import { PLANTED_LIST_BUGS } from './lists';
 import { PLANTED_LOCK_BUGS } from './lock';
 import { PLANTED_MEMORY_BUGS } from './memory';
 import type { PlantedBug } from './planted-bug';
@@ -236,7 +236,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     },
   },
   ...PLANTED_ID_BUGS,
-  ...PLANTED_LIST_BUGS,
+  ...PLANTED_CONFIGURATION_BUGS,
   ...PLANTED_READ_BUGS,
   ...PLANTED_BORDER_BUGS,
   ...PLANTED_ROLE_BUGS,

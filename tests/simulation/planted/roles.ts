@@ -40,7 +40,7 @@ function keepsMachine(): () => void {
 }
 
 /** The nodes that a master replicates to, as `read` takes them from the newest list. */
-function membersBy(read: (list: MembersControl) => readonly string[]): () => () => void {
+function membersBy(read: (configuration: MembersControl) => readonly string[]): () => () => void {
   const former = Object.getOwnPropertyDescriptor(Membership.prototype, 'members');
   return () =>
     replace(Membership.prototype, 'members', {

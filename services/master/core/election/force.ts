@@ -58,7 +58,7 @@ export interface ForceFacts {
   /** Seq of the last entry in this node's log; 0: none. */
   readonly ownSeq: number;
   /** This node's log has a configuration. */
-  readonly hasList: boolean;
+  readonly hasConfiguration: boolean;
   readonly heard: readonly HeardLog[];
   /** The most up-to-date log of those that this master could take; null: none. */
   readonly best: HeardLog | null;
@@ -123,9 +123,9 @@ export function planForce(facts: ForceFacts): ForcePlan {
 
 /** Decides whether a log may begin on an operator's order. */
 export function planNew(facts: ForceFacts): ForcePlan {
-  const { self, isStuck, isLockedOut, hasListened, hasList, identity, own, heard, foreign } = facts;
+  const { self, isStuck, isLockedOut, hasListened, hasConfiguration, identity, own, heard, foreign } = facts;
   const holders = heard.filter(({ log }) => log !== null && log !== identity);
-  if (hasList || (identity !== null && identity !== own.log))
+  if (hasConfiguration || (identity !== null && identity !== own.log))
     return refuse('log-exists', `This master already belongs to a log (${idOf(identity)}).`);
   if (holders.length + foreign.length > 0)
     return refuse(
@@ -228,8 +228,8 @@ function losses(kept: LogEnd, { continued, missing }: ForceFacts): string {
  * Is there a log with a configuration, here or on a node that can be fetched from? An identity
  * without records is no log, nor is a torn first write.
  */
-function holdsLog({ hasList, best }: ForceFacts): boolean {
-  return hasList || (best !== null && best.voters.length > 0);
+function holdsLog({ hasConfiguration, best }: ForceFacts): boolean {
+  return hasConfiguration || (best !== null && best.voters.length > 0);
 }
 
 function asHeard({ id: node, log, lastSeq }: ForeignNode): Pick<HeardLog, 'node' | 'log' | 'lastSeq'> {

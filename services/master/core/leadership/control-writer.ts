@@ -47,16 +47,16 @@ export class ControlWriter {
     const voters = [this.start.self];
     // Before the configuration: a write that is torn in between leaves no log, and is repeated.
     if (former === null && this.start.format === 3) this.writeFormat();
-    if (former === null) this.bootstrapIndex = this.writeList({ control: 'members', voters, members });
-    else if (forced) this.bootstrapIndex = this.writeList({ ...former, voters, members, forced: true });
+    if (former === null) this.bootstrapIndex = this.writeConfiguration({ control: 'members', voters, members });
+    else if (forced) this.bootstrapIndex = this.writeConfiguration({ ...former, voters, members, forced: true });
     return true;
   }
 
   /** Names all nodes where any of them may lead; once a log has done so, it goes on. */
-  writeList(list: MembersControl): number {
+  writeConfiguration(configuration: MembersControl): number {
     const former = this.log.outline.newestConfiguration().members;
     const isNamed = this.start.namesNodes === true || former?.nodes !== undefined;
-    return this.write(isNamed ? withNodes(list, this.start.self.node) : list);
+    return this.write(isNamed ? withNodes(configuration, this.start.self.node) : configuration);
   }
 
   writeFormat(): void {

@@ -234,10 +234,10 @@ export class Leadership {
    * Appends a configuration whose `members` are the nodes beside this master. The caller then updates
    * the members and calls `recount`.
    */
-  appendConfiguration(list: MembersControl, out: MasterEffect[]): void {
-    this.controls.writeList(list);
-    const voters = list.voters.map(({ node }) => node);
-    out.push(trace('info', 'configuration.changed', { members: list.members, voters }));
+  appendConfiguration(configuration: MembersControl, out: MasterEffect[]): void {
+    this.controls.writeConfiguration(configuration);
+    const voters = configuration.voters.map(({ node }) => node);
+    out.push(trace('info', 'configuration.changed', { members: configuration.members, voters }));
     this.parts.log.flush(out);
   }
 

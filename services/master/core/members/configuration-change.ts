@@ -34,28 +34,30 @@ export interface WantedConfiguration {
  * @returns null when no step is possible or needed now
  */
 export function nextConfiguration(
-  { forced: _, ...list }: MembersControl,
+  { forced: _, ...configuration }: MembersControl,
   wish: WantedConfiguration,
 ): MembersControl | null {
   const candidates = candidatesOf(wish);
-  const live = candidatesOf({ ...wish, members: [...list.members, ...wish.members] });
+  const live = candidatesOf({ ...wish, members: [...configuration.members, ...wish.members] });
   const canCommit = (voters: readonly Voter[]) => isMajority(voters, (voter) => includesVoter(live, voter));
-  const removed = list.members.find((node) => !wish.members.includes(node));
+  const removed = configuration.members.find((node) => !wish.members.includes(node));
   if (removed !== undefined) {
-    const rest = withoutMember(list, removed, wish.self);
+    const rest = withoutMember(configuration, removed, wish.self);
     if (canCommit(rest.voters)) return rest;
   }
-  const added = wish.members.filter((node) => !list.members.includes(node));
-  if (added.length > 0) return withMembers(list, added);
+  const added = wish.members.filter((node) => !configuration.members.includes(node));
+  if (added.length > 0) return withMembers(configuration, added);
   // Two stores of one node would raise the majority, but only one of them can be up.
-  const missing = candidates.filter((each) => !list.voters.some(({ node }) => node === each.node));
-  const replaced = list.voters.filter((voter) => isReplaced(voter, candidates));
-  for (const obsolete of [...replaced, ...list.voters.filter((voter) => isOutside(voter, wish))]) {
-    const voters = list.voters.filter((voter) => voter !== obsolete);
-    if (canCommit(voters)) return { ...list, voters };
+  const missing = candidates.filter((each) => !configuration.voters.some(({ node }) => node === each.node));
+  const replaced = configuration.voters.filter((voter) => isReplaced(voter, candidates));
+  for (const obsolete of [...replaced, ...configuration.voters.filter((voter) => isOutside(voter, wish))]) {
+    const voters = configuration.voters.filter((voter) => voter !== obsolete);
+    if (canCommit(voters)) return { ...configuration, voters };
   }
-  const voters = isOnlyVoter(list, wish.self) ? withoutEvenRest(list, missing) : nextVoter(list, missing, wish);
-  return voters.length === 0 ? null : { ...list, voters: [...list.voters, ...voters] };
+  const voters = isOnlyVoter(configuration, wish.self)
+    ? withoutEvenRest(configuration, missing)
+    : nextVoter(configuration, missing, wish);
+  return voters.length === 0 ? null : { ...configuration, voters: [...configuration.voters, ...voters] };
 }
 
 /**
@@ -68,12 +70,16 @@ function isOnlyVoter({ voters }: MembersControl, self: Voter): boolean {
   return voters.length === 1 && voters.some((voter) => sameVoter(voter, self));
 }
 
-function withoutEvenRest(list: MembersControl, missing: readonly Voter[]): readonly Voter[] {
-  return restsAtEven(list, missing.length) ? missing.slice(0, -1) : missing;
+function withoutEvenRest(configuration: MembersControl, missing: readonly Voter[]): readonly Voter[] {
+  return restsAtEven(configuration, missing.length) ? missing.slice(0, -1) : missing;
 }
 
-function nextVoter(list: MembersControl, missing: readonly Voter[], wish: WantedConfiguration): readonly Voter[] {
-  if (missing.length === 1 && restsAtEven(list, 1)) return [];
+function nextVoter(
+  configuration: MembersControl,
+  missing: readonly Voter[],
+  wish: WantedConfiguration,
+): readonly Voter[] {
+  if (missing.length === 1 && restsAtEven(configuration, 1)) return [];
   const preferred = missing.filter((each) => includesVoter([wish.self, ...(wish.learners ?? [])], each));
   return [...preferred, ...missing].slice(0, 1);
 }
@@ -82,18 +88,18 @@ function nextVoter(list: MembersControl, missing: readonly Voter[], wish: Wanted
  * Removes a member together with its vote: still a difference of one voter. If it is the last
  * voter, the step first adds this node, because no voters have no majority.
  */
-function withoutMember(list: MembersControl, node: string, self: Voter): MembersControl {
-  const voters = list.voters.filter((voter) => voter.node !== node);
-  if (voters.length === 0) return { ...list, voters: [...list.voters, self] };
-  const removed = [...(list.removed ?? []).filter((each) => each !== node), node].slice(-REMOVED_MAX);
-  return { ...list, members: list.members.filter((each) => each !== node), voters, removed };
+function withoutMember(configuration: MembersControl, node: string, self: Voter): MembersControl {
+  const voters = configuration.voters.filter((voter) => voter.node !== node);
+  if (voters.length === 0) return { ...configuration, voters: [...configuration.voters, self] };
+  const removed = [...(configuration.removed ?? []).filter((each) => each !== node), node].slice(-REMOVED_MAX);
+  return { ...configuration, members: configuration.members.filter((each) => each !== node), voters, removed };
 }
 
 /** Adds members; they are no longer among the removed nodes. */
-function withMembers({ removed = [], ...list }: MembersControl, added: readonly string[]): MembersControl {
+function withMembers({ removed = [], ...configuration }: MembersControl, added: readonly string[]): MembersControl {
   const left = removed.filter((node) => !added.includes(node));
-  const members = [...list.members, ...added];
-  return left.length > 0 ? { ...list, members, removed: left } : { ...list, members };
+  const members = [...configuration.members, ...added];
+  return left.length > 0 ? { ...configuration, members, removed: left } : { ...configuration, members };
 }
 
 /** Is the voter's store lost? It is if its node has caught up with another store. */

@@ -37,7 +37,7 @@ export class Membership {
   private readonly self: Voter;
   private names: readonly string[] = [];
   /** What `configuration` was last read from, and its value: every step asks for it. */
-  private read: { readonly list: MembersControl; readonly configuration: MembersControl } | null = null;
+  private read: { readonly stored: MembersControl; readonly configuration: MembersControl } | null = null;
 
   constructor(
     private readonly settings: MasterCoreSettings,
@@ -295,19 +295,19 @@ export class Membership {
    * none, this node is the only voter.
    */
   get configuration(): MembersControl {
-    const { members: list } = this.outline.newestConfiguration();
-    if (list === null) return { control: 'members', voters: [this.self], members: [] };
-    if (this.read?.list !== list) {
-      const { nodes: _, ...rest } = list;
-      this.read = { list, configuration: { ...rest, members: othersOf(list, this.self.node) } };
+    const { members: stored } = this.outline.newestConfiguration();
+    if (stored === null) return { control: 'members', voters: [this.self], members: [] };
+    if (this.read?.stored !== stored) {
+      const { nodes: _, ...rest } = stored;
+      this.read = { stored, configuration: { ...rest, members: othersOf(stored, this.self.node) } };
     }
     return this.read.configuration;
   }
 
   /** Was this log led by one master only, or is this one not among its nodes yet? */
   private get mustNameNodes(): boolean {
-    const { members: list } = this.outline.newestConfiguration();
-    return this.settings.promotable === true && list !== null && list.nodes?.includes(this.self.node) !== true;
+    const { members: stored } = this.outline.newestConfiguration();
+    return this.settings.promotable === true && stored !== null && stored.nodes?.includes(this.self.node) !== true;
   }
 
   private get voterStores(): readonly Voter[] {

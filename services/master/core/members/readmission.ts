@@ -88,11 +88,11 @@ export class Readmission {
    * @returns the round in which the broker has to confirm the lock; null: there is nobody to readmit
    */
   propose(commitIndex: number): number | null {
-    const list = this.settings.inMemory ? this.withNewStores(commitIndex) : null;
-    if (list === null) this.proposal = null;
-    else if (!list.voters.every((each) => includesVoter(this.proposal?.voters ?? [], each))) {
+    const readmitted = this.settings.inMemory ? this.withNewStores(commitIndex) : null;
+    if (readmitted === null) this.proposal = null;
+    else if (!readmitted.voters.every((each) => includesVoter(this.proposal?.voters ?? [], each))) {
       this.rounds += 1;
-      this.proposal = { round: this.rounds, voters: list.voters };
+      this.proposal = { round: this.rounds, voters: readmitted.voters };
     }
     return this.proposal?.round ?? null;
   }
@@ -106,11 +106,11 @@ export class Readmission {
     const { membership } = this;
     const lost = membership.lostVoters;
     if (lost.length === 0 || this.obstacle !== null) return null;
-    const { forced: _, ...list } = membership.configuration;
-    const voters = list.voters.map((voter) => {
+    const { forced: _, ...readmitted } = membership.configuration;
+    const voters = readmitted.voters.map((voter) => {
       const store = lost.includes(voter.node) ? membership.promotions.caughtUpStore(voter.node, commitIndex) : null;
       return store === null ? voter : { node: voter.node, store };
     });
-    return voters.some((voter, at) => voter !== list.voters[at]) ? { ...list, voters } : null;
+    return voters.some((voter, at) => voter !== readmitted.voters[at]) ? { ...readmitted, voters } : null;
   }
 }

@@ -36,11 +36,11 @@ const subset = fc.array(fc.boolean(), { minLength: 9, maxLength: 9 });
 test('any two majorities of lists that differ by one voter share a voter', () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 8 }), subset, subset, (size, inOld, inNew) => {
-      const newList = listOf(size + 1);
-      const oldList = newList.slice(0, size);
+      const newConfiguration = listOf(size + 1);
+      const oldConfiguration = newConfiguration.slice(0, size);
       const holds = (chosen: readonly boolean[]) => (each: Voter) => chosen[Number(each.node.slice(1))] === true;
-      fc.pre(isMajority(oldList, holds(inOld)) && isMajority(newList, holds(inNew)));
-      expect(oldList.filter((each) => holds(inOld)(each) && holds(inNew)(each))).not.toEqual([]);
+      fc.pre(isMajority(oldConfiguration, holds(inOld)) && isMajority(newConfiguration, holds(inNew)));
+      expect(oldConfiguration.filter((each) => holds(inOld)(each) && holds(inNew)(each))).not.toEqual([]);
     }),
     { numRuns: 500 },
   );

@@ -140,9 +140,15 @@ test('the node that the log knows this store by, and who was removed from it', a
   const fileSystem = CrashingFileSystem.empty();
   const store = await storeOn(fileSystem);
   const source = new RecordSource();
-  const list = { seq: 0, epoch: 1, control: 'members', voters: [{ node: 'b', store: store.storeId }], members: ['b'] };
+  const configuration = {
+    seq: 0,
+    epoch: 1,
+    control: 'members',
+    voters: [{ node: 'b', store: store.storeId }],
+    members: ['b'],
+  };
   const epoch = source.epochRecord();
-  const bytes = Buffer.from(JSON.stringify({ ...list, removed: ['c'] }));
+  const bytes = Buffer.from(JSON.stringify({ ...configuration, removed: ['c'] }));
   await store.append([epoch, { ...source.membersRecord(['b']), bytes }]);
   await store.renew();
   await store.close();

@@ -68,13 +68,13 @@ export class LeadershipHarness {
   }
 
   /** Takes the next step towards the list that is wanted; false when none is due. */
-  changeList(): boolean {
-    const list = this.leadership.canChangeConfiguration
+  changeConfiguration(): boolean {
+    const configuration = this.leadership.canChangeConfiguration
       ? this.membership.nextConfiguration(this.leadership.commitIndex)
       : null;
-    if (list === null) return false;
+    if (configuration === null) return false;
     this.do((out) => {
-      this.leadership.appendConfiguration(list, out);
+      this.leadership.appendConfiguration(configuration, out);
       this.membership.followConfiguration();
       this.leadership.clients.recount();
       this.leadership.clients.release(out);
@@ -82,7 +82,7 @@ export class LeadershipHarness {
     return true;
   }
 
-  get list() {
+  get configuration() {
     return this.membership.configuration;
   }
 
@@ -171,8 +171,8 @@ export function leadershipOfThree(): LeadershipHarness {
   harness.hear('s1', 's2');
   harness.ack('s1');
   harness.ack('s2');
-  while (harness.list.voters.length < 3) {
-    harness.changeList();
+  while (harness.configuration.voters.length < 3) {
+    harness.changeConfiguration();
     harness.store();
     harness.ack('s1');
     harness.ack('s2');

@@ -22,8 +22,8 @@ export const VOTERS: readonly Voter[] = [SELF, { node: 's1', store: 'disk' }, { 
 function outlineOf(voters: readonly Voter[], removed: readonly string[]): LogOutline {
   const outline = new LogOutline();
   outline.append(controlRecord({ index: 1, epoch: 1, seq: 0 }, { control: 'epoch', reign: LOG, ...SELF }));
-  const list = { control: 'members', voters, members: ['s1', 's2'], removed } as const;
-  outline.append(controlRecord({ index: 2, epoch: 1, seq: 0 }, list));
+  const configuration = { control: 'members', voters, members: ['s1', 's2'], removed } as const;
+  outline.append(controlRecord({ index: 2, epoch: 1, seq: 0 }, configuration));
   for (let seq = 1; seq <= ENTRIES; seq += 1)
     outline.append(entryRecord(CONTROLS + seq, { seq, epoch: 1, id: `id-${seq}`, ts: '', message: '' }));
   return outline;

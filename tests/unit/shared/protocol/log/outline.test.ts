@@ -15,9 +15,13 @@ const reignOf = (epoch: number) => `reign-${epoch}`;
 
 function controlOf(kind: Kind, epoch: number, index: number): Control | null {
   if (kind === 'epoch') return { control: 'epoch', reign: reignOf(epoch), node: 'a', store: 's' };
-  const list = { control: 'members', voters: [{ node: `v${index}`, store: 's' }], members: [`m${index}`] } as const;
-  if (kind === 'members') return list;
-  if (kind === 'forced members') return { ...list, forced: true };
+  const configuration = {
+    control: 'members',
+    voters: [{ node: `v${index}`, store: 's' }],
+    members: [`m${index}`],
+  } as const;
+  if (kind === 'members') return configuration;
+  if (kind === 'forced members') return { ...configuration, forced: true };
   return null;
 }
 
@@ -107,8 +111,8 @@ test('a branch names the lost ones that it follows', () => {
   const { identity } = outline;
   const opening = { control: 'epoch', reign: 'c', node: 'a', store: 's', forced: true, lost: ['b'] } as const;
   outline.append({ index: 4, epoch: 9, seq: 1, control: opening });
-  const list = { control: 'members', voters: [], members: [], forced: true } as const;
-  outline.append({ index: 5, epoch: 9, seq: 1, control: list });
+  const configuration = { control: 'members', voters: [], members: [], forced: true } as const;
+  outline.append({ index: 5, epoch: 9, seq: 1, control: configuration });
   expect(outline.identity).toBe(`${identity}/b/c`);
 });
 

@@ -31,8 +31,10 @@ export const entry = (index: number, epoch = 1): LogRecord =>
 /** A log of two control records and two entries. */
 export function logOf(voters: readonly Voter[]): LogRecord[] {
   const first = { control: 'epoch', reign: 'r1', ...SELF } as const;
-  const list = { control: 'members', voters, members: ['s1', 's2'] } as const;
-  const controls = [first, list].map((control, at) => controlRecord({ index: at + 1, epoch: 1, seq: 0 }, control));
+  const configuration = { control: 'members', voters, members: ['s1', 's2'] } as const;
+  const controls = [first, configuration].map((control, at) =>
+    controlRecord({ index: at + 1, epoch: 1, seq: 0 }, control),
+  );
   return [...controls, entry(3), entry(4)];
 }
 

@@ -158,13 +158,13 @@ test('it is won exactly when more than half of the voters granted, whoever else 
     { maxLength: 20 },
   );
   fc.assert(
-    fc.property(fc.subarray(nodes, { minLength: 1 }), fc.boolean(), answers, (inList, wiped, all) => {
-      const voters = inList.map((node) => voter(node, 'disk'));
+    fc.property(fc.subarray(nodes, { minLength: 1 }), fc.boolean(), answers, (inConfiguration, wiped, all) => {
+      const voters = inConfiguration.map((node) => voter(node, 'disk'));
       const election = electionOf(voters, { self: voter('master', wiped ? 'wiped' : 'disk') });
-      const granted = new Set(inList.includes('master') && !wiped ? ['master'] : []);
+      const granted = new Set(inConfiguration.includes('master') && !wiped ? ['master'] : []);
       for (const { node, store, ...rest } of all) {
         election.recordVote(vote({ node, store }, rest), null);
-        if (store === 'disk' && rest.granted && rest.claimed === VOTE_REQUEST.epoch && inList.includes(node))
+        if (store === 'disk' && rest.granted && rest.claimed === VOTE_REQUEST.epoch && inConfiguration.includes(node))
           granted.add(node);
       }
       expect(election.won).toBe(granted.size * 2 > voters.length);

@@ -6,7 +6,7 @@ import type { Control } from '#protocol/record';
 
 const LEADING: ForcePlan = { state: 'refused', problem: 'not-recovering', detail: '' };
 const STUCK: ForcePlan = { state: 'ready', plan: 'intact', from: 'a', lastSeq: 3, detail: '' };
-const LIST = { control: 'members', voters: [{ node: 'a', store: 's' }], members: ['b'] } as const;
+const CONFIGURATION = { control: 'members', voters: [{ node: 'a', store: 's' }], members: ['b'] } as const;
 
 /** The second of three entries is damaged. These control records precede and follow them. */
 function holeBetween(before: readonly Control[], after: readonly Control[]): Unrepaired {
@@ -19,32 +19,35 @@ function holeBetween(before: readonly Control[], after: readonly Control[]): Unr
 test.each<[string, Control]>([
   ['the trim before entry 2', { control: 'trim', first: 2 }],
   ['the trim before entry 4, the purge before entry 3', { control: 'trim', first: 4, purge: 3 }],
-  ['the addition of member c', { ...LIST, members: ['b', 'c'] }],
-  ['the removal of member b', { ...LIST, members: [], removed: ['b'] }],
+  ['the addition of member c', { ...CONFIGURATION, members: ['b', 'c'] }],
+  ['the removal of member b', { ...CONFIGURATION, members: [], removed: ['b'] }],
   ['the upgrade to format 3', { control: 'format', format: 3 }],
 ])('a plan names %s only if it cuts that off', (words, control) => {
-  const cutting = planWithout(holeBetween([LIST], [control]), LEADING);
-  const keeping = planWithout(holeBetween([LIST, control], []), LEADING);
+  const cutting = planWithout(holeBetween([CONFIGURATION], [control]), LEADING);
+  const keeping = planWithout(holeBetween([CONFIGURATION, control], []), LEADING);
   expect(cutting).toMatchObject({ state: 'ready', detail: expect.stringContaining(`undoes ${words}.`) });
   expect(keeping).toMatchObject({ plan: 'damaged:1', detail: expect.not.stringContaining('undoes') });
   expect(cutting).not.toMatchObject({ plan: 'damaged:1' });
 });
 
 test('a change of the master is no change of members', () => {
-  const hole = holeBetween([{ ...LIST, nodes: ['a', 'b'] }], [{ ...LIST, members: ['a'], nodes: ['a', 'b'] }]);
+  const hole = holeBetween(
+    [{ ...CONFIGURATION, nodes: ['a', 'b'] }],
+    [{ ...CONFIGURATION, members: ['a'], nodes: ['a', 'b'] }],
+  );
   expect(planWithout(hole, LEADING).detail).not.toContain('undoes');
 });
 
 test.each([
-  ['no configuration', holeBetween([], [LIST])],
-  ['a configuration that has removed the node', holeBetween([{ ...LIST, removed: ['a'] }], [LIST])],
-  ['no entry of an older node', { ...holeBetween([LIST], []), keptSeq: 0, cut: undefined }],
+  ['no configuration', holeBetween([], [CONFIGURATION])],
+  ['a configuration that has removed the node', holeBetween([{ ...CONFIGURATION, removed: ['a'] }], [CONFIGURATION])],
+  ['no entry of an older node', { ...holeBetween([CONFIGURATION], []), keptSeq: 0, cut: undefined }],
 ])('a force that would keep %s is refused', (_, hole) => {
   expect([planWithout(hole, LEADING).state, planWithout(hole, STUCK).state]).toEqual(['refused', 'refused']);
 });
 
 test('a trim is offered only where it ends the holes and can be committed', () => {
-  const hole = holeBetween([LIST], []);
+  const hole = holeBetween([CONFIGURATION], []);
   expect(planWithout({ ...hole, trimBefore: 3 }, LEADING).detail).toContain('rlog trim 3');
   expect(planWithout({ ...hole, trimBefore: 3 }, STUCK).detail).not.toContain('rlog trim');
   expect(planWithout(hole, LEADING).detail).not.toContain('rlog trim');

@@ -30,7 +30,7 @@ const STUCK: ForceFacts = {
   own: endAt(9),
   ownFirst: 1,
   ownSeq: 7,
-  hasList: true,
+  hasConfiguration: true,
   heard: [],
   best: null,
   isAmbiguous: false,
@@ -45,7 +45,7 @@ const WAITING: ForceFacts = {
   continued: null,
   own: EMPTY,
   ownSeq: 0,
-  hasList: false,
+  hasConfiguration: false,
   missing: [],
 };
 

@@ -4,7 +4,7 @@ describe('a change of the list', () => {
   test('comes one at a time, each after the last is committed', () => {
     const harness = new LeadershipHarness(['s1', 's2']);
     const change = (): boolean => {
-      const changed = harness.changeList();
+      const changed = harness.changeConfiguration();
       harness.store();
       return changed;
     };
@@ -13,14 +13,14 @@ describe('a change of the list', () => {
     harness.ack('s1');
     harness.ack('s2');
     expect(change()).toBe(true);
-    expect(harness.list.voters).toHaveLength(3);
+    expect(harness.configuration.voters).toHaveLength(3);
     harness.membership.want({ type: 'remove', node: 's2' });
     expect(change()).toBe(false);
     harness.ack('s1');
     harness.ack('s2');
     expect(change()).toBe(true);
-    expect(harness.list.members).toEqual(['s1']);
-    expect(harness.list.voters).toHaveLength(2);
+    expect(harness.configuration.members).toEqual(['s1']);
+    expect(harness.configuration.voters).toHaveLength(2);
   });
 
   test('takes in nobody who lacks a committed record or is not up', () => {
@@ -28,13 +28,13 @@ describe('a change of the list', () => {
     harness.begin();
     harness.ack('s1', 1);
     harness.hear('s1');
-    expect(harness.changeList()).toBe(false);
+    expect(harness.changeConfiguration()).toBe(false);
     const silent = new LeadershipHarness(['s1']);
     silent.begin();
     silent.ack('s1');
-    expect(silent.changeList()).toBe(false);
+    expect(silent.changeConfiguration()).toBe(false);
     silent.hear('s1');
-    expect(silent.changeList()).toBe(true);
+    expect(silent.changeConfiguration()).toBe(true);
   });
 
   test('a member that is removed is waited for no more, and the removal is told when it is committed', () => {
@@ -45,7 +45,7 @@ describe('a change of the list', () => {
     expect(harness.outcomeOf(all)).toBeNull();
     harness.do((out) => harness.leadership.awaitChange({ type: 'remove', request: 900, node: 's2' }, out));
     harness.membership.want({ type: 'remove', node: 's2' });
-    harness.changeList();
+    harness.changeConfiguration();
     expect(harness.outcomeOf(all)).toBe('acknowledged');
     const isRemoved = (): boolean =>
       harness.effects.some((effect) => effect.do === 'removeMember' && effect.node === 's2');
@@ -55,7 +55,7 @@ describe('a change of the list', () => {
     expect(isRemoved()).toBe(true);
     const outcome = { outcome: 'done', isNew: true };
     expect(harness.effects).toContainEqual({ do: 'reply', to: 'memberChange', request: 900, reply: outcome });
-    expect(harness.list.removed).toEqual(['s2']);
+    expect(harness.configuration.removed).toEqual(['s2']);
   });
 
   test('that takes a node in is told when it is committed, and takes no queue away', () => {
@@ -63,9 +63,9 @@ describe('a change of the list', () => {
     const told = () => harness.effects.filter((effect) => effect.do === 'reply');
     harness.do((out) => harness.leadership.awaitChange({ type: 'admit', request: 901, node: 's3' }, out));
     harness.membership.want({ type: 'admit', node: 's3' });
-    harness.changeList();
+    harness.changeConfiguration();
     harness.store();
-    expect(harness.list.members).toEqual(['s1', 's2', 's3']);
+    expect(harness.configuration.members).toEqual(['s1', 's2', 's3']);
     expect(told()).toEqual([]);
     harness.ack('s1');
     expect(told()).toEqual([
@@ -77,7 +77,7 @@ describe('a change of the list', () => {
   test('without members nothing is kept for them: what is published to the next one has no hole', () => {
     const harness = new LeadershipHarness(['s1']);
     const change = (): void => {
-      harness.changeList();
+      harness.changeConfiguration();
       harness.store();
       harness.ack('s1');
     };
@@ -90,7 +90,7 @@ describe('a change of the list', () => {
     harness.store();
     harness.membership.want({ type: 'remove', node: 's1' });
     change();
-    expect(harness.list.members).toEqual([]);
+    expect(harness.configuration.members).toEqual([]);
     harness.append('alone', 1);
     harness.store();
     expect(harness.published()).toEqual([]);

@@ -31,8 +31,8 @@ function next(now: MembersControl, { members = now.members, up = [] }: Wished): 
 /** All steps from `now` on, while the same nodes are up. */
 function stepsFrom(now: MembersControl, wished: Wished): MembersControl[] {
   const steps: MembersControl[] = [];
-  for (let list = next(now, wished); list !== null; list = next(list, wished)) {
-    steps.push(list);
+  for (let configuration = next(now, wished); configuration !== null; configuration = next(configuration, wished)) {
+    steps.push(configuration);
     if (steps.length > 40) throw new Error(`no end: ${steps.map((each) => votersOf(each).join(' ')).join(' | ')}`);
   }
   return steps;

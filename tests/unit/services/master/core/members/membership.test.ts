@@ -6,10 +6,10 @@ import { LogOutline } from '#protocol/log/outline';
 import { controlRecord, type MembersControl } from '#protocol/record';
 import { beat, LeadershipHarness, leadershipOfThree, SELF, SETTINGS } from '../leadership-harness';
 
-type List = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
+type Configuration = Partial<Pick<MembersControl, 'voters' | 'members' | 'removed'>>;
 
 /** A log with this list; null: an empty log. */
-function membershipOf(secondaries: readonly string[], list: List | null, more = {}): Membership {
+function membershipOf(secondaries: readonly string[], list: Configuration | null, more = {}): Membership {
   const outline = new LogOutline();
   const opening = { control: 'epoch', reign: 'r1', ...SELF } as const;
   if (list !== null) {
@@ -25,7 +25,7 @@ function change(harness: LeadershipHarness, type: ChangeMember['type'], node: st
   const outcome = harness.membership.want({ type, node });
   if (outcome !== null) return outcome.outcome === 'done' ? 'done before' : outcome.outcome;
   harness.do((out) => harness.leadership.awaitChange({ type, request: 900, node }, out));
-  harness.changeList();
+  harness.changeConfiguration();
   harness.store();
   const told = harness.effects
     .splice(0)
@@ -44,12 +44,12 @@ function newLeadership(settings: Partial<MasterCoreSettings> = {}): LeadershipHa
 const VOTERS = [SELF, { node: 's1', store: 'disk' }];
 
 test('the founder is not young for a promoted node, although SECONDARIES omits it', () => {
-  const list = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
-  expect(membershipOf(['s1'], list, { promotable: true, bootstrap: 'never' }).young).toEqual([]);
-  expect(membershipOf(['s1'], list, { promotable: true, bootstrap: 'auto' }).young).toEqual(['founder']);
+  const configuration = { voters: [...VOTERS, { node: 'founder', store: 'disk' }], members: ['founder', 's1'] };
+  expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'never' }).young).toEqual([]);
+  expect(membershipOf(['s1'], configuration, { promotable: true, bootstrap: 'auto' }).young).toEqual(['founder']);
 });
 
-describe.each<[what: string, secondaries: string[], list: List | null, expected: Record<string, string[]>]>([
+describe.each<[what: string, secondaries: string[], list: Configuration | null, expected: Record<string, string[]>]>([
   [
     'before there is a list',
     ['s1', 's2'],
@@ -104,7 +104,7 @@ describe('a node that wants to be a member', () => {
   test('becomes one where membership is open', () => {
     const harness = newLeadership({ openMembership: true });
     expect(harness.membership.admit('s3')).toBe(true);
-    expect(harness.changeList()).toBe(true);
+    expect(harness.changeConfiguration()).toBe(true);
     expect(harness.membership.members).toEqual(['s1', 's2', 's3']);
     expect(harness.tracker.members).toEqual(['s1', 's2', 's3']);
   });
@@ -123,9 +123,9 @@ describe('a node that wants to be a member', () => {
     const harness = new LeadershipHarness(['s1', 's2'], { openMembership: true });
     expect(harness.membership.admit('s3')).toBe(true);
     expect(harness.membership.admit('s3')).toBe(false);
-    expect(harness.changeList()).toBe(false);
+    expect(harness.changeConfiguration()).toBe(false);
     harness.begin();
-    expect(harness.changeList()).toBe(true);
+    expect(harness.changeConfiguration()).toBe(true);
     expect(harness.membership.members).toEqual(['s1', 's2', 's3']);
   });
 });

@@ -46,8 +46,12 @@ export async function written({
   const store = await storeOn(fileSystem, { segmentBytes, checkpointBytes, runIds: 1_000 });
   const source = new RecordSource();
   const records = [source.epochRecord()];
-  const list = { control: 'members', voters: voters.map((node) => ({ node, store: 's1' })), members: [] } as const;
-  records.push(controlRecord(source.membersRecord([]), list), source.formatRecord());
+  const configuration = {
+    control: 'members',
+    voters: voters.map((node) => ({ node, store: 's1' })),
+    members: [],
+  } as const;
+  records.push(controlRecord(source.membersRecord([]), configuration), source.formatRecord());
   await store.append([...records]);
   for (let seq = 1; seq <= ENTRIES; seq += 1) {
     const place = seq <= 5 ? { stream: 'old', version: seq } : { stream: 'busy', version: seq - 5 };

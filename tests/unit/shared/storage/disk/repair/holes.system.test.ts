@@ -257,9 +257,9 @@ test.each(['"control":"epoch"', '"control":"format"', '"control":"trim"', '"vote
   'a sole node rebuilds its damaged control record with %s',
   async (text) => {
     const { fileSystem, source, storeId } = await written({ segmentBytes: 2 ** 20 });
-    const list = { control: 'members', voters: [], members: [], removed: ['b'], nodes: ['a'] } as const;
+    const configuration = { control: 'members', voters: [], members: [], removed: ['b'], nodes: ['a'] } as const;
     const before = await repaired(fileSystem, { segmentBytes: 2 ** 20 });
-    await before.append([source.trimRecord(2), controlRecord(source.membersRecord([]), list), source.entry()]);
+    await before.append([source.trimRecord(2), controlRecord(source.membersRecord([]), configuration), source.entry()]);
     await before.close();
     const reopened = await repaired(fileSystem);
     await reopened.savePromise({ ...reopened.hardState, commit: source.index });

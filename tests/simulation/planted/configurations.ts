@@ -11,7 +11,7 @@ import type { MembersControl } from '#protocol/record';
 import { replace } from '#simulator/planting';
 import type { PlantedBug } from './planted-bug';
 
-type Next = (list: MembersControl, wish: WantedConfiguration) => MembersControl | null;
+type Next = (configuration: MembersControl, wish: WantedConfiguration) => MembersControl | null;
 
 function changesConfigurationBy(next: Next): () => () => void {
   return () =>
@@ -24,14 +24,14 @@ function changesConfigurationBy(next: Next): () => () => void {
 
 /** Two steps in one record, if the first one does what `isSuch` says. */
 function twoSteps(isSuch: (from: MembersControl, to: MembersControl) => boolean): Next {
-  return (list, wish) => {
-    const first = nextConfiguration(list, wish);
-    if (first === null || !isSuch(list, first)) return first;
+  return (configuration, wish) => {
+    const first = nextConfiguration(configuration, wish);
+    if (first === null || !isSuch(configuration, first)) return first;
     return nextConfiguration(first, wish) ?? first;
   };
 }
 
-export const PLANTED_LIST_BUGS: readonly PlantedBug[] = [
+export const PLANTED_CONFIGURATION_BUGS: readonly PlantedBug[] = [
   {
     name: 'two voters added at once',
     seeds: 100,
