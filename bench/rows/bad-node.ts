@@ -5,7 +5,7 @@ import { type Way, withAddresses } from '../load/balancers';
 import { compared, distsOf } from '../load/builds';
 import { libraryClient } from '../load/library';
 import type { Row, RowResult } from '../row';
-import { EQUAL, untilWell } from './failover';
+import { ALL_PROMOTABLE, untilWell } from './failover';
 
 const CASES: readonly (readonly [Way, string, number?])[] = [
   ['list', 'three URLs'],
@@ -21,7 +21,7 @@ export const badNode: Row = {
   id: 'bad-node',
   title: 'from a frozen node to the next successful read (needs haproxy)',
   async measure(context) {
-    const cluster = await context.newCluster(2, EQUAL, { isCold: true });
+    const cluster = await context.newCluster(2, ALL_PROMOTABLE, { isCold: true });
     const rows: RowResult[] = [];
     for (const [way, title, timeoutMs] of CASES) {
       const builds = distsOf(context).map((dist) => ({ dist, slowestMs: 0 }));

@@ -8,7 +8,7 @@ import { withAddresses } from '../load/balancers';
 import { compared, distsOf, inOrderOf, median } from '../load/builds';
 import { libraryClient } from '../load/library';
 import type { BenchContext, Row, RowResult } from '../row';
-import { EQUAL, untilWell } from './failover';
+import { ALL_PROMOTABLE, untilWell } from './failover';
 
 type Call = (log: RlogClient) => Promise<unknown>;
 
@@ -34,7 +34,7 @@ export const clientPolicy: Row = {
   id: 'client-policy',
   title: "the client's rates, extra requests and refusals on a healthy cluster (needs haproxy)",
   async measure(context) {
-    const cluster = await context.newCluster(2, { ...EQUAL, FORWARD_TO_MASTER: 'true' }, { isCold: true });
+    const cluster = await context.newCluster(2, { ...ALL_PROMOTABLE, FORWARD_TO_MASTER: 'true' }, { isCold: true });
     await untilWell(cluster);
     const urls = cluster.nodes.map(({ url }) => url);
     const entries = Array.from({ length: CALLERS }, (_, at) => ({

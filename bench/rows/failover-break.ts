@@ -7,7 +7,7 @@ import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import type { BenchCluster } from '../cluster';
 import { buildNameOf, compared, distsOf, inOrderOf } from '../load/builds';
 import type { BenchContext, Row, RowResult } from '../row';
-import { EQUAL, untilWell } from './failover';
+import { ALL_PROMOTABLE, untilWell } from './failover';
 import { whileAppending } from './failover-pause';
 
 /** A quarter of the default election timeout. It is the target, so the search tries it first. */
@@ -60,7 +60,7 @@ export const failoverBreak: Row = {
         const proxies = await Promise.all(Array.from({ length: 3 }, () => TcpProxy.open(context.amqpUrl)));
         opened.push(...proxies);
         const amqpUrls = proxies.map(({ url }) => url);
-        sides.push({ proxies, cluster: await context.newCluster(2, EQUAL, { dist, amqpUrls, isCold: true }) });
+        sides.push({ proxies, cluster: await context.newCluster(2, ALL_PROMOTABLE, { dist, amqpUrls, isCold: true }) });
       }
       return { rows: [await longestBreak(context, sides, 'reset'), await longestBreak(context, sides, 'silent')] };
     } finally {

@@ -6,7 +6,7 @@ import type { BenchCluster } from '../cluster';
 import { buildNameOf, compared, distsOf, inOrderOf, median } from '../load/builds';
 import { libraryClient } from '../load/library';
 import type { Row, RowResult } from '../row';
-import { EQUAL, startAgain, untilWell } from './failover';
+import { ALL_PROMOTABLE, startAgain, untilWell } from './failover';
 
 /** As in the outages of hosts. */
 const APPENDS_PER_SECOND = 20;
@@ -23,7 +23,8 @@ export const failoverPause: Row = {
   title: "the pause of the client library's appends in a failover",
   async measure(context) {
     const clusters: BenchCluster[] = [];
-    for (const dist of distsOf(context)) clusters.push(await context.newCluster(2, EQUAL, { dist, isCold: true }));
+    for (const dist of distsOf(context))
+      clusters.push(await context.newCluster(2, ALL_PROMOTABLE, { dist, isCold: true }));
     const rows: RowResult[] = [];
     for (const { id, title, signal, rounds } of FAULTS) {
       const sides = clusters.map((cluster) => ({ cluster, pausesMs: [] as number[] }));

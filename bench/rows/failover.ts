@@ -10,7 +10,7 @@ import { digits } from '../digits';
 import type { Row, RowResult } from '../row';
 
 /** What `npm start -- --equal` sets. */
-export const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
+export const ALL_PROMOTABLE = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 const RETRY_MS = 10;
 /** Longer than any election; what takes longer is a failed run. */
 const GIVE_UP_MS = 60_000;
@@ -21,7 +21,7 @@ export const failover: Row = {
   id: 'failover',
   title: 'from the loss of the master to the next majority append',
   async measure(context) {
-    const cluster = await context.newCluster(2, EQUAL);
+    const cluster = await context.newCluster(2, ALL_PROMOTABLE);
     const times = context.isQuick ? 5 : 15;
     const killed = await repeat(cluster, times, async (leader) => {
       const lostAt = performance.now();

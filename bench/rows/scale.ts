@@ -11,7 +11,7 @@ import { digits } from '../digits';
 import { appendLines } from '../load/fill';
 import { median } from '../load/histogram';
 import type { BenchContext, Row, RowResult } from '../row';
-import { appendAnywhere, EQUAL, untilWell } from './failover';
+import { ALL_PROMOTABLE, appendAnywhere, untilWell } from './failover';
 
 const ENTRIES = [2_000_000, 20_000_000] as const;
 const QUICK_ENTRIES = [100_000, 1_000_000] as const;
@@ -190,7 +190,7 @@ async function firstByte(url: string): Promise<void> {
 }
 
 async function costsOf(context: BenchContext, entries: number): Promise<Record<string, Cost>> {
-  const cluster = await context.newCluster(2, { ...EQUAL, SCRUB_BYTES: '0' }, { isCold: true });
+  const cluster = await context.newCluster(2, { ...ALL_PROMOTABLE, SCRUB_BYTES: '0' }, { isCold: true });
   const operations = new Operations(cluster, entries);
   context.say(`fills a log with ${entries} entries`);
   await operations.fill();

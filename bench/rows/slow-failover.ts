@@ -9,7 +9,7 @@ import { TcpProxy } from '#tests/support/real/tcp-proxy';
 import type { BenchCluster } from '../cluster';
 import { compared, distsOf, inOrderOf } from '../load/builds';
 import type { BenchContext, Row, RowResult } from '../row';
-import { appendAnywhere, EQUAL, row, untilWell } from './failover';
+import { ALL_PROMOTABLE, appendAnywhere, row, untilWell } from './failover';
 import { whileAppending } from './failover-pause';
 
 interface SlowCase {
@@ -40,7 +40,9 @@ const CASES: readonly SlowCase[] = [
     async prepare(context, _, dist) {
       const file = join(context.directory('pace'), 'disk.json');
       setPace(file, {});
-      const cluster = await settled(await context.newCluster(2, { ...EQUAL, ...pacedBy(file) }, { ...COLD, dist }));
+      const cluster = await settled(
+        await context.newCluster(2, { ...ALL_PROMOTABLE, ...pacedBy(file) }, { ...COLD, dist }),
+      );
       return { cluster, slowDown: () => setPace(file, { syncMs: 500 }) };
     },
   },
@@ -50,7 +52,7 @@ const CASES: readonly SlowCase[] = [
     targets: [8, 4],
     load: { count: 1, bytes: 10 },
     async prepare(context, proxy, dist) {
-      const env = { ...EQUAL, AMQP_URL: proxy.url, AMQP_CONNECTIONS: '1' };
+      const env = { ...ALL_PROMOTABLE, AMQP_URL: proxy.url, AMQP_CONNECTIONS: '1' };
       const cluster = await settled(await context.newCluster(2, env, { ...COLD, dist }));
       return { cluster, slowDown: () => proxy.slow({ delayMs: 50 }) };
     },
@@ -61,7 +63,7 @@ const CASES: readonly SlowCase[] = [
     targets: [3, 1.5],
     load: { count: 150, bytes: 100_000 },
     async prepare(context, proxy, dist) {
-      const cluster = await context.newCluster(4, EQUAL, { ...COLD, dist });
+      const cluster = await context.newCluster(4, ALL_PROMOTABLE, { ...COLD, dist });
       const [laggard] = cluster.secondaries;
       await laggard?.stop();
       await laggard?.start({ AMQP_URL: proxy.url });

@@ -26,16 +26,16 @@ export interface GreetingFacts {
   /** The nodes' token as a shell has it within double quotes; null: they need none. */
   readonly token: string | null;
   /** Any node may lead. */
-  readonly isEqual: boolean;
+  readonly isAllPromotable: boolean;
   readonly isWindows: boolean;
   /** How a command of `rlog` is typed for this cluster. */
   readonly rlog: (words: string) => string;
 }
 
 export function renderGreeting(facts: GreetingFacts): string {
-  const { nodes, broker, dataDir, logsDir, isEqual, rlog } = facts;
+  const { nodes, broker, dataDir, logsDir, isAllPromotable, rlog } = facts;
   const [master, first] = nodes;
-  const examples = facts.isWindows ? rlogExamples(facts.token) : curlExamples(facts.token, isEqual);
+  const examples = facts.isWindows ? rlogExamples(facts.token) : curlExamples(facts.token, isAllPromotable);
   const table = renderTable([
     ['node', 'URL', 'state'],
     ...nodes.map(nodeRow),
@@ -66,7 +66,7 @@ ${table}
 ${waitingNote(facts)}${removedNote(facts)}${absentNote(facts, examples)}Watch it in a browser:  ${master.plan.url}
 Try it:
   ${examples.append(master.plan)}
-  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isEqual ? succession : ''}${master.plan.certificate === null ? '' : examples.trust}
+  ${examples.list((nodes.at(-1) ?? master).plan)}${faults ?? ''}${isAllPromotable ? succession : ''}${master.plan.certificate === null ? '' : examples.trust}
 
 Ctrl-C stops everything.`;
 }

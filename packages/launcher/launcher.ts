@@ -63,7 +63,7 @@ export class Launcher {
    */
   async start(absent: readonly string[] = []): Promise<void> {
     const { settings, plans, logsDir, signal, say } = this;
-    const { dataDir, memory, logLevel, token, logName, isEqual } = settings;
+    const { dataDir, memory, logLevel, token, logName, isAllPromotable } = settings;
     const folders = plans.flatMap((plan) => plan.dataDir ?? []);
     // A LOG_ID that the user has set goes before the one that was kept.
     const keepsId = !memory && settings.logId === null;
@@ -108,7 +108,7 @@ export class Launcher {
       nodes,
       logName,
       token: token?.shell ?? null,
-      isEqual,
+      isAllPromotable,
       isWindows: process.platform === 'win32',
       rlog,
     };

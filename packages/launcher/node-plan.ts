@@ -34,7 +34,7 @@ export function planNodes(settings: LauncherSettings): readonly [NodePlan, ...No
 }
 
 /** Where any node may lead, an append must not wait for one that is dead, nor a hang last for long. */
-const EQUAL_DEFAULTS = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
+const ALL_PROMOTABLE_DEFAULTS = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 
 /** What is known once the launcher has a broker. */
 interface Surroundings {
@@ -53,7 +53,7 @@ export function environmentOf(
   const { environment, logLevel, delaysMs } = settings;
   const [, ...secondaries] = planNodes(settings);
   return {
-    ...(settings.isEqual && EQUAL_DEFAULTS),
+    ...(settings.isAllPromotable && ALL_PROMOTABLE_DEFAULTS),
     ...environment,
     ...(delaysMs.has(node.name) && { DELAY_MS: `${delaysMs.get(node.name)}` }),
     NODE_ID: node.name,
@@ -69,7 +69,7 @@ export function environmentOf(
     DATA_DIR: node.dataDir ?? undefined,
     // The log files always have what explains a failure.
     LOG_LEVEL: logLevel === 'debug' || logLevel === 'trace' ? logLevel : 'info',
-    ...((node.role === 'secondary' || settings.isEqual) && { FAULT_INJECTION: 'true' }),
+    ...((node.role === 'secondary' || settings.isAllPromotable) && { FAULT_INJECTION: 'true' }),
   };
 }
 

@@ -101,7 +101,7 @@ export function readLauncherSettings(args: readonly string[], environment: Envir
   if (values === undefined) return null;
   return {
     secondaries: values['--secondaries'],
-    isEqual: values['--equal'],
+    isAllPromotable: values['--equal'],
     port: values['--port'],
     /** Absolute. The nodes' logs, RabbitMQ's data, log files and the lock are below it. */
     dataDir: resolve(values['--data'] ?? DATA_DIR),

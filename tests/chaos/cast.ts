@@ -13,7 +13,7 @@ export interface Cast {
   /** Is not there when the others begin; null: all are. */
   readonly late: string | null;
   /** Any node may lead (PROMOTABLE), and is a master and a secondary in turn. */
-  readonly isEqual: boolean;
+  readonly isAllPromotable: boolean;
 }
 
 const MASTERS = ['master', 'standby'];
@@ -25,10 +25,10 @@ export const FIXED_ROLES: Cast = {
   secondaries: SECONDARIES,
   count: SECONDARIES.length + 1,
   late: 'secondary-4',
-  isEqual: false,
+  isAllPromotable: false,
 };
 
-export function equalNodes(count: number): Cast {
+export function promotableNodes(count: number): Cast {
   const nodes = Array.from({ length: count }, (_, at) => `node-${at + 1}`);
-  return { nodes, masters: nodes, secondaries: nodes, count, late: null, isEqual: true };
+  return { nodes, masters: nodes, secondaries: nodes, count, late: null, isAllPromotable: true };
 }

@@ -22,7 +22,7 @@ const LISTENS_MS = 60_000;
 /** A supervisor's pause before it starts again what has ended by itself. */
 const RESTART_MS = 500;
 /** Settings of every node where any may lead. */
-const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
+const ALL_PROMOTABLE = { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 
 interface Slot {
   /** One for each broker, in their order. */
@@ -148,7 +148,7 @@ export class ChaosCluster {
     const slot = this.slot(node);
     slot.isHeldDown = false;
     if (this.isOver || slot.process?.isRunning === true) return;
-    const { masters, isEqual } = this.cast;
+    const { masters, isAllPromotable: isEqual } = this.cast;
     const isMaster = isEqual ? node === masters[0] : masters.includes(node);
     const script = isMaster ? 'services/master/main.js' : 'services/secondary/main.js';
     const process = RealProcess.start({ name: node, script, dist: this.product.dist, env: this.environmentOf(node) });
@@ -236,7 +236,7 @@ export class ChaosCluster {
   }
 
   private environmentOf(node: string): Readonly<Record<string, string>> {
-    const role = this.cast.isEqual ? EQUAL : node === 'standby' ? { STANDBY: 'true' } : {};
+    const role = this.cast.isAllPromotable ? ALL_PROMOTABLE : node === 'standby' ? { STANDBY: 'true' } : {};
     return {
       NODE_ID: node,
       HTTP_PORT: '0',

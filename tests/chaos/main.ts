@@ -23,7 +23,7 @@ import { checkAnswers, type Finding } from './answers/check';
 import { Journal } from './answers/journal';
 import { countUpdates, failuresOf } from './answers/summary';
 import { startBrokers } from './brokers';
-import { equalNodes, FIXED_ROLES } from './cast';
+import { FIXED_ROLES, promotableNodes } from './cast';
 import { ChaosClients } from './chaos-clients';
 import { ChaosCluster } from './chaos-cluster';
 import { LAST_ACT } from './faults/fault';
@@ -87,7 +87,7 @@ async function main(values: ValuesOf<typeof PROGRAM>): Promise<number> {
     return 1;
   }
   const product = new Product(dist);
-  const cast = values['--equal'] ? equalNodes(seed % 2 === 0 ? 3 : 5) : FIXED_ROLES;
+  const cast = values['--equal'] ? promotableNodes(seed % 2 === 0 ? 3 : 5) : FIXED_ROLES;
   say(
     `chaos for ${minutes} minutes, seed ${seed}, ${queueType} queues, ${cast.nodes.length} nodes, brokers: ${brokerCount}`,
   );
@@ -179,7 +179,7 @@ class Chaos {
     return {
       seed: this.seed,
       nodes: this.cluster.cast.nodes,
-      isEqual: this.cluster.cast.isEqual,
+      isEqual: this.cluster.cast.isAllPromotable,
       brokers: this.cluster.brokers.length,
       elapsedMs: this.elapsedMs,
       faults: this.nemesis.faults,

@@ -10,7 +10,7 @@ import { buildClientBeside, buildNodesOf } from '#tests/support/real/release-bui
 import { needing } from '#tests/support/requirements';
 
 const FORWARDING = { FORWARD_TO_MASTER: 'true' };
-const EQUAL = { ...FORWARDING, PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
+const ALL_PROMOTABLE = { ...FORWARDING, PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' };
 const PYTHON = '/usr/bin/python3';
 const EXAMPLE = join(__dirname, '../../examples/shout_requests.py');
 
@@ -29,7 +29,7 @@ const appendAt = (node, id) =>
 
 test(
   'forwarding survives a transfer to the forwarder, and a master that stays frozen',
-  onCluster({ env: EQUAL }, async (cluster) => {
+  onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const first = await cluster.start();
     const [second, third] = cluster.secondaryIds.map((id) => cluster.node(id));
     await appendAt(second, 'a');
@@ -90,7 +90,7 @@ needing('the full Git history')('a master of 0.3.0 serves forwarded clients of b
 
 testWithRequests(
   'the Python example appends, tails and consumes with a token while the master is killed',
-  onCluster({ env: { ...EQUAL, API_TOKEN: 'a-token-of-this-test' } }, async (cluster) => {
+  onCluster({ env: { ...ALL_PROMOTABLE, API_TOKEN: 'a-token-of-this-test' } }, async (cluster) => {
     const nodes = await Promise.all([
       cluster.startMaster(),
       ...cluster.secondaryIds.map((id) => cluster.startSecondary(id)),

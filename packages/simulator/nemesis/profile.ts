@@ -171,7 +171,7 @@ function drawCluster(random: SeededRandom, wish: ProfileWish): Profile {
   if (MEMORY_SCHEDULES.some((each) => each === wish.schedule))
     return inMemoryWithStandby(tame, random.split('restarts'));
   const isPromotable = random.split('promotable').chance(PROMOTABLE_SHARE);
-  const profile = (wish.promotable ?? isPromotable) ? withEqualNodes(tame, random.split('hosts')) : tame;
+  const profile = (wish.promotable ?? isPromotable) ? withPromotableNodes(tame, random.split('hosts')) : tame;
   const wild = random.split('wild');
   const isWild = wild.chance(WILD_SHARE);
   const fitsWild = !profile.inMemory && profile.name !== 'amnesia' && profile.name !== 'calm';
@@ -200,7 +200,7 @@ function inMemoryWithStandby(profile: Profile, random: SeededRandom): Profile {
 }
 
 /** The same number of nodes, and each of them may lead. */
-function withEqualNodes(profile: Profile, random: SeededRandom): Profile {
+function withPromotableNodes(profile: Profile, random: SeededRandom): Profile {
   const nodes = ['n0', ...profile.secondaries.map((_, at) => `n${at + 1}`)];
   const hosts = nodes.length >= 3 && !profile.inMemory && random.chance(HOSTS_SHARE) ? 3 : 1;
   const actions: Action[] = [...profile.actions, 'transfer'];

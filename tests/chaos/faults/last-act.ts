@@ -40,7 +40,7 @@ export class LastAct {
     const { cluster, random } = this.parts;
     if (!(await this.view.untilAllVote())) throw new Violation('L1', 'not every node becomes a voter again');
     const holder = this.view.holder();
-    const { masters, isEqual } = cluster.cast;
+    const { masters, isAllPromotable: isEqual } = cluster.cast;
     const [best = '', behind = '', ...lostSecondaries] = random.shuffle(this.view.followers());
     const successor = isEqual ? best : (masters.find((node) => node !== holder) ?? '');
     const lost = [holder, ...lostSecondaries];

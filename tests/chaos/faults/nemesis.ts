@@ -57,11 +57,11 @@ export class ChaosNemesis {
   async run(untilMs: number, isBroken: () => boolean): Promise<void> {
     const { clock, random, cluster } = this.parts;
     const weights = { ...WEIGHTS, ...(cluster.brokers.length > 1 && WEIGHTS_OF_SEVERAL) };
-    const fits = (kind: Kind): boolean => kind in weights && (kind !== TRANSFER || cluster.cast.isEqual);
+    const fits = (kind: Kind): boolean => kind in weights && (kind !== TRANSFER || cluster.cast.isAllPromotable);
     const drawn = KINDS.filter(fits);
     // Each kind once in a drawn order, so that a short run has some of all; then all of a bag
     // before the next one, so that a long run has many.
-    const bag: Kind[] = random.shuffle(cluster.cast.isEqual ? [...drawn, ...OF_THE_MASTER] : drawn);
+    const bag: Kind[] = random.shuffle(cluster.cast.isAllPromotable ? [...drawn, ...OF_THE_MASTER] : drawn);
     if (!this.isWhole) bag.splice(bag.length - random.below(LATE_WITHIN), 0, 'late node');
     while (clock() < untilMs && !isBroken()) {
       if (bag.length === 0)
@@ -116,7 +116,7 @@ export class ChaosNemesis {
 
   private async strike(kind: Kind): Promise<Struck> {
     const { random, cluster } = this.parts;
-    const { late, isEqual } = cluster.cast;
+    const { late, isAllPromotable: isEqual } = cluster.cast;
     const followers = this.view.followers();
     const secondary = random.pick(this.isWhole ? followers : followers.filter((node) => node !== late));
     const either = random.chance(isEqual ? 0.6 : 0.2) ? this.view.holder() : secondary;

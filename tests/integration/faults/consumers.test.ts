@@ -13,7 +13,7 @@ import { buildNodesOf } from '#tests/support/real/release-build';
 import { needing } from '#tests/support/requirements';
 import { runRlog } from '#tests/support/run-rlog';
 
-const EQUAL = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
+const ALL_PROMOTABLE = { env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2' } };
 const cleanups: (() => unknown)[] = [];
 let folder: string;
 
@@ -61,7 +61,7 @@ function replica(cluster: RealCluster, name: string, blocksMs = 0) {
 
 it(
   'a standby stays one through restarts and failovers, and replaces a paused and a killed instance',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     await cluster.start();
     const log = new RlogClient({ urls: urlsOf(cluster) });
     const expected: string[] = [];
@@ -98,7 +98,7 @@ it(
 
 it(
   'readers from a time and of two prefixes keep their start through a failover, and show the outage',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const master = await cluster.start();
     await cluster.untilAllVote();
     const log = new RlogClient({ urls: urlsOf(cluster) });

@@ -11,7 +11,7 @@ import { TcpProxy } from '#tests/support/real/tcp-proxy';
 /** Outlasts the test's timeout. */
 const HUNG_SYNC_MS = 3_600_000;
 const ANSWER_MS = 60_000;
-const EQUAL = { PROMOTABLE: 'true', DEFAULT_W: 'majority', ELECTION_TIMEOUT_MS: undefined };
+const ALL_PROMOTABLE = { PROMOTABLE: 'true', DEFAULT_W: 'majority', ELECTION_TIMEOUT_MS: undefined };
 
 const paceFileOf = (cluster: RealCluster, id: string) => join(RUN_DIR, `${cluster.log}-${id}.pace`);
 
@@ -53,7 +53,7 @@ test.each([
   ['1 MB on disks of 0.5 MB/s', { bytesPerMs: 500 }, 1, 1_000_000],
   ['a small entry where each sync takes 1.5 s', { syncMs: 1_500 }, 1, 10],
 ])('%s is acknowledged without an election', (_, pace, count, bytes) =>
-  onCluster({ env: EQUAL }, async (cluster) => {
+  onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const master = await start(cluster);
     slowDisks(cluster, pace);
     await append(master, count, bytes);
@@ -63,7 +63,7 @@ test.each([
 
 test(
   'a master whose disk stops is replaced',
-  onCluster({ env: EQUAL }, async (cluster) => {
+  onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const master = await start(cluster);
     slowDisks(cluster, { syncMs: HUNG_SYNC_MS }, [master]);
     const stuck = master.post({ message: 'stuck' }, { withinMs: ANSWER_MS });
@@ -79,7 +79,7 @@ test(
 
 test(
   'where each sync takes 1.5 s, a hung master is replaced without reopening a store',
-  onCluster({ env: EQUAL }, async (cluster) => {
+  onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
     const master = await start(cluster);
     slowDisks(cluster, { syncMs: 1_500 });
     await append(master, 1, 10);
@@ -99,7 +99,7 @@ describe('behind a proxy', () => {
 
   test(
     'at 10 Mbit/s, three appends of 1 MB cause no election, and no member fetches one twice',
-    onCluster({ env: EQUAL }, async (cluster) => {
+    onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
       const master = await start(cluster, { AMQP_URL: proxy.url });
       proxy.slow({ bytesPerSecond: 1_250_000 });
       const before = cluster.processes.map(({ lines }) => lines.length);
@@ -113,7 +113,7 @@ describe('behind a proxy', () => {
   );
 
   test.each(['master', 'secondary-1'])('at 5 Mbit/s, %s repairs 1 MB with one copy and no election', (id) =>
-    onCluster({ env: EQUAL }, async (cluster) => {
+    onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
       const master = await start(cluster, { AMQP_URL: proxy.url });
       await master.post({ message: `<1>${'x'.repeat(1_000_000)}`, w: 'all' });
       // These push it out of the cache.
@@ -137,7 +137,7 @@ describe('behind a proxy', () => {
 
   test(
     'with one connection, 100 ms from the broker, the successor of a hung master keeps its connection',
-    onCluster({ env: EQUAL }, async (cluster) => {
+    onCluster({ env: ALL_PROMOTABLE }, async (cluster) => {
       const master = await start(cluster, { AMQP_URL: proxy.url, AMQP_CONNECTIONS: '1' });
       proxy.slow({ delayMs: 50 });
       await append(master, 1, 10);

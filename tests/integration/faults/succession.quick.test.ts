@@ -11,7 +11,7 @@ import { onCluster, type RealCluster, type RealNode } from '#tests/support/real/
 import { needing } from '#tests/support/requirements';
 
 /** As `npm start -- --equal` sets them. */
-const EQUAL = {
+const ALL_PROMOTABLE = {
   env: { PROMOTABLE: 'true', DEFAULT_W: 'majority', AMQP_HEARTBEAT_S: '2', ELECTION_TIMEOUT_MS: undefined },
 };
 
@@ -56,7 +56,7 @@ async function untilItFollows(former: RealNode): Promise<void> {
 
 test(
   'a master that is killed is succeeded, and comes back as a secondary',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'before');
     await master.kill();
@@ -81,7 +81,7 @@ test(
 
 needing('POSIX signals')(
   'a master that hangs is succeeded while it keeps the lock, and follows when it goes on',
-  onCluster({ env: { ...EQUAL.env, AMQP_HEARTBEAT_S: '60' } }, async (cluster) => {
+  onCluster({ env: { ...ALL_PROMOTABLE.env, AMQP_HEARTBEAT_S: '60' } }, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'before');
     master.process.signal('SIGSTOP');
@@ -95,7 +95,7 @@ needing('POSIX signals')(
 
 test(
   'the leadership is handed over on demand, to the node that is named',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'first');
     const headers = { 'Content-Type': 'application/json' };
@@ -115,7 +115,7 @@ test(
 
 needing('POSIX signals')(
   'a master that is stopped names a successor, which needs no pre-vote',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const master = await cluster.start();
     await appendAnywhere(cluster.nodes, 'before');
     expect(await master.stop()).toEqual({ code: 0, signal: null });
@@ -131,7 +131,7 @@ needing('POSIX signals')(
 
 needing('POSIX signals')(
   'a node that is stopped while it changes its role answers who waits',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const master = await cluster.start();
     const transfer = master.ask({ method: 'POST', path: '/members/transfer' });
     await master.process.line('a change of role', ({ event }) => event === 'role.changing');
@@ -156,7 +156,7 @@ test(
 
 test(
   'a new log survives the loss of its master as soon as every node is ready',
-  onCluster(EQUAL, async (cluster) => {
+  onCluster(ALL_PROMOTABLE, async (cluster) => {
     const untilReady = (node: RealNode) =>
       eventually(`${node.id} is ready`, async () => expect((await node.get('/readyz')).status).toBe(200));
     const [master, first] = await Promise.all([cluster.startMaster(), cluster.startSecondary('secondary-1')]);
@@ -175,7 +175,7 @@ test(
 needing('POSIX signals')(
   'a graceful shutdown replicates what the master has acknowledged with w=1',
   // On a busy machine, the large append can silence the master for the default timeout.
-  onCluster({ env: { ...EQUAL.env, ELECTION_TIMEOUT_MS: '4000' } }, async (cluster) => {
+  onCluster({ env: { ...ALL_PROMOTABLE.env, ELECTION_TIMEOUT_MS: '4000' } }, async (cluster) => {
     const master = await cluster.start();
     const followers = others(cluster, master);
     const headers = { 'Content-Type': 'application/x-ndjson' };

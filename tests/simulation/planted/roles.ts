@@ -4,7 +4,7 @@
  *
  * Not here:
  * - A node whose log differs, or that was removed, and leads: no simulated disk changes its records,
- *   and a removed node is rarely first at the lock. See tests/scenario/equal-nodes.test.ts.
+ *   and a removed node is rarely first at the lock. See tests/scenario/all-promotable.test.ts.
  * - A former master that takes its tail for checked: every other master has a higher epoch, and so
  *   the tail is checked all the same.
  * - A commit index that begins anew: as after a restart, it may be too low.

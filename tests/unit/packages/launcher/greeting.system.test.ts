@@ -22,7 +22,7 @@ const facts: GreetingFacts = {
   goneLog: null,
   logsDir: './data/logs',
   token: null,
-  isEqual: false,
+  isAllPromotable: false,
   isWindows: false,
   rlog: (words) => `rlog ${words}`,
 };
@@ -131,7 +131,7 @@ describe('the greeting says', () => {
 });
 
 it('on Windows the lines to copy need no POSIX shell', () => {
-  const text = renderGreeting({ ...facts, isWindows: true, isEqual: true, token: '$API_TOKEN' });
+  const text = renderGreeting({ ...facts, isWindows: true, isAllPromotable: true, token: '$API_TOKEN' });
   expect(text).toContain('npx rlog append hello --url http://127.0.0.1:8000 --token TOKEN\n');
   expect(text).not.toMatch(/curl|kill -9|['$]/);
 });

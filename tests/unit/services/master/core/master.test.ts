@@ -138,11 +138,11 @@ describe('a master that lost the lock while clients wait', () => {
     const { lone } = lockedOut();
     const heard = announce(lone.machine.view.epoch.epoch + 1);
     if (heard.type !== 'wire') throw new Error('an announcement is a wire message');
-    const ofEquals = { ...heard, message: { ...heard.message, equal: true } as typeof heard.message };
+    const ofPromotableNodes = { ...heard, message: { ...heard.message, equal: true } as typeof heard.message };
     const said = () => lone.effects.filter((effect) => effect.do === 'trace' && effect.event === 'standby.useless');
     lone.tell(heard);
     expect([lone.machine.view.isUseless, said().length]).toEqual([false, 0]);
-    lone.tell(ofEquals, ofEquals);
+    lone.tell(ofPromotableNodes, ofPromotableNodes);
     expect([lone.machine.view.isUseless, said().length]).toEqual([true, 1]);
   });
 
