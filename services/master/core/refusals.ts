@@ -5,7 +5,7 @@
 import { nodeLabel } from '#protocol/node-label';
 import { majority } from '#protocol/write-concern';
 import type { MissingNode, Refusal, Refused } from './append';
-import type { Quorum } from './quorum-gate';
+import type { Quorum } from './quorum';
 
 export type { Refused };
 

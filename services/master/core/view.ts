@@ -6,7 +6,7 @@ import type { LogRecord } from '#protocol/record';
 import type { StreamPlace } from '#protocol/stream';
 import type { EpochId } from '#protocol/wire/messages';
 import { nodeCount, requiredAcks, type WriteConcern } from '#protocol/write-concern';
-import { type GateFacts, refusalOf } from './admission/gates';
+import { type AvailabilityFacts, refusalOf } from './admission/availability';
 import type { LockOwner } from './broker-link';
 import type { Counters } from './counters';
 import { ElectionView } from './election-view';
@@ -14,7 +14,7 @@ import type { Leadership } from './leadership/leadership';
 import type { MemberState } from './members/member-table';
 import type { WhatIf } from './members/what-if';
 import { olderNodesOf } from './phases/log-format';
-import type { Quorum } from './quorum-gate';
+import type { Quorum } from './quorum';
 import type { LostVoters, Refused, Situation } from './refusals';
 import type { SizeLimit } from './size-limit';
 
@@ -28,7 +28,7 @@ import type { SizeLimit } from './size-limit';
 type PhaseName = 'standby' | 'recovering' | 'reigning';
 
 /** A read-only view of one master. */
-export class MasterView extends ElectionView implements GateFacts {
+export class MasterView extends ElectionView implements AvailabilityFacts {
   /**
    * Does this node hold a log that a crash does not take back? Only then may the broker be told of
    * it: it would remember a log that no node has.

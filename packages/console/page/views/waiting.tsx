@@ -25,7 +25,7 @@ export function Waiting({ view }: { readonly view: ClusterView }) {
       area="area-waiting"
       aside={view.quorum !== null && <span class="quiet">{count(waitingCount)} waiting</span>}
     >
-      <Gate view={view} />
+      <Availability view={view} />
       {waiting.length > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: a region that scrolls must be reachable by keyboard.
         <section class="scrolls" aria-label="Waiting appends" tabIndex={0}>
@@ -73,7 +73,7 @@ function Row({ append: { seq, id, w, acks, sinceMs }, nodes, atMs }: RowProps) {
 }
 
 /** Whether appends are accepted, and if not, by which rule and what would end it. */
-function Gate({ view: { closed, quorum } }: { readonly view: ClusterView }) {
+function Availability({ view: { closed, quorum } }: { readonly view: ClusterView }) {
   if (useConsole().isOutdated)
     return (
       <p class="gate tone-idle">

@@ -2,7 +2,7 @@
  * Decides each request of a client: it becomes a new entry, waits for an entry that is in the log,
  * or is rejected. A rejection that depends on the log waits for a read round (leadership/read-rounds.ts).
  *
- *     ask ─▶ ids known? ─new──▶ gates.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (leadership.ts)
+ *     ask ─▶ ids known? ─new──▶ availability.ts ─▶ history.ts ─▶ producers.ts ─▶ conditions.ts ─▶ seq (leadership.ts)
  *      ▲     │  │       └repeat▶ waits for its concern (leadership.ts)
  *      └load─┘  └─conflict, reserved, a part known: answered
  *

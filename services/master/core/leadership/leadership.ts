@@ -134,7 +134,7 @@ export class Leadership {
     return { ...this.id, log: this.parts.log.outline.identity };
   }
 
-  /** May the reign accept appends? The gates (gates.ts) may still refuse them. */
+  /** May the reign accept appends? The gates (availability.ts) may still refuse them. */
   get open(): boolean {
     return this.isOpen;
   }

@@ -18,7 +18,7 @@ import type { MembersControl, Voter } from '#protocol/record';
 import { includesVoter, isMajority, sameVoter } from '#protocol/voters';
 import { majority, nodeCount } from '#protocol/write-concern';
 import type { ChangeMember } from '../events';
-import { type Quorum, quorumOf } from '../quorum-gate';
+import { type Quorum, quorumOf } from '../quorum';
 import type { Situation } from '../refusals';
 import type { MasterCoreSettings } from '../settings';
 import { nextConfiguration, type WantedConfiguration } from './configuration-change';

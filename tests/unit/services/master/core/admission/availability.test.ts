@@ -1,12 +1,12 @@
 import fc from 'fast-check';
-import { type GateFacts, refusalOf } from '#master/core/admission/gates';
+import { type AvailabilityFacts, refusalOf } from '#master/core/admission/availability';
 
 const ENOUGH = { required: 2, alive: 3, ok: true };
 const TOO_FEW = { required: 2, alive: 1, ok: false };
 const MISSING = [{ id: 's2', status: 'Unhealthy', lastSeenMs: 2_000 }] as const;
 
 /** A master that would take an append. */
-const OPEN: GateFacts = {
+const OPEN: AvailabilityFacts = {
   isStopping: false,
   phaseName: 'reigning',
   otherLeader: null,
@@ -26,15 +26,15 @@ const OPEN: GateFacts = {
   situation: () => ({ quorum: ENOUGH, missing: MISSING }),
 };
 
-interface Gate {
+interface Condition {
   readonly name: string;
-  readonly closed: Partial<GateFacts>;
+  readonly closed: Partial<AvailabilityFacts>;
   readonly problem: string;
   readonly says: RegExp;
 }
 
 /** In the order in which an operator would want to hear of them. */
-const GATES: readonly Gate[] = [
+const CONDITIONS: readonly Condition[] = [
   { name: 'it stops', closed: { isStopping: true }, problem: 'shutting-down', says: /shutting down/ },
   {
     name: 'another one reigns',
@@ -74,25 +74,28 @@ const GATES: readonly Gate[] = [
 ];
 
 /** The first of the gates wins where two of them say the same thing of a master. */
-function standingWith(gates: readonly Gate[]): GateFacts {
-  return Object.assign({}, OPEN, ...gates.map(({ closed }) => closed).reverse());
+function factsWith(conditions: readonly Condition[]): AvailabilityFacts {
+  return Object.assign({}, OPEN, ...conditions.map(({ closed }) => closed).reverse());
 }
 
 test('a master with no gate closed takes appends', () => {
   expect(refusalOf(OPEN, 0)).toBeNull();
 });
 
-test.each(GATES.map((gate) => [gate.name, gate] as const))('it takes none when %s', (_, gate) => {
-  const refusal = refusalOf(standingWith([gate]), 0);
-  expect(refusal).toMatchObject({ outcome: 'refused', problem: gate.problem, missing: MISSING });
-  expect(refusal?.detail).toMatch(gate.says);
-});
+test.each(CONDITIONS.map((condition) => [condition.name, condition] as const))(
+  'it takes none when %s',
+  (_, condition) => {
+    const refusal = refusalOf(factsWith([condition]), 0);
+    expect(refusal).toMatchObject({ outcome: 'refused', problem: condition.problem, missing: MISSING });
+    expect(refusal?.detail).toMatch(condition.says);
+  },
+);
 
 test('of several closed gates a client hears of the first', () => {
   fc.assert(
-    fc.property(fc.subarray([...GATES], { minLength: 1 }), (closed) => {
+    fc.property(fc.subarray([...CONDITIONS], { minLength: 1 }), (closed) => {
       const [first] = closed;
-      const refusal = refusalOf(standingWith(closed), 0);
+      const refusal = refusalOf(factsWith(closed), 0);
       expect(refusal?.problem).toBe(first?.problem);
       expect(refusal?.detail).toMatch(first?.says ?? /never/);
     }),

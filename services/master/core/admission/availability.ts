@@ -8,7 +8,7 @@ import type { NewEntry } from '#protocol/entry';
 import { capitalLabel } from '#protocol/node-label';
 import { nodeCount } from '#protocol/write-concern';
 import type { LockOwner } from '../broker-link';
-import type { Quorum } from '../quorum-gate';
+import type { Quorum } from '../quorum';
 import {
   type LostVoters,
   noQuorum,
@@ -29,7 +29,7 @@ const RESERVE_PAUSE_MS = 3_000;
 const ALARM = 'The broker has blocked its publishers: its memory or disk alarm is on.';
 
 /** The facts about a master that the gates need. */
-export interface GateFacts {
+export interface AvailabilityFacts {
   readonly isStopping: boolean;
   readonly phaseName: 'standby' | 'recovering' | 'reigning';
   /** The master that reigns instead; null: none was heard. */
@@ -71,7 +71,7 @@ export interface GateFacts {
  * @param entries of the append. Positions alone may use the reserve of full disks: otherwise no consumer
  *   could work off its backlog before the trim that makes room.
  */
-export function refusalOf(master: GateFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
+export function refusalOf(master: AvailabilityFacts, now: number, entries?: readonly NewEntry[]): Refused | null {
   const refuse = (problem: Parameters<typeof refused>[0], detail: string) =>
     refused(problem, detail, master.situation(now));
   const { phaseName, quorum } = master;
