@@ -4,7 +4,7 @@
  * Records that become durable meanwhile go out as one batch, which costs the broker and each
  * secondary hardly more than one record. If no majority acks, a
  * batch waits for the second tick after the one before it. A small batch also waits for the clients
- * that the one before it has released (crowd.ts).
+ * that the one before it has released (batch-linger.ts).
  *
  * If nobody waits for another node, as with w=1, a few records wait for the next tick (as in
  * Nagle's algorithm, RFC 896): a batch for each of them would take the CPU from the next append.
@@ -71,9 +71,9 @@ export class Publisher {
   }
 
   publish(now: number, leadership: Leadership, out: MasterEffect[]): void {
-    const { crowd } = leadership.clients;
+    const { linger } = leadership.clients;
     const isHeld =
-      crowd.isAwaited(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
+      linger.isAwaited(now, leadership.durableIndex, out) && this.window.waitingBytes < this.unawaitedBytesMax;
     if (this.window.retainedBytes > this.retainedBytesMax) this.window.dropUpTo(leadership.commitIndex);
     if (!this.broker.hasLock || this.retryAt !== null) return;
     if (this.travelling !== null && (isHeld || !this.isDueAfter(this.travelling, leadership))) return;
@@ -82,7 +82,7 @@ export class Publisher {
     if (batch === null || first === undefined || last === undefined) return;
     out.push({ do: 'publish', publish: batch, header: leadership.header(first.index - 1) });
     this.travelling = { lastIndex: last.index, ticks: 0 };
-    crowd.recordPublished();
+    linger.recordPublished();
   }
 
   /**

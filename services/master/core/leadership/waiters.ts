@@ -9,7 +9,7 @@
  */
 import type { WriteConcern } from '#protocol/write-concern';
 import type { StreamVersions } from '../append';
-import type { ClientKey } from './crowd';
+import type { ClientKey } from './batch-linger';
 
 /** A client that waits for an entry, the last one of its append. */
 export interface Waiter {

@@ -2,7 +2,7 @@
 import type { ReplicaLog } from '#protocol/log/replica-log';
 import { requiredAcks } from '#protocol/write-concern';
 import type { Answer, MasterEffect } from '../events';
-import { Crowd } from './crowd';
+import { BatchLinger } from './batch-linger';
 import { type Waiter, Waiters } from './waiters';
 
 export interface Holders {
@@ -35,7 +35,7 @@ export interface WaitingClient {
 }
 
 export class WaitingClients {
-  readonly crowd = new Crowd();
+  readonly linger = new BatchLinger();
   private readonly waiters = new Waiters();
   /**
    * Requests whose timeout passed before their record was durable. They are answered once it is, so
@@ -63,7 +63,7 @@ export class WaitingClients {
   add({ request, first, seq, id, writeConcern, versions, client }: EntryWait, index: number, repeated: boolean): void {
     const needed = requiredAcks(writeConcern, this.leader.nodes);
     this.waiters.add({ request, index, seq, id, first, repeated, writeConcern, needed, versions, client });
-    if (!repeated) this.crowd.recordAppend(client, index);
+    if (!repeated) this.linger.recordAppend(client, index);
     if (needed > 1) this.leader.awaitOthers(index);
   }
 
@@ -157,7 +157,7 @@ export class WaitingClients {
       const held = needed <= 1 ? durable : Math.min(durable, indexes[needed - 2] ?? 0);
       return this.leader.needsCommit(needed) ? Math.min(held, this.parts.log.commitIndex) : held;
     });
-    this.crowd.recordAnswered(met);
+    this.linger.recordAnswered(met);
     for (const { request, repeated, first, seq, needed, index, versions } of met) {
       this.expired.delete(request);
       const acks = this.holdersOf(index);

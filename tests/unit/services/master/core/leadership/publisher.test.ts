@@ -1,7 +1,7 @@
 import { BrokerLink } from '#master/core/broker-link';
 import { noCounts } from '#master/core/counters';
 import type { MasterEffect } from '#master/core/events';
-import { Crowd } from '#master/core/leadership/crowd';
+import { BatchLinger } from '#master/core/leadership/batch-linger';
 import type { Leadership } from '#master/core/leadership/leadership';
 import { Publisher } from '#master/core/leadership/publisher';
 import { MESSAGE_BYTES_MAX } from '#protocol/limits';
@@ -20,7 +20,7 @@ function publisherUp({ isAwaited = true, inFlightBytesMax = IN_FLIGHT_BYTES_MAX,
   const publisher = new Publisher(broker, { bytesMax: MESSAGE_BYTES_MAX }, counters, { inFlightBytesMax });
   const source = new RecordSource();
   const leadership = {
-    clients: { crowd: new Crowd() },
+    clients: { linger: new BatchLinger() },
     durableIndex: 0,
     replicatedIndex: 0,
     header: () => ({}),

@@ -21,7 +21,7 @@ const WAIT_MS_MAX = 16;
 /** A producer's name or a request's id. Clients with neither count as one. */
 export type ClientKey = string | undefined;
 
-export class Crowd {
+export class BatchLinger {
   /** Clients that have appended since the last batch, and the number at which the wait ends. */
   private arrived = 0;
   private awaited = 0;
