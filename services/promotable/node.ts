@@ -107,7 +107,7 @@ export class PromotableNode {
   }
 
   private follow(node: SecondaryNode): void {
-    for (const move of this.succession.follow(performance.now(), node.standing())) {
+    for (const move of this.succession.follow(performance.now(), node.eligibility())) {
       if (move === 'lead') this.become('master');
       else if (move === 'ask') node.askForPreVotes(() => setImmediate(() => this.tick()));
       else if (move === 'probe') void this.probeMaster(node);
@@ -116,7 +116,7 @@ export class PromotableNode {
   }
 
   private async probeMaster(node: SecondaryNode): Promise<void> {
-    const probe = node.standing()?.probe ?? null;
+    const probe = node.eligibility()?.probe ?? null;
     if (probe === null || this.probing.has(probe.queue)) return;
     this.probing.add(probe.queue);
     const state = await this.control.probe(probe.queue);

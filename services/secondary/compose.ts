@@ -23,7 +23,7 @@ import { secondaryParts } from './core/parts';
 import { SecondaryMachine } from './core/secondary';
 import type { SecondaryView } from './core/view';
 import type { QueueProbe } from './core/voting/election-timer';
-import type { Standing } from './core/voting/standing';
+import type { Eligibility } from './core/voting/eligibility';
 import { SecondaryDriver } from './driver';
 import { FaultInjector } from './faults/injector';
 import { secondaryHealth, secondaryReadiness } from './health';
@@ -37,7 +37,7 @@ import { SecondaryTracing } from './tracing';
 export type SecondaryNode = SecondaryPort &
   MeasuredNode & {
     /** How it stands for the succession of the master; null: it must not lead now. */
-    standing(): Standing | null;
+    eligibility(): Eligibility | null;
     /** Asks the voters for pre-votes; `standing` shows the result. */
     askForPreVotes(onAnswer: () => void): void;
     recordProbe(probe: QueueProbe, isGone: boolean): void;
@@ -119,7 +119,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
     readings: async () => secondaryReadings({ view, broker: broker.status(), batches: driver.batches }),
     masterUrl: () => view.leaderAt(performance.now())?.httpUrl ?? null,
     leader: () => view.leaderAt(performance.now()),
-    standing: () => view.standing,
+    eligibility: () => view.eligibility,
     askForPreVotes: (onAnswer) => {
       onPreVoteAnswer = onAnswer;
       driver.dispatch({ type: 'preVote', random: Math.random() });

@@ -53,7 +53,7 @@ export class Promotion {
 
   private follow(process: SecondaryProcess): void {
     const { succession, world } = this;
-    for (const move of succession.follow(world.now, process.machine.standing)) {
+    for (const move of succession.follow(world.now, process.machine.eligibility)) {
       if (move === 'lead') this.change(process, 'master');
       else if (move === 'ask') process.dispatch({ type: 'preVote', random: world.random.next() });
       else if (move === 'probe') this.probeMaster(process);
@@ -62,7 +62,7 @@ export class Promotion {
   }
 
   private probeMaster(process: SecondaryProcess): void {
-    const probe = process.machine.standing?.probe ?? null;
+    const probe = process.machine.eligibility?.probe ?? null;
     if (probe === null) return;
     this.control.probe(probe.queue, (isGone) => {
       if (process.isAlive) process.dispatch({ type: 'queueProbed', probe, isGone });

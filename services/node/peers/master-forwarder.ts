@@ -95,12 +95,12 @@ class MasterForwarder {
     if (this.target !== null && isSame(this.target, leader)) return this.target;
     const { node, httpUrl } = leader;
     const url = this.peerUrls.get(node) ?? httpUrl;
-    const watch = new MasterWatch({ ask: this.ask, url, standing: () => this.standingOf(leader) });
+    const watch = new MasterWatch({ ask: this.ask, url, status: () => this.statusOf(leader) });
     this.target = { node, httpUrl, url, watch };
     return this.target;
   }
 
-  private standingOf(master: Leader): 'heard' | 'unheard' | 'former' {
+  private statusOf(master: Leader): 'heard' | 'unheard' | 'former' {
     if (this.parts.stopping.aborted) return 'former';
     const leader = this.parts.leader();
     if (leader === null) return 'unheard';

@@ -26,7 +26,7 @@ export interface WatchedMaster {
   readonly ask: AskNode;
   readonly url: string;
   /** `unheard`: no master is heard through the broker. `former`: another node leads, or this one stops. */
-  readonly standing: () => 'heard' | 'unheard' | 'former';
+  readonly status: () => 'heard' | 'unheard' | 'former';
 }
 
 export class MasterWatch {
@@ -54,7 +54,7 @@ export class MasterWatch {
   }
 
   private tick(): void {
-    const isFormer = this.master.standing() === 'former';
+    const isFormer = this.master.status() === 'former';
     this.silentMs += TICK_MS;
     this.formerMs = isFormer ? this.formerMs + TICK_MS : 0;
     if (this.silentMs >= (isFormer ? FORMER_SILENT_MS_MAX : SILENT_MS_MAX)) this.lose('silent');
@@ -70,7 +70,7 @@ export class MasterWatch {
   }
 
   private async probe(): Promise<void> {
-    const { ask, url, standing } = this.master;
+    const { ask, url, status } = this.master;
     const signal = AbortSignal.timeout(SILENT_MS_MAX);
     try {
       const answer = await ask(urlAt(url, '/livez'), { signal });
@@ -78,7 +78,7 @@ export class MasterWatch {
     } catch (error) {
       // A master at its limit of connections closes new ones, and still serves the others.
       const isDropped = error instanceof Unanswered && error.isDropped;
-      if (isDropped && standing() === 'heard') this.silentMs = 0;
+      if (isDropped && status() === 'heard') this.silentMs = 0;
     }
   }
 }

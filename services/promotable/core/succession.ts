@@ -26,7 +26,7 @@
  */
 import { announceMs, DEFAULT_MS_MIN, electionTimeoutMs, repeatMs, type Timers } from '#protocol/election-timeout';
 
-/** How a node stands as a secondary; the fields are those of secondary/core/voting/standing.ts. */
+/** How a node stands as a secondary; the fields are those of secondary/core/voting/eligibility.ts. */
 export interface Following {
   readonly isVoter: boolean;
   readonly rank: number;
@@ -120,24 +120,24 @@ export class Succession {
    * Decides as a secondary.
    * @param standing null: this node must not lead now
    */
-  follow(now: number, standing: Following | null): readonly Move[] {
-    if (standing?.isVoter && (standing.successor === this.settings.node || standing.hasWonPreVote)) {
+  follow(now: number, eligibility: Following | null): readonly Move[] {
+    if (eligibility?.isVoter && (eligibility.successor === this.settings.node || eligibility.hasWonPreVote)) {
       this.isNominated = true;
       return ['lead'];
     }
-    if (standing === null || now < this.overdueAt(standing)) {
+    if (eligibility === null || now < this.overdueAt(eligibility)) {
       this.freeSince = null;
       this.askingSince = null;
-      if (standing?.hasMaster) this.failures = 0;
-      return standing !== null && this.takeProbe(now, standing) ? ['probe'] : [];
+      if (eligibility?.hasMaster) this.failures = 0;
+      return eligibility !== null && this.takeProbe(now, eligibility) ? ['probe'] : [];
     }
     if (now < this.pauseUntil) return [];
-    const moves: Move[] = this.takeAsk(now, standing) ? ['ask'] : [];
-    if (!this.needsLock(now, standing)) {
+    const moves: Move[] = this.takeAsk(now, eligibility) ? ['ask'] : [];
+    if (!this.needsLock(now, eligibility)) {
       this.freeSince = null;
       return moves;
     }
-    if (this.mayTakeLock(now, standing)) return ['lead'];
+    if (this.mayTakeLock(now, eligibility)) return ['lead'];
     if (now < this.nextLookAt) return moves;
     this.nextLookAt = now + LOOK_MS;
     return [...moves, 'look'];
@@ -199,11 +199,11 @@ export class Succession {
   }
 
   /** The time from which this node tries to lead. */
-  private overdueAt(standing: Following): number {
-    const { quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt } = standing;
+  private overdueAt(eligibility: Following): number {
+    const { quietSince, hasHeard, hasMaster, isVoter, hasRoom, successor, foreignAt } = eligibility;
     if (!isVoter && !this.settings.isBootstrapNode) return Number.POSITIVE_INFINITY;
     // Without pre-votes, only a free lock lets a node lead, and a live master holds it.
-    let at = this.asksForPreVotes(standing) ? standing.expiresAt : quietSince + this.timeoutMs / 2;
+    let at = this.asksForPreVotes(eligibility) ? eligibility.expiresAt : quietSince + this.timeoutMs / 2;
     if (!hasHeard) at = Math.max(at, quietSince + RETURN_INTERVALS * this.settings.heartbeatIntervalMs);
     if (successor !== null) at = Math.max(at, quietSince + SUCCESSOR_MS);
     // After a failed election a full node waits no longer: full nodes that lack records could take turns for ever.
@@ -216,11 +216,11 @@ export class Succession {
   }
 
   /** @returns true when a pre-vote is to be sent now */
-  private takeAsk(now: number, standing: Following): boolean {
+  private takeAsk(now: number, eligibility: Following): boolean {
     const { timeoutMs } = this;
-    const { rank, yieldsUntil } = standing;
-    if (!this.asksForPreVotes(standing) || now < this.nextAskAt) return false;
-    const lostAt = this.overdueAt(standing);
+    const { rank, yieldsUntil } = eligibility;
+    if (!this.asksForPreVotes(eligibility) || now < this.nextAskAt) return false;
+    const lostAt = this.overdueAt(eligibility);
     if (now < Math.max(lostAt, yieldsUntil ?? lostAt) + rank * ASK_RANK_MS) return false;
     this.askingSince ??= now;
     // Broadcasts also go to the queues of a dead broker, which take only so many.
@@ -229,20 +229,20 @@ export class Succession {
   }
 
   /** @returns true when the reply queue of a late master is to be probed now */
-  private takeProbe(now: number, standing: Following): boolean {
-    const { probe } = standing;
-    if (!this.asksForPreVotes(standing) || probe === null || now < Math.max(probe.dueAt, this.nextProbeAt))
+  private takeProbe(now: number, eligibility: Following): boolean {
+    const { probe } = eligibility;
+    if (!this.asksForPreVotes(eligibility) || probe === null || now < Math.max(probe.dueAt, this.nextProbeAt))
       return false;
     this.nextProbeAt = now + announceMs(this.settings);
     return true;
   }
 
   /** A free lock proves little where a master may lead without it, so the voters are asked first. */
-  private needsLock(now: number, standing: Following): boolean {
+  private needsLock(now: number, eligibility: Following): boolean {
     const { askingSince, timeoutMs } = this;
-    if (!this.asksForPreVotes(standing)) return true;
+    if (!this.asksForPreVotes(eligibility)) return true;
     const isUnanswered = askingSince !== null && now >= askingSince + timeoutMs / 2;
-    return isUnanswered && (standing.refusedAt === null || now >= standing.refusedAt + timeoutMs);
+    return isUnanswered && (eligibility.refusedAt === null || now >= eligibility.refusedAt + timeoutMs);
   }
 
   private mayTakeLock(now: number, { rank, lag }: Following): boolean {

@@ -25,7 +25,7 @@ import type { SecondaryParts } from './parts';
 import { Replication } from './replication';
 import { SecondaryView } from './view';
 import type { VoteRequest } from './voting/ballot';
-import { standingOf } from './voting/standing';
+import { eligibilityOf } from './voting/eligibility';
 
 /**
  * How often a moving commit index is saved, in milliseconds. A crash loses the newest value, and
@@ -213,7 +213,7 @@ export class SecondaryMachine {
     const { preVote, timer, ballot, integrity, reporter, log, self } = this.parts;
     if (to === null || node === self.node || !integrity.agrees) return;
     const isAhead = end !== undefined && !isAtLeastAsUpToDate(endOf(end), log.outline.last);
-    const mayLead = reporter.ability.canLead === true && standingOf(this.parts)?.isVoter === true;
+    const mayLead = reporter.ability.canLead === true && eligibilityOf(this.parts)?.isVoter === true;
     const granted = timer.isMasterLost(now) && preVote.grants(now, node, isAhead && mayLead);
     out.push({ do: 'send', to, message: { type: 'prevoted', ...ballot.id, ...self, round, granted } });
   }

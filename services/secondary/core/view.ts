@@ -10,7 +10,7 @@ import type { Sender } from '#protocol/wire/messages';
 import type { Counters } from './counters';
 import type { ForeignMaster } from './identity/foreign-watch';
 import type { SecondaryParts } from './parts';
-import { type Standing, standingOf } from './voting/standing';
+import { type Eligibility, eligibilityOf } from './voting/eligibility';
 
 /** What keeps a secondary from being `ok`, the gravest first; `/health` shows it. */
 export type SecondaryStatus =
@@ -206,8 +206,8 @@ export class SecondaryView {
   }
 
   /** As `standingOf`. */
-  get standing(): Standing | null {
-    return standingOf(this.parts);
+  get eligibility(): Eligibility | null {
+    return eligibilityOf(this.parts);
   }
 
   /** One line for traces and failed tests. */

@@ -24,8 +24,8 @@ test.each([
   ['unroutable', 'heard', [['silent', 5_000]]],
   ['dropped', 'heard', []],
   ['dropped', 'unheard', [['silent', 5_000]]],
-])('probes are %s and the master is %s: lost %j', async (probes, standing, expected) => {
-  const watch = new MasterWatch({ ask: PROBES[probes], url: 'http://master', standing: () => standing });
+])('probes are %s and the master is %s: lost %j', async (probes, status, expected) => {
+  const watch = new MasterWatch({ ask: PROBES[probes], url: 'http://master', status: () => status });
   const since = Date.now();
   const losses = [];
   const unwatch = watch.add((loss) => losses.push([loss, Date.now() - since]));

@@ -40,10 +40,10 @@ function successionOf(settings: { isBootstrapNode?: boolean; hasPreVotes?: boole
 }
 
 /** The times of a move within a minute, asked every 5 ms. */
-function timesOf(move: Move, standing: Partial<Following>, { succession = successionOf(), isFree = false } = {}) {
+function timesOf(move: Move, eligibility: Partial<Following>, { succession = successionOf(), isFree = false } = {}) {
   const times = [];
   for (let now = 0; now < 60_000; now += 5) {
-    const moves = succession.follow(now, { ...WELL, ...standing });
+    const moves = succession.follow(now, { ...WELL, ...eligibility });
     if (moves.includes(move)) times.push(now);
     if (moves.includes('look')) succession.recordLook(now, isFree);
   }
@@ -70,12 +70,12 @@ describe('a voter probes the reply queue', () => {
 });
 
 describe('a secondary looks at the lock', () => {
-  test.each<[what: string, standing: Partial<Following>, at: number | undefined]>([
+  test.each<[what: string, eligibility: Partial<Following>, at: number | undefined]>([
     ['once its pre-vote has stayed unanswered for half a timeout', {}, 1_500],
     ['a timeout after a voter has refused', { refusedAt: 1_200 }, 2_200],
     ['not at all without a vote', { isVoter: false }, undefined],
-  ])('%s', (_, standing, at) => {
-    expect(timesOf('look', standing)[0]).toBe(at);
+  ])('%s', (_, eligibility, at) => {
+    expect(timesOf('look', eligibility)[0]).toBe(at);
   });
 
   test('without a vote too, if it may begin the log, but after the others', () => {
@@ -92,7 +92,7 @@ describe('a secondary looks at the lock', () => {
 });
 
 describe('a secondary asks for pre-votes', () => {
-  test.each<[what: string, standing: Partial<Following>, at: number]>([
+  test.each<[what: string, eligibility: Partial<Following>, at: number]>([
     ['after an election timeout, whoever has the lock', {}, 1_000],
     ['when a vanished reply queue has ended the timeout', { expiresAt: 375 }, 375],
     ['later when it has heard no master since it connected', { hasHeard: false }, 1_500],
@@ -102,8 +102,8 @@ describe('a secondary asks for pre-votes', () => {
     ['later when it has met another log', { hasHeard: false, foreignAt: 100 }, 5_100],
     ['later by its rank', { rank: 2 }, 1_300],
     ['after the time that it has left to another one', { yieldsUntil: 1_400 }, 1_400],
-  ])('%s', (_, standing, at) => {
-    expect(timesOf('ask', standing)[0]).toBe(at);
+  ])('%s', (_, eligibility, at) => {
+    expect(timesOf('ask', eligibility)[0]).toBe(at);
   });
 
   test('no sooner when the lock is free', () => {
@@ -125,14 +125,14 @@ describe('a secondary asks for pre-votes', () => {
 });
 
 describe('a free lock makes a node lead', () => {
-  test.each<[what: string, standing: Partial<Following>, at: number]>([
+  test.each<[what: string, eligibility: Partial<Following>, at: number]>([
     ['once its pre-vote has stayed unanswered', {}, 1_505],
     ['later by its rank', { rank: 2 }, 2_600],
     ['a timeout after a voter has refused', { refusedAt: 900 }, 1_905],
     ['later when it lacks much', { lag: 5_000 }, 6_500],
-  ])('%s', (_, standing, at) => {
+  ])('%s', (_, eligibility, at) => {
     const succession = successionOf();
-    expect(timesOf('lead', standing, { succession, isFree: true })[0]).toBe(at);
+    expect(timesOf('lead', eligibility, { succession, isFree: true })[0]).toBe(at);
     expect(succession.isNominated).toBe(false);
   });
 
@@ -149,13 +149,13 @@ describe('a free lock makes a node lead', () => {
   });
 });
 
-test.each<[what: string, standing: Partial<Following>]>([
+test.each<[what: string, eligibility: Partial<Following>]>([
   ['has won a pre-vote', { hasWonPreVote: true }],
   ['was named as the successor', { successor: 'b' }],
-])('a voter that %s leads without the lock', (_, standing) => {
+])('a voter that %s leads without the lock', (_, eligibility) => {
   const succession = successionOf();
-  expect(succession.follow(10, { ...WELL, ...standing, isVoter: false })).toEqual([]);
-  expect([succession.follow(10, { ...WELL, ...standing }), succession.isNominated]).toEqual([['lead'], true]);
+  expect(succession.follow(10, { ...WELL, ...eligibility, isVoter: false })).toEqual([]);
+  expect([succession.follow(10, { ...WELL, ...eligibility }), succession.isNominated]).toEqual([['lead'], true]);
   // A later repair of its store must not depose the master of that time.
   succession.lead(20, LEADS, false);
   expect(succession.isNominated).toBe(false);

@@ -7,7 +7,7 @@ import type { SecondaryParts } from '../parts';
 import type { QueueProbe } from './election-timer';
 
 /** The facts about one secondary. Times are milliseconds of the monotonic clock. */
-export interface Standing {
+export interface Eligibility {
   /** It has a vote with its present store, in a log that any node may lead. */
   readonly isVoter: boolean;
   /** Its place among the nodes that could succeed the last master and have not asked yet, from 0. */
@@ -39,7 +39,7 @@ export interface Standing {
 }
 
 /** Null: the node must not lead now. Its log differs, or it is paused, removed or cut off. */
-export function standingOf(parts: SecondaryParts): Standing | null {
+export function eligibilityOf(parts: SecondaryParts): Eligibility | null {
   const { self, session, integrity, foreign, master, log, timer, preVote, reporter } = parts;
   const isConnected = session.connected && !session.lockedOut && !session.paused && !timer.isBlocked;
   const { members } = log.outline.newestConfiguration();
