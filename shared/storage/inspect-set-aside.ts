@@ -9,7 +9,7 @@ import { formerLogIn, placeOf, readNote, setAsideAmong } from './disk/set-aside/
 import { framesOf } from './disk/set-aside/frames';
 import { lossOf } from './disk/set-aside/keeper';
 import { loadSegment, segmentsAmong } from './disk/set-aside/parts';
-import { type OwnLog, standingOf } from './disk/set-aside/standing';
+import { type OwnLog, statusOf } from './disk/set-aside/status';
 import type { TakeEntries } from './log-walk';
 import { unlessDamaged } from './storage-fault';
 
@@ -49,7 +49,7 @@ export async function inspectUnreached(place: StorePlace, unreached: Unreached):
     const note = await readNote(folder);
     // A running node may remove a folder meanwhile.
     const former = note ?? (takeEntries && (await formerLogIn(folder).catch(nullIfMissing)));
-    if (former === null || standingOf(former, own) !== 'missing') continue;
+    if (former === null || statusOf(former, own) !== 'missing') continue;
     if (note !== null) losses.push(...lossOf(note, folder.directory));
     sources.push({ ...folder, log: former.log });
   }

@@ -12,7 +12,7 @@ import type { FormerLog } from './folder';
  * `held`: the store has all its records again. `superseded`: the store has all that were committed,
  * and the log continued without the others. `missing`: it may have committed records that the store lacks.
  */
-export type Standing = 'held' | 'superseded' | 'missing';
+export type SetAsideStatus = 'held' | 'superseded' | 'missing';
 
 /** The store's log, and its commit index. */
 export interface OwnLog {
@@ -20,7 +20,7 @@ export interface OwnLog {
   readonly commit: number;
 }
 
-export function standingOf(former: FormerLog, own: OwnLog): Standing {
+export function statusOf(former: FormerLog, own: OwnLog): SetAsideStatus {
   const branch = committedBranch(former, own);
   if (branch === null) return 'missing';
   if (branch.epochAt(former.lastIndex) === former.epoch) return 'held';
