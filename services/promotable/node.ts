@@ -15,7 +15,7 @@ import { MASTER } from '#master/role';
 import { edgeOptionsOf, traceTo } from '#node/broker-edge';
 import { controlOptionsOf } from '#node/control/control-link';
 import { PromotableLink } from '#node/control/promotable-link';
-import { type Tenure as HostedTenure, NodeHost, type TenurePlan } from '#node/host/host';
+import { type RoleInstance as HostedTenure, NodeHost, type RoleInstancePlan } from '#node/host/host';
 import { steadyHeapGrowth } from '#process/heap';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
@@ -46,11 +46,11 @@ interface Common extends HostedTenure {
 }
 
 /** The node in one role. */
-type Tenure = Common & ({ role: 'master'; node: MasterNode } | { role: 'secondary'; node: SecondaryNode });
+type RoleInstance = Common & ({ role: 'master'; node: MasterNode } | { role: 'secondary'; node: SecondaryNode });
 
 export class PromotableNode {
   private readonly succession: Succession;
-  private readonly host: NodeHost<Tenure>;
+  private readonly host: NodeHost<RoleInstance>;
   private readonly control: PromotableLink;
   private ticker: NodeJS.Timeout | null = null;
   private isLooking = false;
@@ -85,20 +85,20 @@ export class PromotableNode {
   /** A master first names a successor, so that no election timeout has to pass. */
   async stop(): Promise<void> {
     if (this.ticker !== null) clearInterval(this.ticker);
-    const { tenure } = this.host;
-    if (tenure?.role === 'master' && tenure.node.hasSuccessor())
-      await Promise.race([tenure.node.handOver(null), delay(HANDOVER_MS, null, { ref: false })]);
+    const { instance } = this.host;
+    if (instance?.role === 'master' && instance.node.hasSuccessor())
+      await Promise.race([instance.node.handOver(null), delay(HANDOVER_MS, null, { ref: false })]);
     await this.host.stop();
     await this.control.close();
   }
 
   private tick(): void {
-    const { tenure } = this.host;
-    if (tenure?.role === 'master') this.lead(tenure);
-    if (tenure?.role === 'secondary') this.follow(tenure.node);
+    const { instance } = this.host;
+    if (instance?.role === 'master') this.lead(instance);
+    if (instance?.role === 'secondary') this.follow(instance.node);
   }
 
-  private lead({ node, store: { shortage } }: Extract<Tenure, { role: 'master' }>): void {
+  private lead({ node, store: { shortage } }: Extract<RoleInstance, { role: 'master' }>): void {
     const decision = this.succession.lead(performance.now(), node.tenure(), shortage !== null && node.hasSuccessor());
     if (decision === 'follow') this.become('secondary');
     if (decision !== 'transfer') return;
@@ -121,7 +121,7 @@ export class PromotableNode {
     this.probing.add(probe.queue);
     const state = await this.control.probe(probe.queue);
     this.probing.delete(probe.queue);
-    if (state !== 'unknown' && this.host.tenure?.node === node) node.recordProbe(probe, state !== 'alive');
+    if (state !== 'unknown' && this.host.instance?.node === node) node.recordProbe(probe, state !== 'alive');
   }
 
   private async lookAtLock(node: SecondaryNode): Promise<void> {
@@ -129,15 +129,15 @@ export class PromotableNode {
     this.isLooking = true;
     const isFree = await this.control.isLockFree();
     this.isLooking = false;
-    if (this.host.tenure?.node === node) this.succession.recordLook(performance.now(), isFree);
+    if (this.host.instance?.node === node) this.succession.recordLook(performance.now(), isFree);
   }
 
   /** Changes the role in the background; a failure ends the process. */
   private become(role: 'master' | 'secondary'): void {
     const { host, succession } = this;
     const { logger } = this.parts;
-    if (host.tenure === null) return;
-    const isDiskStalled = host.tenure.role === 'master' && host.tenure.node.tenure().isDiskStalled;
+    if (host.instance === null) return;
+    const isDiskStalled = host.instance.role === 'master' && host.instance.node.tenure().isDiskStalled;
     const startedAt = performance.now();
     if (role === 'master') succession.becomeMaster();
     else succession.becomeSecondary(startedAt, Math.random());
@@ -148,7 +148,7 @@ export class PromotableNode {
     });
   }
 
-  private planOf(role: 'master' | 'secondary'): TenurePlan<Tenure> {
+  private planOf(role: 'master' | 'secondary'): RoleInstancePlan<RoleInstance> {
     const { settings, logger } = this.parts;
     const { control, succession } = this;
     steadyHeapGrowth(role);
@@ -176,8 +176,8 @@ export class PromotableNode {
     this.become('secondary');
     const deadline = performance.now() + SUCCESSION_MS;
     while (performance.now() < deadline && !this.host.isStopping) {
-      const { tenure } = this.host;
-      const leader = tenure?.role === 'secondary' ? tenure.node.leader() : null;
+      const { instance } = this.host;
+      const leader = instance?.role === 'secondary' ? instance.node.leader() : null;
       if (leader !== null && leader.node !== this.parts.settings.master.nodeId) return { outcome: 'done', ...leader };
       await new Promise((resolve) => setTimeout(resolve, TICK_MS));
     }

@@ -41,25 +41,25 @@ const SALVAGES_MAX = 5;
 type Reason = keyof typeof LIMITS;
 
 /** A role, from one open of the store to its close. */
-export interface Tenure {
+export interface RoleInstance {
   readonly node: MeasuredNode;
   readonly app: ServedApp;
 }
 
-export interface TenurePlan<T extends Tenure> {
+export interface RoleInstancePlan<T extends RoleInstance> {
   readonly logger: Logger;
   /** Called after each open of the store. `ending` aborts when the tenure ends. */
   create(context: Omit<EdgeContext<NodeSettings>, 'settings'>, ending: AbortSignal): T;
 }
 
-export class NodeHost<T extends Tenure> {
+export class NodeHost<T extends RoleInstance> {
   readonly brokers: BrokerAddresses;
   private readonly edge = new RoleEdge();
   private readonly stopping = new AbortController();
   private readonly server: HttpServer;
   private readonly metrics: MetricsPage;
   private readonly stores: StoreOpener;
-  private current: { readonly tenure: T; readonly ending: AbortController; readonly since: number } | null = null;
+  private current: { readonly instance: T; readonly ending: AbortController; readonly since: number } | null = null;
   private reopening: { readonly reason: Reason; readonly done: Promise<unknown> } | null = null;
   private reopeningApp: ServedApp | null = null;
   private httpUrl = '';
@@ -78,8 +78,8 @@ export class NodeHost<T extends Tenure> {
   }
 
   /** Null while the store is being reopened, and during shutdown. */
-  get tenure(): T | null {
-    return this.reopening !== null || this.isStopping ? null : (this.current?.tenure ?? null);
+  get instance(): T | null {
+    return this.reopening !== null || this.isStopping ? null : (this.current?.instance ?? null);
   }
 
   get isStopping(): boolean {
@@ -87,7 +87,7 @@ export class NodeHost<T extends Tenure> {
   }
 
   /** Opens the store, listens and connects to the broker. Rejects if the store or the port fails. */
-  async start(plan: TenurePlan<T>): Promise<void> {
+  async start(plan: RoleInstancePlan<T>): Promise<void> {
     const { settings, logger } = this;
     const { node } = await this.open(plan).catch(async (error: unknown) => {
       await this.stores.lock.release().catch(() => undefined);
@@ -106,7 +106,7 @@ export class NodeHost<T extends Tenure> {
     if (this.reopening?.reason === 'repair' && this.current === null) this.stores.lock.revoke();
     await this.reopening?.done;
     await this.server.close({ answerBlocked: () => this.release() });
-    await this.current?.tenure.node.stop();
+    await this.current?.instance.node.stop();
     await this.stores.lock.release();
   }
 
@@ -114,8 +114,8 @@ export class NodeHost<T extends Tenure> {
    * Replaces the running tenure. Resolves with whether the next one started; a failure exits.
    * @param isDiskStalled the next role may be far off, so requests are refused instead of held
    */
-  async reopen(plan: TenurePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
-    if (this.tenure === null) return false;
+  async reopen(plan: RoleInstancePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
+    if (this.instance === null) return false;
     this.edge.pause();
     const hold = setTimeout(() => this.refuseRequests(), isDiskStalled ? 0 : LIMITS[reason].holdMs);
     const done = this.replace(plan, reason)
@@ -132,10 +132,10 @@ export class NodeHost<T extends Tenure> {
     return done;
   }
 
-  private async replace(plan: TenurePlan<T>, reason: Reason): Promise<boolean> {
+  private async replace(plan: RoleInstancePlan<T>, reason: Reason): Promise<boolean> {
     this.release(reason === 'change' ? 'deposed' : undefined);
     this.stores.isPassedOn = reason === 'change';
-    if (this.current !== null) await stopWithin(LIMITS[reason].closeMs, this.current.tenure.node, this.stores);
+    if (this.current !== null) await stopWithin(LIMITS[reason].closeMs, this.current.instance.node, this.stores);
     this.current = null;
     if (this.isStopping && reason === 'repair') return false;
     const { node } = await this.open(plan);
@@ -144,7 +144,7 @@ export class NodeHost<T extends Tenure> {
     return true;
   }
 
-  private async open(plan: TenurePlan<T>): Promise<T> {
+  private async open(plan: RoleInstancePlan<T>): Promise<T> {
     const { settings, metrics, brokers } = this;
     const { logger } = plan;
     const ending = new AbortController();
@@ -152,14 +152,14 @@ export class NodeHost<T extends Tenure> {
     const fail = (error: unknown) => this.handle.fail(error);
     const restart = (error: unknown) => void this.repair(plan, ending.signal, error).catch(fail);
     const store = await this.stores.open(logger, (error) => (isDamage(error) ? restart(error) : this.exit(error)));
-    const tenure = plan.create({ store, logger, brokers, metrics, fail, restart }, ending.signal);
-    this.current = { tenure, ending, since: performance.now() };
-    metrics.show({ settings, store, node: tenure.node });
-    this.edge.serve(tenure.app);
-    return tenure;
+    const instance = plan.create({ store, logger, brokers, metrics, fail, restart }, ending.signal);
+    this.current = { instance, ending, since: performance.now() };
+    metrics.show({ settings, store, node: instance.node });
+    this.edge.serve(instance.app);
+    return instance;
   }
 
-  private async repair(plan: TenurePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
+  private async repair(plan: RoleInstancePlan<T>, ending: AbortSignal, cause: unknown): Promise<void> {
     if (!ending.aborted || this.reopening?.reason === 'change') this.stores.needsOpen = true;
     // Always yields, because the caller may be inside a step of the core.
     await this.reopening?.done;
@@ -181,7 +181,7 @@ export class NodeHost<T extends Tenure> {
   /** Answers every waiting client, and ends the tails. */
   private release(why?: 'deposed'): void {
     this.current?.ending.abort();
-    this.current?.tenure.node.release?.(why);
+    this.current?.instance.node.release?.(why);
   }
 
   private refuseRequests(): void {

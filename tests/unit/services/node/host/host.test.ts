@@ -48,11 +48,11 @@ async function hosted({ kind = 'disk', closed = Promise.resolve() } = {}) {
       }),
     }),
   });
-  const tenure = (at: number) =>
+  const instance = (at: number) =>
     eventually(`tenure ${at} starts`, async () => started[at] ?? Promise.reject(new Error(exits.join())));
   const exit = (pattern: RegExp) =>
     eventually('it exits', async () => expect(exits).toEqual([expect.stringMatching(pattern)]));
-  return { host, exits, exit, started, tenure, first: await tenure(0) };
+  return { host, exits, exit, started, instance, first: await instance(0) };
 }
 
 /** Hosts roles of which the test keeps only weak references. */
@@ -85,11 +85,11 @@ const systemError = (code: string, syscall: string) => Object.assign(new Error(c
 const DAMAGE = damagedFault('bad record');
 
 test.each(['disk', 'memory'])('a %s store is renewed once, at the same address', async (kind) => {
-  const { host, first, tenure, exits } = await hosted({ kind });
+  const { host, first, instance, exits } = await hosted({ kind });
   await first.store.renew();
   first.restart(DAMAGE);
   first.restart(DAMAGE);
-  const second = await tenure(1);
+  const second = await instance(1);
   first.restart(DAMAGE);
   expect(await (await fetch(first.url)).text()).toBe(second.store.storeId);
   expect(second.store.storeId).not.toBe(first.store.storeId);
@@ -98,7 +98,7 @@ test.each(['disk', 'memory'])('a %s store is renewed once, at the same address',
 
 test('during a long repair the node is alive, not ready, and keeps its folder locked', async () => {
   const { closed, open } = gate();
-  const { first, tenure } = await hosted({ closed });
+  const { first, instance } = await hosted({ closed });
   first.restart(DAMAGE);
   const paths = ['/livez', '/readyz', '/health', '/messages?from=1'];
   const answers = await Promise.all(paths.map((path) => fetch(first.url + path)));
@@ -109,7 +109,7 @@ test('during a long repair the node is alive, not ready, and keeps its folder lo
     code: 'locked',
   });
   open();
-  await tenure(1);
+  await instance(1);
   expect((await fetch(first.url)).status).toBe(200);
 });
 
@@ -129,17 +129,17 @@ test('a shutdown during a repair unlocks the folder, and the next start complete
 });
 
 test('corruption that keeps returning ends the process', async () => {
-  const { tenure, exit } = await hosted();
-  for (let at = 0; at <= 5; at += 1) (await tenure(at)).restart(DAMAGE);
+  const { instance, exit } = await hosted();
+  for (let at = 0; at <= 5; at += 1) (await instance(at)).restart(DAMAGE);
   await exit(/^74 .*after 5 repairs/);
 });
 
 test('reopening is retried on a full disk, but not after a failed sync', async () => {
-  const { first, tenure, exit } = await hosted();
+  const { first, instance, exit } = await hosted();
   const makeDirectory = jest.spyOn(nodeFileSystem, 'makeDirectory');
   makeDirectory.mockRejectedValueOnce(systemError('ENOSPC', 'mkdir'));
   first.restart(DAMAGE);
-  const second = await tenure(1);
+  const second = await instance(1);
   makeDirectory.mockRejectedValueOnce(systemError('ENOSPC', 'fsync'));
   second.restart(DAMAGE);
   await exit(/^74 .*could not be opened/);
