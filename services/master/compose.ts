@@ -8,7 +8,7 @@ import type { MeasuredNode, NodeContext } from '#node/role';
 import { NodeFacts, scrubOf } from '#node/state/node-facts';
 import { StorageError } from '#storage/log-store';
 import type { MasterSettings } from './config';
-import type { Tenure } from './core/election-view';
+import type { LeaderStatus } from './core/election-view';
 import type { Transfer } from './core/events';
 import { exposureNow } from './metrics/exposure-now';
 import { masterReadings } from './metrics/readings';
@@ -26,7 +26,7 @@ export type MasterNode = MasterPort &
      */
     handOver(to: string | null): Promise<Transfer>;
     /** Whether it can go on as the master, where another node could lead. */
-    tenure(): Tenure;
+    leaderStatus(): LeaderStatus;
     /** Whether a node is up that could lead next. */
     hasSuccessor(): boolean;
   };
@@ -69,7 +69,7 @@ export function createMaster(context: NodeContext<MasterSettings>): MasterNode {
     upgrade: () => operators.upgrade(),
     transfer: async () => ({ outcome: 'impossible', detail: FIXED_ROLE }),
     handOver: (to) => operators.transfer(to),
-    tenure: () => view.tenure,
+    leaderStatus: () => view.leaderStatus,
     hasSuccessor: () => view.hasSuccessor,
     ...statusOf(parts, context, () => queue?.rejected ?? 0),
   };

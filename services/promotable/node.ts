@@ -99,7 +99,11 @@ export class PromotableNode {
   }
 
   private lead({ node, store: { shortage } }: Extract<RoleInstance, { role: 'master' }>): void {
-    const decision = this.succession.lead(performance.now(), node.tenure(), shortage !== null && node.hasSuccessor());
+    const decision = this.succession.lead(
+      performance.now(),
+      node.leaderStatus(),
+      shortage !== null && node.hasSuccessor(),
+    );
     if (decision === 'follow') this.become('secondary');
     if (decision !== 'transfer') return;
     logEvent(this.parts.logger, 'warn', 'leader.resigning', { ...shortage });
@@ -137,7 +141,7 @@ export class PromotableNode {
     const { host, succession } = this;
     const { logger } = this.parts;
     if (host.instance === null) return;
-    const isDiskStalled = host.instance.role === 'master' && host.instance.node.tenure().isDiskStalled;
+    const isDiskStalled = host.instance.role === 'master' && host.instance.node.leaderStatus().isDiskStalled;
     const startedAt = performance.now();
     if (role === 'master') succession.becomeMaster();
     else succession.becomeSecondary(startedAt, Math.random());

@@ -15,7 +15,7 @@ function running(seed = 1) {
 
 const epochsOf = (cluster: SimCluster) => NODES.map((node) => cluster.world.diskOf(node).hardState.epoch);
 const leadersOf = (cluster: SimCluster) =>
-  NODES.filter((node) => cluster.world.masterOf(node)?.machine.view.tenure.isLeading);
+  NODES.filter((node) => cluster.world.masterOf(node)?.machine.view.leaderStatus.isLeading);
 
 /** Simulated time until b has won its pre-vote and leaves the secondary's role. */
 function nominationMs(cluster: SimCluster) {

@@ -128,7 +128,7 @@ test('a master without its queues does not run out of room for unpublished entri
   fail(cluster, 'a', 'power loss');
   appendFor(cluster, 2_000);
   expect(appendFor(cluster, 6_000).acknowledged.length).toBeGreaterThan(115);
-  expect(viewOf(cluster, 'b').tenure.isLeading && cluster.broker.holder).toBeNull();
+  expect(viewOf(cluster, 'b').leaderStatus.isLeading && cluster.broker.holder).toBeNull();
 });
 
 test('a founder that returns and finds the lock free does not depose the master', () => {
@@ -281,7 +281,7 @@ test('a candidate whose disk has stopped lets another node lead', () => {
   cluster.world.diskOf('b').setStalled(true);
   cluster.kill('a');
   cluster.runUntil('b stands', () => cluster.world.masterOf('b') !== null, 1_500);
-  cluster.runUntil('c leads', () => cluster.world.masterOf('c')?.machine.view.tenure.isLeading === true, 2_500);
+  cluster.runUntil('c leads', () => cluster.world.masterOf('c')?.machine.view.leaderStatus.isLeading === true, 2_500);
 });
 
 test('the node that is ahead leads, although another is first in turn', () => {

@@ -10,7 +10,7 @@ import type { Raft } from './raft';
 import type { MasterState } from './state';
 
 /** The facts by which a promotable node decides to become a secondary again. */
-export interface Tenure {
+export interface LeaderStatus {
   /** Another node leads, or has a better claim. */
   readonly isSuperseded: boolean;
   /** Another process has the lock, and this node needs it. */
@@ -118,7 +118,7 @@ export class ElectionView {
   }
 
   /** Whether this node can go on as a master, where another node could lead (succession.ts). */
-  get tenure(): Tenure {
+  get leaderStatus(): LeaderStatus {
     const { phase, leader, isLockedOut, canSend, needsLock } = this.raft;
     const { broker, force, isNominated, isDiskStalled } = this.state;
     const { progress = 0, waitsForDisks = false } = this.candidate?.campaign ?? {};

@@ -59,7 +59,7 @@ export class MasterReporter {
       nodes: view.nodes,
       cut: view.lastCut,
       trouble: troubleOf(health),
-      holdsLock: view.link.connected && !view.tenure.isLockedOut && !view.tenure.hasReleasedLock,
+      holdsLock: view.link.connected && !view.leaderStatus.isLockedOut && !view.leaderStatus.hasReleasedLock,
       voters,
       quorum: health.quorum,
       closed: this.whyClosed(now, health),
@@ -77,7 +77,7 @@ export class MasterReporter {
 
   private leader({ status, node, holder, holderUrl }: MasterHealth): MasterReport['leader'] {
     if (status === 'standby') return holder && holderUrl ? { node: holder, httpUrl: holderUrl } : null;
-    return this.parts.view.tenure.isLeading ? { node, httpUrl: this.parts.httpUrl() } : null;
+    return this.parts.view.leaderStatus.isLeading ? { node, httpUrl: this.parts.httpUrl() } : null;
   }
 
   private whyClosed(now: number, { storage }: MasterHealth): MasterReport['closed'] {

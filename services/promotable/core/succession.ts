@@ -170,18 +170,18 @@ export class Succession {
    * Decides as a master.
    * @param canLeaveFullDisk this node's disk is full, and a node with room could lead
    */
-  lead(now: number, tenure: Leading, canLeaveFullDisk: boolean): 'stay' | 'follow' | 'transfer' {
-    if (tenure.isLeading) {
+  lead(now: number, leaderStatus: Leading, canLeaveFullDisk: boolean): 'stay' | 'follow' | 'transfer' {
+    if (leaderStatus.isLeading) {
       this.hasLed = true;
       this.isNominated = false;
     }
-    if (tenure.hasReleasedLock) this.hasGivenUp = true;
-    if (tenure.hasReleasedLock || tenure.isSuperseded) return 'follow';
-    if (tenure.progress !== null && now >= tenure.forceUntil)
-      return this.hasTimedOut(now, tenure.progress, tenure.canAct) ? 'follow' : 'stay';
+    if (leaderStatus.hasReleasedLock) this.hasGivenUp = true;
+    if (leaderStatus.hasReleasedLock || leaderStatus.isSuperseded) return 'follow';
+    if (leaderStatus.progress !== null && now >= leaderStatus.forceUntil)
+      return this.hasTimedOut(now, leaderStatus.progress, leaderStatus.canAct) ? 'follow' : 'stay';
     this.step = null;
     // The lock may be held by this node's own connection, which the broker does not know to be dead.
-    if (tenure.isLockedOut && (tenure.hasRival || !tenure.isLeading)) return 'follow';
+    if (leaderStatus.isLockedOut && (leaderStatus.hasRival || !leaderStatus.isLeading)) return 'follow';
     if (!canLeaveFullDisk || now < this.nextTransferAt) return 'stay';
     this.nextTransferAt = now + TRANSFER_AGAIN_MS;
     return 'transfer';

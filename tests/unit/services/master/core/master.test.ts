@@ -303,6 +303,6 @@ test('a promotable node keeps the lock while it listens for a master, however lo
   const join = { type: 'join', ...sender, ...saidEnd(outline.last, 0), storeKind: 'disk' } as const;
   lone.tell({ type: 'up', freshBroker: false, reign: LOG }, { type: 'wire', replyTo: 's1', message: join });
   for (; lone.now <= 10_000; lone.now += 100) lone.tell({ type: 'tick', reign: 'dddddddddddddddd', random: 0.99 });
-  expect(lone.machine.view.tenure.hasReleasedLock).toBe(false);
+  expect(lone.machine.view.leaderStatus.hasReleasedLock).toBe(false);
   expect(lone.machine.view.canForce).toBe(true);
 });

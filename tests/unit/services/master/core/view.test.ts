@@ -274,7 +274,7 @@ test.each([
   const { state, raft, view } = openMaster({ settings: { promotable: true } });
   if (isForced) state.force.hold(0);
   raft.stepDown(3, { now: 0, out: [] });
-  expect(view.tenure.isSuperseded).toBe(isSuperseded);
+  expect(view.leaderStatus.isSuperseded).toBe(isSuperseded);
 });
 
 test('a master that another process locks out is a standby, though its reign goes on', () => {

@@ -162,17 +162,17 @@ test.each<[what: string, eligibility: Partial<Following>]>([
 });
 
 describe('a master follows again', () => {
-  test.each<[what: string, tenure: Partial<Leading>, decision: 'stay' | 'follow']>([
+  test.each<[what: string, leaderStatus: Partial<Leading>, decision: 'stay' | 'follow']>([
     ['not while it leads', {}, 'stay'],
     ['when another node leads or has a better claim', { isSuperseded: true }, 'follow'],
     ['when another node has the lock and stands for election', { isLockedOut: true, hasRival: true }, 'follow'],
     ['not when only its own dead connection may have the lock', { isLockedOut: true }, 'stay'],
     ['when another process has the lock before it leads', { isLockedOut: true, isLeading: false }, 'follow'],
     ['when its core has released the lock', { hasReleasedLock: true }, 'follow'],
-  ])('%s', (_, tenure, decision) => {
+  ])('%s', (_, leaderStatus, decision) => {
     const succession = successionOf();
     succession.becomeMaster();
-    expect(succession.lead(10, { ...LEADS, ...tenure }, false)).toBe(decision);
+    expect(succession.lead(10, { ...LEADS, ...leaderStatus }, false)).toBe(decision);
   });
 
   test('after two timeouts as a nominated candidate without progress, however long its role change took', () => {
