@@ -129,7 +129,7 @@ export class RlogClient {
       appendMany: async (lines, call, holds) => this.appender.appendMany(linesOf(lines), call, holds),
       streamInfo: (name, call) => this.streamInfo(name, call),
       wait: (event, call) => this.nodes.wait(event, call),
-      pages: (starts, terms, call) => this.gathered.read(starts, terms, call),
+      pages: (starts, params, call) => this.gathered.read(starts, params, call),
       range: (read, holds) => this.rangeOf(read, [], [holds ?? []].flat()),
       tail: (tail, start) => tailOf(this.router, tail, start),
       patienceMs: Math.max(retryMs, PATIENCE_MS_MIN),

@@ -10,7 +10,7 @@ import { type LogBase, pointOf } from './disk/format/base';
 import type { StorePlace } from './disk/format/files';
 import { FrameKind } from './disk/format/frame';
 import { type OpenFile, withOperations } from './disk/io/file-system';
-import { LogScan, type ScanTerms } from './disk/segments/log-scan';
+import { LogScan, type ScanParams } from './disk/segments/log-scan';
 import type { Split } from './disk/segments/split';
 
 export interface EpochInspection {
@@ -59,7 +59,7 @@ interface Walked {
   readonly nodeOf: (storeId: string) => string | null;
 }
 
-interface WalkOptions extends Pick<ScanTerms, 'storeId' | 'synced' | 'commit'> {
+interface WalkOptions extends Pick<ScanParams, 'storeId' | 'synced' | 'commit'> {
   readonly base: LogBase;
   /** An interrupted split: the end of its segment is also in the next one. */
   readonly split: Split | null;
@@ -89,7 +89,7 @@ export async function walkLog(place: StorePlace, names: readonly string[], optio
   }
 }
 
-async function walkFiles(place: StorePlace, sizes: ScanTerms['sizes'], options: WalkOptions): Promise<Walked> {
+async function walkFiles(place: StorePlace, sizes: ScanParams['sizes'], options: WalkOptions): Promise<Walked> {
   const { base, first, takeEntries, damage } = options;
   const outline = new LogOutline();
   outline.restore(base.outline);

@@ -113,10 +113,10 @@ export class Relay {
   private async isRewound(signal: AbortSignal): Promise<boolean> {
     const { log } = this.context;
     const stream = this.settings.name;
-    const terms = { linearizable: true, signal };
-    const { version, firstVersion, seq: from, position: now } = await log.streamInfo(stream, terms);
+    const params = { linearizable: true, signal };
+    const { version, firstVersion, seq: from, position: now } = await log.streamInfo(stream, params);
     const limit = version - Math.max(firstVersion - 1, this.checkedVersion);
-    const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...terms }) : [];
+    const newestFirst = limit > 0 ? log.read({ stream, from, limit, order: 'desc', ...params }) : [];
     let isRewound = false;
     for await (const { id, position } of newestFirst) {
       if (position === undefined) continue;

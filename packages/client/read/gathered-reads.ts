@@ -16,7 +16,7 @@ import { whenAborted } from '../transport/shared-aborts';
 import type { ResponseHeaders } from '../transport/transport';
 import type { Iteration } from './abandon';
 import type { ReadRouter } from './read-router';
-import { PagesRequest, type PageTerms, type StreamPage, type StreamStart } from './stream-pages';
+import { type PageParams, PagesRequest, type StreamPage, type StreamStart } from './stream-pages';
 
 /**
  * After so long each caller of a shared request also asks alone, and takes the first answer. Once the shared
@@ -68,23 +68,23 @@ export class GatheredReads {
   constructor(private readonly router: ReadRouter) {}
 
   /** Reads the streams at one commit. Never rejects. */
-  read(starts: readonly StreamStart[], terms: PageTerms, call: CallOptions): Promise<Gathered> {
-    return this.gather({ starts, prefersOrdinary: false }, terms, call);
+  read(starts: readonly StreamStart[], params: PageParams, call: CallOptions): Promise<Gathered> {
+    return this.gather({ starts, prefersOrdinary: false }, params, call);
   }
 
   /** As `read`, but a lone reader gets null: an ordinary read takes one request, however long its stream is. */
-  readStream(start: StreamStart, terms: PageTerms, call: CallOptions, iteration: Iteration): Promise<Gathered> {
-    return this.gather({ starts: [start], prefersOrdinary: true }, terms, call, iteration);
+  readStream(start: StreamStart, params: PageParams, call: CallOptions, iteration: Iteration): Promise<Gathered> {
+    return this.gather({ starts: [start], prefersOrdinary: true }, params, call, iteration);
   }
 
   private gather(
     { starts, prefersOrdinary }: Pick<Caller, 'starts' | 'prefersOrdinary'>,
-    terms: PageTerms,
+    params: PageParams,
     call: CallOptions,
     iteration?: Iteration,
   ): Promise<Gathered> {
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = call;
-    const count = new PagesRequest(terms).roomFor(starts);
+    const count = new PagesRequest(params).roomFor(starts);
     if (count === 0 || signal?.aborted || performance.now() < this.noRouteUntil) return Promise.resolve(null);
     return new Promise((resolve) => {
       let isTold = false;
@@ -101,24 +101,24 @@ export class GatheredReads {
       const caller: Caller = { starts: starts.slice(0, count), prefersOrdinary, sharing: [], tell };
       const timer = timeoutMs < TIMER_MS_MAX ? setTimeout(tell, timeoutMs, null) : undefined;
       const unwatch = signal && whenAborted(signal, () => tell(null));
-      const enter = (given: PageTerms): unknown => isTold || join(this.sharedFor(caller, given), caller);
+      const enter = (given: PageParams): unknown => isTold || join(this.sharedFor(caller, given), caller);
       // Here, because the token may depend on the caller's context.
       const token = this.router.nodes.currentToken();
-      if (token === null) enter(terms);
+      if (token === null) enter(params);
       else
         token.then(
-          (current) => enter({ ...terms, token: current }),
+          (current) => enter({ ...params, token: current }),
           () => tell(null),
         );
       iteration?.watch(() => tell(null));
     });
   }
 
-  private sharedFor({ starts }: Caller, terms: PageTerms): Shared {
-    const key = `${terms.source} ${terms.at} ${terms.timeoutMs} ${terms.token}`;
+  private sharedFor({ starts }: Caller, params: PageParams): Shared {
+    const key = `${params.source} ${params.at} ${params.timeoutMs} ${params.token}`;
     const last = this.open.get(key);
     if (last?.request.roomFor(starts) === starts.length) return last;
-    const shared = newShared(terms);
+    const shared = newShared(params);
     if (this.unsent.push(shared) === 1) void Promise.resolve(this.turnEnd).then(() => this.flush());
     if (performance.now() >= this.aloneUntil) this.open.set(key, shared);
     return shared;
@@ -134,7 +134,7 @@ export class GatheredReads {
       const [first] = shared.callers.keys();
       // An ordinary read would call the token function again.
       const isOrdinary =
-        shared.callers.size === 1 && first?.prefersOrdinary && shared.request.terms.token === undefined;
+        shared.callers.size === 1 && first?.prefersOrdinary && shared.request.params.token === undefined;
       if (first === undefined || isOrdinary) tellAll(shared, null);
       else void this.send(shared);
     }
@@ -154,7 +154,7 @@ export class GatheredReads {
     };
     const timer = callers.size > 1 ? setInterval(hedge, HEDGE_MS) : undefined;
     try {
-      const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.terms.timeoutMs);
+      const exchange = this.router.routeRead((ask, hangUp) => nodes.exchange(ask, hangUp), request.params.timeoutMs);
       const reply = await exchange(request.ask, attempt);
       hasBegun = true;
       const pages = request.pagesIn(await reply.json());
@@ -174,12 +174,12 @@ export class GatheredReads {
   private hedge({ request, callers }: Shared, hasBegun: boolean): void {
     this.aloneUntil = performance.now() + REMEMBERED_MS;
     if (hasBegun) return;
-    for (const caller of callers.keys()) void this.send(join(newShared(request.terms), caller));
+    for (const caller of callers.keys()) void this.send(join(newShared(request.params), caller));
   }
 }
 
-function newShared(terms: PageTerms): Shared {
-  return { request: new PagesRequest(terms), callers: new Map(), attempt: null };
+function newShared(params: PageParams): Shared {
+  return { request: new PagesRequest(params), callers: new Map(), attempt: null };
 }
 
 function join(shared: Shared, caller: Caller): Shared {

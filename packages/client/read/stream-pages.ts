@@ -17,7 +17,7 @@ export interface StreamStart {
 }
 
 /** Reads with equal terms can share a request. */
-export interface PageTerms {
+export interface PageParams {
   /** `master`: the node that is believed to be the master, without its confirmation. */
   readonly source: 'any' | 'master' | 'linearizable';
   /** The commit of an earlier answer. Left out: the node's. */
@@ -41,7 +41,7 @@ export class PagesRequest {
   private readonly holds: string[] = [];
   private length = 0;
 
-  constructor(readonly terms: PageTerms) {}
+  constructor(readonly params: PageParams) {}
 
   /** The number of the first `starts` that are valid and fit in. */
   roomFor(starts: readonly StreamStart[]): number {
@@ -62,7 +62,7 @@ export class PagesRequest {
   }
 
   get ask(): Ask {
-    const { source, at, token } = this.terms;
+    const { source, at, token } = this.params;
     const linearizable = source === 'linearizable' || undefined;
     // A node that lacks a token or the commit is not waited for: the confirmed master decides.
     const timeoutMs = source === 'master' ? 0 : undefined;

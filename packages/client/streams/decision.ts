@@ -22,7 +22,7 @@ export function isUpdateOf({ stream = '', headers }: Entry, streams: readonly st
   return streams.includes(stream) || streams.includes(headers?.[UPDATE_OF] ?? '');
 }
 
-interface Terms {
+interface DecisionParams {
   /** Of the update. The first entry of a stream that was read carries it, or else the first entry. */
   readonly id: string;
   readonly isIdGiven: boolean;
@@ -32,7 +32,10 @@ interface Terms {
 }
 
 /** @throws TypeError */
-export function decisionOf(output: readonly BulkLine[], { id, isIdGiven, versions, allowUnchecked }: Terms): Decision {
+export function decisionOf(
+  output: readonly BulkLine[],
+  { id, isIdGiven, versions, allowUnchecked }: DecisionParams,
+): Decision {
   const unchecked = new Map(versions);
   const [only] = versions.size === 1 ? versions.keys() : [];
   const lines = output.map(copyOf).map((line): BulkLine => {

@@ -8,7 +8,7 @@
 import type { Entry } from '../answers';
 import { abortedError, isRefusal, SilenceError } from '../errors';
 import type { Position } from '../position';
-import type { PageTerms, StreamStart } from '../read/stream-pages';
+import type { PageParams, StreamStart } from '../read/stream-pages';
 import type { CallOptions } from '../transport/call';
 import { type Awaitable, isThenable } from '../values/awaitable';
 import { tagOf } from '../values/json-text';
@@ -126,10 +126,10 @@ export class Folds<State> {
   }
 
   /** @returns false when only some streams were advanced, or none */
-  private async readTogether(source: PageTerms['source'], onEntry?: OnEntry): Promise<boolean> {
+  private async readTogether(source: PageParams['source'], onEntry?: OnEntry): Promise<boolean> {
     const { all } = this;
     let held = this.token;
-    for (let done = 0, terms: PageTerms = { source }; done < all.length; ) {
+    for (let done = 0, params: PageParams = { source }; done < all.length; ) {
       const starts = all.slice(done).map((fold, nth): StreamStart => {
         return {
           stream: fold.stream,
@@ -137,14 +137,14 @@ export class Folds<State> {
           holds: holdsOf(fold, nth === 0 ? held : null),
         };
       });
-      const answer = await this.log.pages(starts, terms, this.bounds.request());
+      const answer = await this.log.pages(starts, params, this.bounds.request());
       if (answer instanceof SilenceError) this.silence = answer;
       if (answer === null || answer instanceof SilenceError || answer.headers.has('Rlog-Stale')) return false;
       const { headers, pages } = answer;
       const at = Number(headers.get('Rlog-Commit'));
       if (done === 0 && headers.get('Rlog-Role') === 'master')
         this.masterEnd = { epoch: Number(headers.get('Rlog-Epoch')), head: Number(headers.get('Rlog-Head')) };
-      terms = { source: 'master', at };
+      params = { source: 'master', at };
       held = headers.get('Rlog-Position');
       // Before any further read, which has to be of the same history as all of these pages.
       for (const page of pages) this.hold(page?.token ?? null);
@@ -156,7 +156,7 @@ export class Folds<State> {
         await this.foldIn(fold, page.entries, onEntry);
         for (let { length } = page.entries; length > 0 && fold.version < page.version; ) {
           const start = { stream: fold.stream, fromVersion: fold.version + 1, holds: holdsOf(fold, held) };
-          const more = await this.log.pages([start], terms, this.bounds.request());
+          const more = await this.log.pages([start], params, this.bounds.request());
           if (more instanceof SilenceError) this.silence = more;
           const entries = more instanceof SilenceError ? [] : (more?.pages[0]?.entries ?? []);
           await this.foldIn(fold, entries, onEntry);

@@ -43,7 +43,7 @@ export interface Sender<Result> {
 }
 
 /** A request that names its node does not wait out its call's retries there: the next attempt may pick another. */
-export function termsOf({ base }: Ask, attempt: Attempt): Waiting['attempt'] {
+export function paramsOf({ base }: Ask, attempt: Attempt): Waiting['attempt'] {
   return base === undefined ? attempt : { moves: attempt.moves, retries: null };
 }
 
@@ -88,7 +88,7 @@ export class Hedge<Result> implements Waiting {
   }
 
   get attempt(): Waiting['attempt'] {
-    return termsOf(this.request.ask, this.request.attempt);
+    return paramsOf(this.request.ask, this.request.attempt);
   }
 
   get waitRank(): number {

@@ -21,7 +21,7 @@ import { Call, type CallKind, type CallOptions } from './call';
 import { Clock } from './clock';
 import { Cluster, DOUBT_MS, type NodeState, type Subject, stateIn, USUAL_TIMES } from './cluster';
 import { checkFilters } from './filter-count';
-import { type CopyAnswer, GRACE_MS, Hedge, refusedCopy, type Sender, termsOf } from './hedge';
+import { type CopyAnswer, GRACE_MS, Hedge, paramsOf, refusedCopy, type Sender } from './hedge';
 import { LastWrite } from './last-write';
 import { Liveness } from './liveness';
 import type { Contact } from './outages';
@@ -278,7 +278,7 @@ export class Nodes {
       const remedy = effectOf(ask) === 'read' && response.headers.has('Rlog-First') ? 'resume' : null;
       const patienceMs = remedy === null ? WRITE_PATIENCE_MS : SILENT_MS * 2 ** hangUp.moves;
       const needs = effectOf(ask) === 'read' && ask.base === undefined ? 'any' : null;
-      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: termsOf(ask, hangUp), end });
+      return this.liveness.watch({ base, since, needs, remedy, patienceMs, attempt: paramsOf(ask, hangUp), end });
     };
     const reply = new Reply(base, response, watch, this.clock);
     const isExpected = response.ok || response.status === ask.expectedStatus;

@@ -9,8 +9,8 @@ import type { IncomingMessage } from 'node:http';
 import type { RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
 import { WAIT_MS_MAX } from '#http/wait-signal';
-import type { AppendTerms } from '#master/core/append';
-import { APPEND_BODY, type Terms, termFaults } from '#node/append/request-schemas';
+import type { AppendParams } from '#master/core/append';
+import { APPEND_BODY, type BodyParams, paramFaults } from '#node/append/request-schemas';
 import { FIELD_RULES, fieldFaults, idFault, type NewEntry, newEntryOf } from '#protocol/entry';
 import type { WriteConcern } from '#protocol/write-concern';
 
@@ -60,7 +60,7 @@ function isOptional(name: string, { check, entries }: Readonly<Record<string, un
 /** What a request says for its units, outside them. */
 export interface Outside {
   /** Null: the query is invalid. */
-  readonly query: (Terms & { readonly id?: string | undefined }) | null;
+  readonly query: (BodyParams & { readonly id?: string | undefined }) | null;
   readonly headerId?: string | undefined;
   /** Of those two. */
   readonly faults: readonly RequestFault[];
@@ -68,11 +68,11 @@ export interface Outside {
 }
 
 /** The terms that a unit may have of its own. */
-export type UnitTerms = Required<Pick<AppendTerms, 'writeConcern' | 'timeoutMs' | 'expectedSeq'>>;
+export type UnitParams = Required<Pick<AppendParams, 'writeConcern' | 'timeoutMs' | 'expectedSeq'>>;
 
 export interface Single {
   readonly entry: NewEntry;
-  readonly terms: UnitTerms;
+  readonly params: UnitParams;
 }
 
 /** Reads a unit of one entry: a JSON body, an AMQP message, or a line that is an append of its own. */
@@ -81,16 +81,16 @@ export function readSingle(body: unknown, outside: Outside): Single | { readonly
   const inBody = bodyFaults(body);
   const faults = [...inBody, ...outside.faults];
   if (query === null || !inBody.every(isOfEntry)) return { faults };
-  const given = body as NewEntry & Terms;
+  const given = body as NewEntry & BodyParams;
   const id = given.id ?? query.id ?? headerId ?? null;
   if ((query.id ?? id) !== id || (headerId ?? id) !== id)
     faults.push({ path: 'id', message: `${SAME_RULE}: body, query and the header ${ID_HEADER}` });
-  const terms = termsOf(given, outside, faults);
-  return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), terms };
+  const params = paramsOf(given, outside, faults);
+  return faults.length > 0 ? { faults } : { entry: newEntryOf(given, id), params };
 }
 
 /** Merges the terms of a unit with those of the query. Adds to `faults` where they differ. */
-export function termsOf(own: Terms, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitTerms {
+export function paramsOf(own: BodyParams, { query, defaultWriteConcern }: Outside, faults: RequestFault[]): UnitParams {
   return {
     writeConcern: agreed('w', own.w, query?.w, faults) ?? defaultWriteConcern,
     timeoutMs: bounded(agreed('timeoutMs', own.timeoutMs, query?.timeoutMs, faults)),
@@ -108,7 +108,7 @@ function bodyFaults(body: unknown): readonly RequestFault[] {
     return [{ path: '', message: `the body must be a JSON object${Array.isArray(body) ? ARRAY_HINT : ''}` }];
   if (isValidBody(body)) return [];
   if ('check' in body) return [LONE_CHECK];
-  const faults = [...fieldFaults(body), ...termFaults(body)].sort(
+  const faults = [...fieldFaults(body), ...paramFaults(body)].sort(
     (a, b) => NAMES.indexOf(a.path) - NAMES.indexOf(b.path),
   );
   const unknown = Object.keys(body).filter((name) => !KNOWN.has(name));
@@ -118,7 +118,7 @@ function bodyFaults(body: unknown): readonly RequestFault[] {
 /** Whether the object is the body of a single append. Explaining why it is not costs far more. */
 export function isValidBody(body: object): boolean {
   for (const name in body) if (!KNOWN.has(name)) return false;
-  return fieldFaults(body).length === 0 && termFaults(body).length === 0;
+  return fieldFaults(body).length === 0 && paramFaults(body).length === 0;
 }
 
 function isOfEntry({ path }: RequestFault): boolean {

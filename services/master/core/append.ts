@@ -10,10 +10,10 @@ import type { WriteConcern } from '#protocol/write-concern';
 import type { MemberStatus } from './members/failure-detector';
 
 /** A client asks for one new entry. */
-export interface AppendRequest extends NewEntry, AppendTerms {}
+export interface AppendRequest extends NewEntry, AppendParams {}
 
 /** What an append asks for, besides its entries. */
-export interface AppendTerms {
+export interface AppendParams {
   readonly writeConcern: WriteConcern;
   /** Null: the client waits without a bound. */
   readonly timeoutMs: number | null;
@@ -220,7 +220,7 @@ export interface Encoded {
  * Consecutive units of a request, with equal terms. A unit is appended whole or not at all, and has one
  * outcome. Units of one entry share a run so that they cost no object and no event each.
  */
-export interface Run extends AppendTerms {
+export interface Run extends AppendParams {
   /** Number of its first unit in the request, from 0. */
   readonly at: number;
   /** At least one. */

@@ -38,7 +38,7 @@ export function addUpgradeRoute(
 function problemOf(upgrade: Exclude<Upgrade, { readonly outcome: 'done' }>, master: MasterPort): Problem {
   if (upgrade.outcome === 'refused') return refusedProblem(upgrade);
   const { nodes } = upgrade;
-  const terms = { feature: 'format 3', requirement: 'Every member must run this release' };
-  const detail = `${unableMembers(nodes, master, terms)}. The log is unchanged`;
+  const params = { feature: 'format 3', requirement: 'Every member must run this release' };
+  const detail = `${unableMembers(nodes, master, params)}. The log is unchanged`;
   return { kind: PROBLEM_KINDS.notUpgradable, detail, members: { nodes } };
 }

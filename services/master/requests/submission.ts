@@ -116,8 +116,8 @@ export class Submission {
 
   /** A method of its own, so that the closure cannot reach the entries. */
   private wait(request: number, { at, writeConcern, timeoutMs }: Run, count: number): Pick<Wait, 'count'> {
-    const terms = { writeConcern, timeoutMs, count };
-    return this.parts.waiting.add(request, terms, (answer, taken) => this.tell(at, taken, answer));
+    const params = { writeConcern, timeoutMs, count };
+    return this.parts.waiting.add(request, params, (answer, taken) => this.tell(at, taken, answer));
   }
 
   private tell(at: number, count: number, answer: Answer): void {

@@ -9,7 +9,7 @@ import type { WriteConcern } from '#protocol/write-concern';
 import { appendSchema, EXPECTED_SEQ_RULE, TIMEOUT_RULE, W_RULE } from './wait-query';
 
 /** The members of a body that are not part of the entry. */
-export interface Terms {
+export interface BodyParams {
   readonly w?: WriteConcern | undefined;
   readonly timeoutMs?: number | undefined;
   readonly expectedSeq?: number | undefined;
@@ -19,11 +19,11 @@ const TERM_FIELDS = {
   w: z.union([z.int().min(1), z.literal(['majority', 'all'])]).optional(),
   timeoutMs: z.int().min(0).optional(),
   expectedSeq: z.int().min(0).optional(),
-} satisfies EveryField<Terms>;
+} satisfies EveryField<BodyParams>;
 
 /** The terms that are wrong in a client's object, as `fieldFaults` finds those of the entry. */
-export function termFaults(value: object): RequestFault[] {
-  const { w = 1, timeoutMs = 0, expectedSeq = 0 } = value as EveryField<Terms>;
+export function paramFaults(value: object): RequestFault[] {
+  const { w = 1, timeoutMs = 0, expectedSeq = 0 } = value as EveryField<BodyParams>;
   const faults: RequestFault[] = [];
   if (w !== 'majority' && w !== 'all' && !isWhole(w, 1)) faults.push({ path: 'w', message: W_RULE });
   if (!isWhole(timeoutMs, 0)) faults.push({ path: 'timeoutMs', message: TIMEOUT_RULE });

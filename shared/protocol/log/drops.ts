@@ -27,7 +27,7 @@ export interface Dropped {
   readonly exactIndex?: number;
 }
 
-export interface DropTerms {
+export interface DropParams {
   readonly now: number;
   readonly hasRoom: boolean;
   /** Whether every node that fetches from this one holds the record; the others would need a snapshot. */
@@ -69,13 +69,13 @@ export class Drops {
   }
 
   /** The drop that is due; null: none. */
-  next(droppable: Droppable, terms: DropTerms): DropEffect | null {
+  next(droppable: Droppable, params: DropParams): DropEffect | null {
     const { first, savedCommit } = droppable;
     if (first === 1) return null;
     const index = this.indexBefore(first, savedCommit);
-    if (!terms.hasRoom) return first > this.urgentSeq ? this.askExactly(index, true) : null;
-    const purge = this.nextPurge(droppable, terms);
-    if (purge !== null || index <= this.asked || !terms.isHeld(index)) return purge;
+    if (!params.hasRoom) return first > this.urgentSeq ? this.askExactly(index, true) : null;
+    const purge = this.nextPurge(droppable, params);
+    if (purge !== null || index <= this.asked || !params.isHeld(index)) return purge;
     this.asked = index;
     return { do: 'drop', index };
   }
@@ -84,7 +84,7 @@ export class Drops {
     this.purgedSeq = Math.max(this.purgedSeq, this.outline.seqAt(exactIndex) + 1);
   }
 
-  private nextPurge(droppable: Droppable, { now, isHeld }: DropTerms): DropEffect | null {
+  private nextPurge(droppable: Droppable, { now, isHeld }: DropParams): DropEffect | null {
     const { first, savedCommit } = droppable;
     const ordered = Math.min(this.outline.purgeAt(savedCommit), first);
     if (ordered > this.urgentSeq) return this.askExactly(this.indexBefore(ordered, savedCommit), true);

@@ -29,7 +29,7 @@ import type { LogRecord } from '../record';
 import { type Trace, trace } from '../trace';
 import { endOf, type MessageOf, type Sender, type WireMessage } from '../wire/messages';
 import { ChecksumTrail } from './checksum-trail';
-import { type DropEffect, type Dropped, Drops, type DropTerms } from './drops';
+import { type DropEffect, type DropParams, type Dropped, Drops } from './drops';
 import { type Group, GroupCommit } from './group-commit';
 import { isAtLeastAsUpToDate, type LogEnd, type LogOutline, type OutlineView } from './outline';
 import { TrimPoint } from './trim-point';
@@ -355,9 +355,9 @@ export class ReplicaLog {
   }
 
   /** Drops what was trimmed, if that is due. */
-  drop(terms: DropTerms, out: LogEffects): void {
+  drop(params: DropParams, out: LogEffects): void {
     const effect = this.dropsRecords
-      ? this.drops.next({ first: this.first, savedCommit: this.savedCommit }, terms)
+      ? this.drops.next({ first: this.first, savedCommit: this.savedCommit }, params)
       : null;
     if (effect !== null) out.push(effect);
   }

@@ -175,6 +175,6 @@ async function checkBelongs(
  */
 async function firstReignIn(place: StorePlace): Promise<Identity | null> {
   const base = (await unlessDamaged(readBase(place))) ?? NO_BASE;
-  const terms = { base, log: null, synced: NOTHING_SYNCED, commit: 0, keptIndex: 1, onProgress: () => undefined };
-  return (await findPrefix({ ...place, ...terms })).outline.reignAt(1) || null;
+  const params = { base, log: null, synced: NOTHING_SYNCED, commit: 0, keptIndex: 1, onProgress: () => undefined };
+  return (await findPrefix({ ...place, ...params })).outline.reignAt(1) || null;
 }

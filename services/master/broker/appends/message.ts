@@ -60,7 +60,7 @@ export function readAppend(
   const read = readSingle(fieldsOf({ properties, content }), { ...outside, defaultWriteConcern: 'majority' });
   if ('faults' in read) faults.push(...read.faults.map(inAmqpWords));
   if (faults.length > 0 || 'faults' in read) return { problem: invalidRequest(faults) };
-  return { request: Object.assign(read.entry, read.terms) };
+  return { request: Object.assign(read.entry, read.params) };
 }
 
 /** The entry of a message, whatever its size and write concern; null: no master would accept it. */

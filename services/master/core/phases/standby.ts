@@ -97,8 +97,8 @@ export class Standby implements Phase {
     const epoch = this.nextEpoch(step.now);
     const { identity } = hardState;
     const voteRequest: Sender = { epoch, reign, log: identity };
-    const terms = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
-    const campaign = new Campaign(log, { ...settings, ...terms, voteRequest, self, stalls });
+    const params = { needsVotes: settings.quorumAppend, forced: force.isBranchForced, isNominated: !raft.needsLock };
+    const campaign = new Campaign(log, { ...settings, ...params, voteRequest, self, stalls });
     raft.becomeCandidate(campaign);
     hardState.save({ epoch, reign, votedFor: `${self.node}/${self.store}` }, step);
     step.out.push(trace('info', 'election.started', { epoch, log: `${log.outline}`, identity }));

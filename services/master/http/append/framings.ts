@@ -6,10 +6,10 @@ import { parseJsonBody } from '#http/body/json';
 import { tooLarge } from '#http/body/raw';
 import { invalidRequest, PROBLEM_KINDS, type Problem, type RequestFault } from '#http/problem';
 import { unknownNames } from '#http/request-faults';
-import { isValidBody, normalizeAppend, readSingle, termsOf } from '#master/appends/request';
+import { isValidBody, normalizeAppend, paramsOf, readSingle } from '#master/appends/request';
 import { SLICE_LENGTH_MAX, sliceEnd } from '#master/core/admission/slices';
 import type { Sliced } from '#master/requests/scheduler';
-import { type Terms, termFaults, UNIT_LINE, UNIT_LINE_ENTRIES_MAX } from '#node/append/request-schemas';
+import { type BodyParams, paramFaults, UNIT_LINE, UNIT_LINE_ENTRIES_MAX } from '#node/append/request-schemas';
 import { countedBytes, hasMoreContent, hasSeveralLines } from './body-size';
 import { orProblem, tooManyLines } from './bulk-problems';
 import { BULK_LINES_MAX, NO_LINE, parseBulkBody, readBulkValues } from './bulk-request';
@@ -61,7 +61,7 @@ export function* unitsOfNdjson(body: Buffer, head: Head, limits: Limits): Sliced
   if ('kind' in bulk) return bulk;
   if (isOversized && (yield* hasMoreContent(bulk.entries, bodyBytesMax))) return tooLarge(bodyBytesMax);
   const units = new Units(head, messageBytesMax);
-  yield* units.addBulk(bulk, termsOf({}, head, faults));
+  yield* units.addBulk(bulk, paramsOf({}, head, faults));
   return units.problems.get(0) ?? units;
 }
 
@@ -104,15 +104,15 @@ class UnitLines {
   }
 
   /** Its entries have the faults that they have as the lines of a request of their own. */
-  private readBulk(line: Terms & { readonly entries: unknown }, explainedMax: number): void {
+  private readBulk(line: BodyParams & { readonly entries: unknown }, explainedMax: number): void {
     const { units, further, messageBytesMax } = this;
     const { entries: values } = line;
     if (!Array.isArray(values)) return units.refuse(invalid('must be an array', 'entries'));
     further.entries += Math.max(0, values.length - 1);
     if (values.length > UNIT_LINE_ENTRIES_MAX + (values.some(namesPosition) ? 1 : 0))
       return units.refuse(LINE_TOO_LARGE);
-    const faults = termFaults(line);
-    const terms = termsOf(line, units.head, faults);
+    const faults = paramFaults(line);
+    const params = paramsOf(line, units.head, faults);
     const unknown = Object.keys(line).filter((name) => !BULK_NAMES.includes(name));
     if (explainedMax > 0) faults.push(...unknownNames(unknown, BULK_NAMES));
     else if (unknown.length > 0) faults.push({ path: '', message: 'a name is not known' });
@@ -122,7 +122,7 @@ class UnitLines {
     if ('kind' in bulk) units.refuse(bulk);
     else if (sliceEnd(bulk.entries, 0) < bulk.entries.length) units.refuse(LINE_TOO_LARGE);
     // A line has at most one slice, so it runs to its end here.
-    else Array.from(units.addBulk(bulk, terms));
+    else Array.from(units.addBulk(bulk, params));
   }
 }
 

@@ -6,7 +6,7 @@ import { type RequestFault, reportProblem } from '#http/problem';
 import { parseQuery } from '#http/query';
 import { ID_HEADER, type Outside, readIdHeader } from '#master/appends/request';
 import { Writer } from '#master/appends/writer';
-import type { AppendTerms } from '#master/core/append';
+import type { AppendParams } from '#master/core/append';
 import { APPEND_QUERY } from '#node/append/request-schemas';
 import { parseBulkQuery } from '#node/append/wait-query';
 import { readHoldsHeader } from './holds-header';
@@ -19,7 +19,7 @@ import { readOrderHeader } from './order-header';
  */
 type Framing = 'single' | 'bulk' | 'separate' | 'lines';
 
-export interface Head extends Outside, Required<Pick<AppendTerms, 'requestId' | 'order' | 'holds'>> {
+export interface Head extends Outside, Required<Pick<AppendParams, 'requestId' | 'order' | 'holds'>> {
   readonly framing: Framing;
   /** Of the `Rlog-*` headers. */
   readonly headerFaults: readonly RequestFault[];

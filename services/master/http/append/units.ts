@@ -6,7 +6,7 @@
 import { PROBLEM_KINDS, type Problem } from '#http/problem';
 import { MAYBE_STORED_BEFORE } from '#http/refusal';
 import { messageTooLarge } from '#master/appends/answer';
-import type { Single, UnitTerms } from '#master/appends/request';
+import type { Single, UnitParams } from '#master/appends/request';
 import type { Run } from '#master/core/append';
 import type { Sliced } from '#master/requests/scheduler';
 import { contentLength, messageBytesMaxOf, type NewEntry } from '#protocol/entry';
@@ -32,14 +32,14 @@ export class Units {
   readonly lines = new Map<number, readonly number[]>();
   private readonly runs: Run[] = [];
   /** The last run, while it takes further entries. `length` is in UTF-16 units. */
-  private open: { readonly terms: UnitTerms; readonly entries: NewEntry[]; length: number } | null = null;
+  private open: { readonly params: UnitParams; readonly entries: NewEntry[]; length: number } | null = null;
 
   constructor(
     readonly head: Head,
     private readonly messageBytesMax: number,
   ) {}
 
-  addSingle({ entry: given, terms }: Single): void {
+  addSingle({ entry: given, params }: Single): void {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
     const entry = this.head.writer?.admit(given) ?? given;
     if ('kind' in entry) return this.refuse(entry);
@@ -50,13 +50,13 @@ export class Units {
     let { open } = this;
     if (
       open === null ||
-      !canShare(terms, open.terms) ||
+      !canShare(params, open.params) ||
       open.entries.length === RUN_ENTRIES_MAX ||
       open.length + length > RUN_LENGTH_MAX
     ) {
-      open = { terms, entries: [], length: 0 };
+      open = { params, entries: [], length: 0 };
       this.open = open;
-      this.addRun(open, terms, false);
+      this.addRun(open, params, false);
     }
     open.entries.push(entry);
     open.length += length;
@@ -64,13 +64,13 @@ export class Units {
     this.count += 1;
   }
 
-  *addBulk(bulk: BulkLines, terms: UnitTerms): Sliced<void> {
+  *addBulk(bulk: BulkLines, params: UnitParams): Sliced<void> {
     if (this.isStopped) return this.refuse(AFTER_BAD_LINE);
     const { writer } = this.head;
     const entries = writer === undefined ? bulk.entries : yield* writer.admitUnit(bulk);
     if ('kind' in entries) return this.refuse(entries);
     this.open = null;
-    this.addRun({ entries, checks: bulk.checks }, terms, true);
+    this.addRun({ entries, checks: bulk.checks }, params, true);
     this.lines.set(this.count++, bulk.lines);
   }
 
@@ -92,15 +92,15 @@ export class Units {
     return this.head.order?.isFailStop === true && this.problems.size > 0;
   }
 
-  private addRun({ entries, checks }: Pick<Run, 'entries' | 'checks'>, terms: UnitTerms, isBulk: boolean): void {
-    const { writeConcern, timeoutMs, expectedSeq } = terms;
+  private addRun({ entries, checks }: Pick<Run, 'entries' | 'checks'>, params: UnitParams, isBulk: boolean): void {
+    const { writeConcern, timeoutMs, expectedSeq } = params;
     const { requestId, order, holds } = this.head;
     const at = this.count;
     this.runs.push({ at, entries, isBulk, checks, writeConcern, timeoutMs, expectedSeq, requestId, order, holds });
   }
 }
 
-function canShare(one: UnitTerms, other: UnitTerms): boolean {
+function canShare(one: UnitParams, other: UnitParams): boolean {
   const isUnconditional = one.expectedSeq === null && other.expectedSeq === null;
   return isUnconditional && one.writeConcern === other.writeConcern && one.timeoutMs === other.timeoutMs;
 }

@@ -10,7 +10,7 @@ import { identityOfRecords } from '#storage/store-identity';
 import { type LogBase, pointOf } from '../format/base';
 import { segmentName } from '../format/segment';
 import type { SyncedUpTo } from '../format/sync-marker';
-import { LogScan, type ScanProgress, type ScanTerms, segmentSizes } from '../segments/log-scan';
+import { LogScan, type ScanParams, type ScanProgress, segmentSizes } from '../segments/log-scan';
 
 export interface Prefix {
   readonly outline: LogOutline;
@@ -29,7 +29,7 @@ export interface Prefix {
   readonly storeIds: ReadonlySet<string>;
 }
 
-interface SurveyOptions extends Pick<ScanTerms, 'fileSystem' | 'directory' | 'synced' | 'commit' | 'controls'> {
+interface SurveyOptions extends Pick<ScanParams, 'fileSystem' | 'directory' | 'synced' | 'commit' | 'controls'> {
   readonly base: LogBase;
   /** The log that the store belongs to; null: it is not known. */
   readonly log: Identity | null;

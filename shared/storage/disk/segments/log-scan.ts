@@ -41,7 +41,7 @@ export interface LogFault {
   readonly what: string;
 }
 
-export interface ScanTerms extends StorePlace {
+export interface ScanParams extends StorePlace {
   /** As `segmentSizes`. */
   readonly sizes: ReadonlyMap<string, number>;
   /** Where the log begins: what lies before it was dropped. */
@@ -94,14 +94,14 @@ export class LogScan {
   /** Those of the segment that is being scanned. */
   private stretches: readonly Stretch[] = [];
 
-  constructor(private readonly terms: ScanTerms) {
-    this.segments = [...(terms.covered ?? [])];
-    this.bytesTotal = [...terms.sizes.values()].reduce((sum, size) => sum + size, 0);
+  constructor(private readonly params: ScanParams) {
+    this.segments = [...(params.covered ?? [])];
+    this.bytesTotal = [...params.sizes.values()].reduce((sum, size) => sum + size, 0);
   }
 
   /** Rejects with the system error, or with a `StorageError` `unknown-format`. */
   async run(): Promise<this> {
-    const files = [...this.terms.sizes];
+    const files = [...this.params.sizes];
     for (const [at, [name, size]] of files.entries()) {
       const next = files[at + 1]?.[0];
       const scan = async (file: OpenFile): Promise<boolean> => {
@@ -109,7 +109,7 @@ export class LogScan {
         return segment !== null && this.scanFrames(file, segment, Math.max(size, segment.end), next);
       };
       const isCovered = at < this.segments.length - 1;
-      if (!isCovered && !(await withName(this.terms, name, scan))) break;
+      if (!isCovered && !(await withName(this.params, name, scan))) break;
       this.bytesBefore += size;
     }
     return this;
@@ -117,7 +117,7 @@ export class LogScan {
 
   /** The header is not needed: the name and the records before it say the same. Null: the scan ends. */
   private async addSegment(file: OpenFile, name: string, size: number, next?: string): Promise<Segment | null> {
-    const { base, outline, synced, commit, storeId } = this.terms;
+    const { base, outline, synced, commit, storeId } = this.params;
     const [{ lastIndex }, { running }] = [outline, this.segments.at(-1) ?? base];
     const segment = new Segment({ firstIndex: lastIndex + 1, running }, spacingFor(this.bytesTotal));
     if (name !== segment.name) {
@@ -142,7 +142,7 @@ export class LogScan {
 
   /** Reads the frames after the end of `segment`. Resolves with false when a fault ends the scan. */
   private async scanFrames(file: OpenFile, segment: Segment, size: number, next?: string): Promise<boolean> {
-    const { outline, onChunk, onHole } = this.terms;
+    const { outline, onChunk, onHole } = this.params;
     const { bytesBefore, bytesTotal } = this;
     const visit = (frame: Frame): boolean => this.takeFrame(frame, segment);
     const report = (at: number) => onChunk({ records: outline.lastIndex, bytes: bytesBefore + at, bytesTotal });
@@ -163,7 +163,7 @@ export class LogScan {
 
   /** Returns false when the scan ends before this frame. */
   private takeFrame(frame: Frame, segment: Segment): boolean {
-    const { directory, outline, synced, onFrame } = this.terms;
+    const { directory, outline, synced, onFrame } = this.params;
     const { index, epoch, seq, kind, offset } = frame;
     const isOther = index === synced.index && frame.running !== synced.running;
     if (isOther && !this.passes('marker', segment.name, offset, 'it is not the one that was made durable'))
@@ -184,7 +184,7 @@ export class LogScan {
 
   /** Continues the outline over the damage behind `before`. Null, and no change, unless that is a hole. */
   private async skipHole(file: OpenFile, before: ScanPlace, end: SegmentEnd): Promise<Stretch | null> {
-    const { outline, commit, controls } = this.terms;
+    const { outline, commit, controls } = this.params;
     if (controls === undefined || before.index >= commit) return null;
     const isHere = (each: Stretch): boolean => each.before.index === before.index;
     if (!this.stretches.some(isHere)) this.stretches = await findStretches(file, before, end);
@@ -202,11 +202,11 @@ export class LogScan {
 
   /** What the next segment, or else the marker, tells of the end of this one. */
   private async endOf({ firstIndex }: Segment, size: number, next?: string): Promise<SegmentEnd> {
-    const { synced, outline } = this.terms;
+    const { synced, outline } = this.params;
     const isMarked = synced.segment === firstIndex && synced.index > outline.lastIndex && synced.offset <= size;
     if (next === undefined) return isMarked ? synced : { index: Number.POSITIVE_INFINITY, offset: size };
     const length = SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
-    const bytes = await withName(this.terms, next, (file) => readRange(file, 0, length));
+    const bytes = await withName(this.params, next, (file) => readRange(file, 0, length));
     const [index, start, frame] = [(firstIndexOf(next) as number) - 1, decodeSegmentHeader(bytes), new Frame()];
     if (start?.firstIndex !== index + 1) return isMarked && synced.index === index ? synced : { index, offset: size };
     const isInPlace = readFrameHeader(bytes, SEGMENT_HEADER_BYTES, frame) && frame.index === index + 1;
@@ -215,7 +215,7 @@ export class LogScan {
 
   /** Whether a torn write or unused space follows the last good frame. */
   private async isUnfinished(file: OpenFile, end: ScanEnd, size: number): Promise<boolean> {
-    const { synced, commit } = this.terms;
+    const { synced, commit } = this.params;
     const bytes = await unlessDamaged(readRange(file, end.offset, size - end.offset, 'strict'));
     // The read error that has ended the scan may last, or may have passed.
     if (bytes === null || scanBuffer(bytes, end, () => false).stop === 'enough') return false;
@@ -227,7 +227,7 @@ export class LogScan {
 
   /** Reports a fault at the next record, and returns whether the scan continues. */
   private passes(kind: LogFault['kind'], file: string, offset: number | null, what: string): boolean {
-    const { outline, onFault } = this.terms;
+    const { outline, onFault } = this.params;
     return onFault({ kind, file, offset, record: outline.lastIndex + 1, what }) && kind !== 'records';
   }
 }

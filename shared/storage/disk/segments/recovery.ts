@@ -11,9 +11,9 @@ import { damagedFault } from '#storage/storage-fault';
 import { firstIndexOf, SEGMENT_HEADER_BYTES, segmentName } from '../format/segment';
 import { readRange, withFile } from '../io/file-system';
 import { type CoveredLog, confirmedSegments } from './covered-log';
-import { type LogFault, LogScan, type ScanTerms, segmentSizes } from './log-scan';
+import { type LogFault, LogScan, type ScanParams, segmentSizes } from './log-scan';
 
-interface RecoveryOptions extends Omit<ScanTerms, 'sizes' | 'covered' | 'onFault'> {
+interface RecoveryOptions extends Omit<ScanParams, 'sizes' | 'covered' | 'onFault'> {
   readonly storeId: string;
   /** The part of the log that a checkpoint covers; null for none. */
   readonly covered: CoveredLog | null;

@@ -35,13 +35,13 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-interface AppendTerms {
+interface AppendParams {
   /** What has to be done before the records are written. */
   readonly prepared: readonly Promise<void>[];
   readonly mayUseReserve: boolean;
 }
 
-interface Append extends KindedRecords, AppendTerms, Waiter {
+interface Append extends KindedRecords, AppendParams, Waiter {
   readonly bytes: number;
 }
 
@@ -97,9 +97,9 @@ export class GroupWriter {
    * Resolves when the records are durable, which they are not before all of `prepared` resolve.
    * Rejects with a `StorageError`.
    */
-  append(records: readonly LogRecord[], kinds: readonly number[], terms: AppendTerms): Promise<void> {
+  append(records: readonly LogRecord[], kinds: readonly number[], params: AppendParams): Promise<void> {
     const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
-    return this.enqueue((waiter) => ({ records, kinds, bytes, ...terms, ...waiter }));
+    return this.enqueue((waiter) => ({ records, kinds, bytes, ...params, ...waiter }));
   }
 
   /** Resolves when the records after `index` are removed durably. Rejects with a `StorageError`. */

@@ -67,9 +67,9 @@ describe.each([
   { stallMs: 3_000, load: 0.4, lateMs: 2_000, cases: casesOf(Object.keys(CALLS), Object.keys(WAYS), [1, 5, 40]) },
   { stallMs: 10_000, load: 0.5, lateMs: 11_000, cases: casesOf(['append', 'update'], Object.keys(WAYS), [1, 40]) },
 ])('after a stall of $stallMs ms at $load of the capacity', ({ stallMs, load, lateMs, cases }) => {
-  test.each(cases)('$call recovers as plain HTTP does; clients: $clients, at $way', async (terms) => {
-    const plain = await play({ ...terms, stallMs, load }, true);
-    const own = await play({ ...terms, stallMs, load }, false);
+  test.each(cases)('$call recovers as plain HTTP does; clients: $clients, at $way', async (params) => {
+    const plain = await play({ ...params, stallMs, load }, true);
+    const own = await play({ ...params, stallMs, load }, false);
     expect(own.open).toBe(0);
     expect(own.requestsPerCall).toBeLessThanOrEqual(1.2);
     expect(own.recoveryMs).toBeLessThanOrEqual(plain.recoveryMs + lateMs);

@@ -632,14 +632,14 @@ test('pipelined requests keep their order while one with Rlog-Order waits for th
 
 describe('a large request', () => {
   const CLIENT = { hasLeft: false, onLeave: () => undefined };
-  const TERMS = { writeConcern: 1, timeoutMs: null } as const;
+  const PARAMS = { writeConcern: 1, timeoutMs: null } as const;
   const ORDER = { producer: 'p', request: 1, after: 0, isFailStop: false, follows: null };
   const entriesOf = (length: number, first = 0) =>
     Array.from({ length }, (_, at) => ({ id: `id-${first + at}`, message: '' }));
 
   /** Five sections of 1,024 lines. Resolves with the outcome of each. */
   function appendSections(more = {}): Promise<string[]> {
-    const sections = [0, 1, 2, 3, 4].map((at) => ({ at, entries: entriesOf(1_024, at * 1_024), ...TERMS, ...more }));
+    const sections = [0, 1, 2, 3, 4].map((at) => ({ at, entries: entriesOf(1_024, at * 1_024), ...PARAMS, ...more }));
     return new Promise((resolve, failed) => {
       const outcomes = new Map<number, string>();
       const told: UnitListener['told'] = (at, _, outcome) => {
@@ -672,8 +672,8 @@ describe('a large request', () => {
 
   it('that is atomic keeps its place, its request id and its single write', async () => {
     await start();
-    const all = appendUnit(node, { entries: entriesOf(5_000), ...TERMS, requestId: 'large' }, CLIENT);
-    const next = appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT);
+    const all = appendUnit(node, { entries: entriesOf(5_000), ...PARAMS, requestId: 'large' }, CLIENT);
+    const next = appendUnit(node, { id: null, message: '', ...PARAMS }, CLIENT);
     expect([await all, await next]).toMatchObject([{ first: 1, seq: 5_000 }, { seq: 5_001 }]);
     expect(store.groups).toEqual([5_000, 1]);
     expect(node.history(5_000)?.requestId).toBe('large');
@@ -683,27 +683,27 @@ describe('a large request', () => {
     await start();
     let leave = (): void => undefined;
     const client = { hasLeft: false, onLeave: (listener) => (leave = listener) };
-    const all = appendUnit(node, { entries: entriesOf(5_000), ...TERMS }, client);
+    const all = appendUnit(node, { entries: entriesOf(5_000), ...PARAMS }, client);
     leave();
     await all;
-    expect(await appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 1 });
+    expect(await appendUnit(node, { id: null, message: '', ...PARAMS }, CLIENT)).toMatchObject({ seq: 1 });
   });
 
   it('with atomic=false lets other appends pass', async () => {
     await start();
     const lines = appendSections();
-    expect(await appendUnit(node, { id: null, message: '', ...TERMS }, CLIENT)).toMatchObject({ seq: 4_097 });
+    expect(await appendUnit(node, { id: null, message: '', ...PARAMS }, CLIENT)).toMatchObject({ seq: 4_097 });
     await lines;
   });
 
   it('does not hold back the deliveries of a queue while it waits in a backlog', async () => {
     await start();
     const message = 'x'.repeat(2 ** 21);
-    const backlog = [1, 2, 3].map(() => appendUnit(node, { id: null, message, ...TERMS }, CLIENT));
+    const backlog = [1, 2, 3].map(() => appendUnit(node, { id: null, message, ...PARAMS }, CLIENT));
     for (let count = 0; count < 100; count += 1)
       await new Promise((pass) => {
         const client = { ...CLIENT, turn: { isLost: () => false, pass } };
-        void appendUnit(node, { id: null, message: '', ...TERMS }, client);
+        void appendUnit(node, { id: null, message: '', ...PARAMS }, client);
       });
     expect(await Promise.all(backlog)).toMatchObject([{ seq: 1 }, { seq: 102 }, { seq: 103 }]);
   });
@@ -724,7 +724,7 @@ describe('a large request', () => {
     await appendSections();
     const [reads, lookups] = [jest.spyOn(store, 'read'), jest.spyOn(store, 'seqOfId')];
     await new Promise<void>((resolve, failed) => {
-      const runs = [0, 1_024, 2_048].map((at) => ({ at, entries: entriesOf(1_024, at), ...TERMS, order: ORDER }));
+      const runs = [0, 1_024, 2_048].map((at) => ({ at, entries: entriesOf(1_024, at), ...PARAMS, order: ORDER }));
       node.append(runs, CLIENT, { told: (at) => at === 3_071 && resolve(), failed });
     });
     const last = lookups.mock.calls.findIndex(([id]) => id === 'id-3071');
@@ -735,7 +735,7 @@ describe('a large request', () => {
     await start();
     const lines = appendSections({ order: ORDER });
     const order = { ...ORDER, request: 2, after: 1 };
-    expect(await appendUnit(node, { id: null, message: '', ...TERMS, order }, CLIENT)).toMatchObject({ seq: 5_121 });
+    expect(await appendUnit(node, { id: null, message: '', ...PARAMS, order }, CLIENT)).toMatchObject({ seq: 5_121 });
     await lines;
   });
 
@@ -759,7 +759,7 @@ describe('a large request', () => {
         return null;
       };
       const message = 'x'.repeat(2 ** 20);
-      return Promise.all(entriesOf(6).map(({ id }) => appendUnit(node, { id, message, ...TERMS }, CLIENT)));
+      return Promise.all(entriesOf(6).map(({ id }) => appendUnit(node, { id, message, ...PARAMS }, CLIENT)));
     });
     expect(outcomes).toMatchObject([1, 2, 3, 4, 5, 6].map((seq) => ({ seq })));
     expect(mostInOneTurn(turns)).toBe(2);

@@ -31,8 +31,8 @@ function effectsOf(act: (out: LogEffect[]) => void): LogEffect[] {
   return out.filter((effect) => effect.do !== 'trace' && effect.do !== 'visible');
 }
 
-const dropped = (log: ReplicaLog, isHeld = true, terms = {}) =>
-  effectsOf((out) => log.drop({ now: 0, hasRoom: true, isHeld: () => isHeld, ...terms }, out));
+const dropped = (log: ReplicaLog, isHeld = true, params = {}) =>
+  effectsOf((out) => log.drop({ now: 0, hasRoom: true, isHeld: () => isHeld, ...params }, out));
 
 describe('a trim', () => {
   test('counts once the saved commit index reaches it, and never less again', () => {

@@ -23,19 +23,19 @@ function step(now = 0) {
   return out.map((effect) => (effect.do === 'publish' ? effect.publish.records.length : `wake ${effect.afterMs}`));
 }
 
-function append(count, { message = 'm', ...terms } = {}) {
+function append(count, { message = 'm', ...params } = {}) {
   for (let left = count; left > 0; left -= 1) {
     request += 1;
     const event = { request, requestId: `r${request}`, entries: [{ id: null, message }], ts: '', writeConcern: 2 };
-    harness.do((out) => harness.leadership.append({ ...event, ...terms }, out));
+    harness.do((out) => harness.leadership.append({ ...event, ...params }, out));
   }
   harness.store();
   publisher.window.add(harness.stored.slice(-count));
 }
 
 /** One batch, which one secondary acknowledges. */
-function round(count, terms = {}) {
-  append(count, terms);
+function round(count, params = {}) {
+  append(count, params);
   expect(step()).toEqual([count]);
   harness.ack('s1');
   return step();
@@ -64,8 +64,8 @@ test.each([
   ['the requests of one producer', 64, { order: { producer: 'p' } }],
   ['appends that are blocked on an absent node', 64, { writeConcern: 3 }],
   ['clients that need no other node', 64, { writeConcern: 1 }],
-])('nobody waits for %s', (_, count, terms) => {
-  expect(round(count, terms)).toEqual([]);
+])('nobody waits for %s', (_, count, params) => {
+  expect(round(count, params)).toEqual([]);
   append(2);
   expect(step()).toEqual([2]);
 });
