@@ -1,7 +1,7 @@
 /** Creates the parts of a master and connects them: core, requests, broker edge and driver. */
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
-import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { ReplicationLog } from '#node/replication-log';
 import type { NodeContext } from '#node/role';
 import { missedHeartbeatsMs, namedLogId } from '#process/node-settings';
@@ -118,7 +118,7 @@ function createBroker({ view, dispatch, tracing, clocks }: Core, context: Contex
   const broker = new MasterBroker(
     {
       tracing,
-      ...edgeOptionsOf(settings, context.brokers),
+      ...adapterOptionsOf(settings, context.brokers),
       queueType: settings.queueType,
       queueMaxBytes: settings.queueBytesMax,
       members: () => view.members,

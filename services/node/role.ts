@@ -45,7 +45,7 @@ export interface MeasuredNode extends Node {
 }
 
 /** What the HTTP edge of a node is built from. */
-export interface EdgeContext<Settings extends NodeSettings> extends NodeContext<Settings> {
+export interface HttpAdapterContext<Settings extends NodeSettings> extends NodeContext<Settings> {
   readonly metrics: MetricsPage;
 }
 
@@ -56,5 +56,5 @@ export interface Role<Settings extends NodeSettings, RoleNode extends MeasuredNo
   readonly readSettings: () => Settings;
   readonly createNode: (context: NodeContext<Settings>) => RoleNode;
   /** `stopping` aborts when the stop begins. */
-  readonly createApp: (node: RoleNode, context: EdgeContext<Settings>, stopping: AbortSignal) => Koa;
+  readonly createApp: (node: RoleNode, context: HttpAdapterContext<Settings>, stopping: AbortSignal) => Koa;
 }

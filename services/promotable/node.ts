@@ -12,7 +12,7 @@ import type { Logger } from 'pino';
 import type { MasterNode } from '#master/compose';
 import type { MasterChange } from '#master/ports';
 import { MASTER } from '#master/role';
-import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { controlOptionsOf } from '#node/control/control-link';
 import { PromotableLink } from '#node/control/promotable-link';
 import { type RoleInstance as HostedTenure, NodeHost, type RoleInstancePlan } from '#node/host/host';
@@ -61,9 +61,9 @@ export class PromotableNode {
     const { first, settings, handle, logger } = parts;
     const { nodeId: node } = settings[first];
     this.host = new NodeHost(settings[first], handle, logger);
-    const edge = edgeOptionsOf(settings[first], this.host.brokers);
+    const adapter = adapterOptionsOf(settings[first], this.host.brokers);
     const options = {
-      ...controlOptionsOf(edge, missedHeartbeatsMs(settings[first])),
+      ...controlOptionsOf(adapter, missedHeartbeatsMs(settings[first])),
       disconnectTimeoutMs: disconnectTimeoutMs(settings[first]),
     };
     this.control = new PromotableLink(options, {

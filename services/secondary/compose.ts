@@ -6,7 +6,7 @@
 import { grantsFingerprint } from '#http/grants/fingerprint';
 import type { Staleness } from '#http/reading/staleness';
 import { StoreReader } from '#http/reading/store-reader';
-import { edgeOptionsOf, traceTo } from '#node/broker-edge';
+import { adapterOptionsOf, traceTo } from '#node/broker-adapter';
 import { controlOptionsOf } from '#node/control/control-link';
 import { ReplicationLog } from '#node/replication-log';
 import type { MeasuredNode, NodeContext } from '#node/role';
@@ -57,7 +57,7 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const broker = new SecondaryBroker(
     {
       tracing,
-      ...controlOptionsOf(edgeOptionsOf(settings, context.brokers), missedHeartbeatsMs(settings)),
+      ...controlOptionsOf(adapterOptionsOf(settings, context.brokers), missedHeartbeatsMs(settings)),
       control: context.control,
     },
     {
@@ -98,8 +98,15 @@ export function createSecondary(context: NodeContext<SecondarySettings>): Second
   const health = () => {
     const { shortage, losses } = context.store;
     const warnings = [...broker.warnings, ...(settings.http.grants?.warnings ?? [])];
-    const edge = { broker: broker.status(), warnings, now: performance.now() };
-    const body = secondaryHealth({ node: settings.nodeId, view, ...edge, catchUp: catchUp.read(), shortage, losses });
+    const adapter = { broker: broker.status(), warnings, now: performance.now() };
+    const body = secondaryHealth({
+      node: settings.nodeId,
+      view,
+      ...adapter,
+      catchUp: catchUp.read(),
+      shortage,
+      losses,
+    });
     const grants = grantsFingerprint(settings.http);
     return { ...body, ...scrubOf(context.store), grants, ...(isUnfit() && { lagging: true as const }) };
   };

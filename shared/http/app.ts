@@ -34,7 +34,7 @@ import { sendRefusal } from './refusal';
 import { textAnswerOf, writeText } from './text-answer';
 
 /** The settings of a node that its HTTP edge needs. Without `host` any `Host` is served. */
-export interface EdgeSettings extends Partial<Address> {
+export interface HttpAdapterSettings extends Partial<Address> {
   readonly bodyBytesMax: number;
   /** Bearer tokens, of which every request except the probes must carry one. Left out: none. */
   readonly tokens?: readonly AccessToken[];
@@ -60,7 +60,7 @@ interface HttpAppOptions {
   /** Aborts when the server stops taking requests. */
   readonly stopping: AbortSignal;
   /** Left out: no token, any `Host`, default limits. */
-  readonly http?: EdgeSettings;
+  readonly http?: HttpAdapterSettings;
   /** Left out: no request is forwarded. */
   readonly forward?: Forward | undefined;
   /** Called for each request when its answer is decided, and before it is written. */
@@ -89,7 +89,7 @@ export function createHttpApp(options: HttpAppOptions): Koa {
   const { stalledMs } = http?.limits ?? CLIENT_LIMITS;
   const headers = new AnswerHeaders(http?.corsOrigins ?? []);
   const basePath = basePathIn(http?.publicUrl ?? null);
-  const edge: Edge = {
+  const adapter: HttpAdapter = {
     ...options,
     basePath,
     headers,
@@ -97,14 +97,14 @@ export function createHttpApp(options: HttpAppOptions): Koa {
     direct: { POST: directHandler(router, 'POST'), GET: directHandler(router, 'GET') },
     stalledMs,
   };
-  app.use((ctx, next) => answer(edge, ctx, next));
+  app.use((ctx, next) => answer(adapter, ctx, next));
   app.use(refuseQueries(router));
   app.use(router.routes());
   return app;
 }
 
 /** What an app knows when it answers a request. */
-interface Edge extends HttpAppOptions {
+interface HttpAdapter extends HttpAppOptions {
   readonly headers: AnswerHeaders;
   readonly basePath: string;
   readonly guard: Guard;
@@ -149,26 +149,26 @@ export function setCommonHeaders(ctx: Context): void {
   ctx.set('X-Request-Id', requestIdOf(ctx));
 }
 
-async function answer(edge: Edge, ctx: Context, next: Next): Promise<void> {
-  const { logger, basePath } = edge;
-  if (basePath !== '') enterBasePath(ctx, basePath, edge.router);
+async function answer(adapter: HttpAdapter, ctx: Context, next: Next): Promise<void> {
+  const { logger, basePath } = adapter;
+  if (basePath !== '') enterBasePath(ctx, basePath, adapter.router);
   ctx.res.setMaxListeners(LISTENERS_MAX);
   ctx.state.requestId = requestIdFor(ctx);
-  ctx.state.common = edge.headers.for(ctx);
+  ctx.state.common = adapter.headers.for(ctx);
   if (logger.isLevelEnabled('debug')) logWhenDone(logger, ctx);
   try {
-    await handle(edge, ctx, next);
-    if (textAnswerOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404) answerUnrouted(edge, ctx);
+    await handle(adapter, ctx, next);
+    if (textAnswerOf(ctx) === undefined && ctx.body === undefined && ctx.status === 404) answerUnrouted(adapter, ctx);
   } catch (error) {
     answerError(logger, ctx, error);
   }
-  edge.onAnswer?.(ctx);
+  adapter.onAnswer?.(ctx);
   const rest = restOfBody(ctx.req);
   if (rest !== null) await rest;
-  send(edge, ctx);
+  send(adapter, ctx);
 }
 
-function handle({ headers, guard, direct, forward }: Edge, ctx: Context, next: Next): unknown {
+function handle({ headers, guard, direct, forward }: HttpAdapter, ctx: Context, next: Next): unknown {
   if (headers.answerPreflight(ctx)) return undefined;
   const refusal = guard(ctx);
   if (refusal !== null) return sendRefusal(ctx, refusal);
@@ -189,7 +189,7 @@ function nameRoute(ctx: Context, route: string): void {
 }
 
 /** Writes a text, or sets the headers of the body that Koa writes. A tail has sent its own. */
-function send({ stopping, stalledMs, basePath }: Edge, ctx: Context): void {
+function send({ stopping, stalledMs, basePath }: HttpAdapter, ctx: Context): void {
   if (ctx.headerSent) return;
   if (basePath !== '') prefixLinkHeaders(ctx, basePath);
   if (stopping.aborted) ctx.set('Connection', 'close');
@@ -247,7 +247,7 @@ function hintFor(router: Router, path: string): string {
   return path === '/' || GUESSED_PATH.test(path) ? '; append with POST /messages, and read with GET /messages' : '';
 }
 
-function answerUnrouted({ router }: Edge, ctx: Context): void {
+function answerUnrouted({ router }: HttpAdapter, ctx: Context): void {
   const allowed = methodsAt(ctx);
   const hint = hintFor(router, ctx.path);
   if (allowed.length === 0) {

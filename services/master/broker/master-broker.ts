@@ -22,7 +22,7 @@ import { LockedError, takeExclusive } from '#amqp/exclusive';
 import type { LinkOptions } from '#amqp/link';
 import { type AmqpSession, pause } from '#amqp/session';
 import { bodyOf, type Envelope, replyToOf, sentAtOf } from '#amqp/wire';
-import { BrokerEdge, type EdgeEvents, type EdgeOptions, type EdgeStatus } from '#node/broker-edge';
+import { type AdapterEvents, type AdapterOptions, type AdapterStatus, BrokerAdapter } from '#node/broker-adapter';
 import { AnswerQueue } from '#node/control/answer-queue';
 import type { PromotableLink } from '#node/control/promotable-link';
 import { SharedHomes } from '#node/control/shared-homes';
@@ -37,7 +37,7 @@ import { HeardStandbys, StandbyListener } from './standby-listener';
 import { MasterTopology, type MemberQueueSettings, REPLIES_QUEUE } from './topology';
 
 /** The settings of a master's broker edge. */
-export interface MasterBrokerOptions extends EdgeOptions, MemberQueueSettings {
+export interface MasterBrokerOptions extends AdapterOptions, MemberQueueSettings {
   /** The members, read at the start of each session and when the queues are repaired. */
   readonly members: () => readonly string[];
   /**
@@ -62,7 +62,7 @@ export interface MasterBrokerOptions extends EdgeOptions, MemberQueueSettings {
  * The events of a master's broker edge. The exclusive queue is the replies queue, the lock. After
  * `down` the pending batches are rejected too.
  */
-export interface MasterBrokerEvents extends EdgeEvents {
+export interface MasterBrokerEvents extends AdapterEvents {
   /**
    * The lock is held and everything is declared. `freshBroker`: the entries exchange did not exist.
    * No message comes before this event.
@@ -100,7 +100,7 @@ const YIELD_TO_OTHERS_MS = 10_000;
 const LOCK_ANSWER_MS = 3000;
 
 /** The broker edge of a master. */
-export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterBrokerEvents> {
+export class MasterBroker extends BrokerAdapter<Ready, MasterBrokerOptions, MasterBrokerEvents> {
   readonly standbys: HeardStandbys;
   private readonly homes = new SharedHomes(() => this.options.members());
   private readonly topology: MasterTopology;
@@ -169,7 +169,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
     await (this.options.control?.detach(this.link, close) ?? close());
   }
 
-  override status(): EdgeStatus {
+  override status(): AdapterStatus {
     const own = super.status();
     const control = this.options.control?.status();
     if (control === undefined) return own;
@@ -456,7 +456,7 @@ export class MasterBroker extends BrokerEdge<Ready, MasterBrokerOptions, MasterB
 }
 
 /** The connections of a session that has an anchor. */
-function spareOf({ connections }: EdgeOptions): LinkOptions['connections'] {
+function spareOf({ connections }: AdapterOptions): LinkOptions['connections'] {
   return connections === 1 ? 0 : 1;
 }
 

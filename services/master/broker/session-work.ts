@@ -11,7 +11,7 @@ import type { AmqpError } from '#amqp/error';
 import { takeExclusive } from '#amqp/exclusive';
 import { AmqpLink, type LinkOptions } from '#amqp/link';
 import type { AmqpSession } from '#amqp/session';
-import type { EdgeEvents } from '#node/broker-edge';
+import type { AdapterEvents } from '#node/broker-adapter';
 import type { RetryPolicy } from '#protocol/retry-policy';
 
 /** One kind of work; it goes from session to session. */
@@ -42,7 +42,7 @@ export class WorkLink {
   constructor(
     private readonly work: SessionWork,
     options: LinkOptions,
-    { trace, callbackThrew }: Pick<EdgeEvents, 'trace' | 'callbackThrew'>,
+    { trace, callbackThrew }: Pick<AdapterEvents, 'trace' | 'callbackThrew'>,
   ) {
     this.link = new AmqpLink<void>(
       { ...options, purpose: work.queue },

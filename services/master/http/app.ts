@@ -6,7 +6,7 @@ import Router from '@koa/router';
 import type Koa from 'koa';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
-import { createHttpApp, type EdgeSettings } from '#http/app';
+import { createHttpApp, type HttpAdapterSettings } from '#http/app';
 import { BodyBudget } from '#http/body/raw';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
@@ -49,7 +49,7 @@ interface MasterAppOptions {
     /** Bytes of all bodies that arrive at once. Left out: four of the largest bodies. */
     readonly inFlightBytesMax?: number;
     readonly logName: string;
-    readonly http: EdgeSettings;
+    readonly http: HttpAdapterSettings;
     readonly controlUrl?: string | null;
     readonly peerUrls?: Readonly<Record<string, string>>;
   };

@@ -1,6 +1,6 @@
 /** Reads a master's metrics off its state. It decides nothing, and nothing is kept for it. */
 
-import type { EdgeStatus } from '#node/broker-edge';
+import type { AdapterStatus } from '#node/broker-adapter';
 import type { RoleReadings, Series } from '#node/metrics/catalogue';
 import type { Distribution } from '#process/distribution';
 import type { Exposure } from '../core/members/exposure';
@@ -14,7 +14,7 @@ interface MasterParts {
   readonly members: readonly MemberHealth[];
   /** Null: the log cannot be read now. */
   readonly exposure: Exposure | null;
-  readonly broker: Pick<EdgeStatus, 'dropped' | 'malformed'>;
+  readonly broker: Pick<AdapterStatus, 'dropped' | 'malformed'>;
   readonly appends: Pick<AppendMeter, 'totals' | 'durations'>;
   /** Entries of each batch that was published. */
   readonly batches: Distribution;

@@ -21,12 +21,12 @@ import { type AmqpLink, type Anchor, type Mooring, QUICK_RETRIES } from '#amqp/l
 import { probeQueue } from '#amqp/probe';
 import { type AmqpSession, pause } from '#amqp/session';
 import type { Envelope } from '#amqp/wire';
-import { BrokerEdge, type EdgeEvents, type EdgeOptions } from '#node/broker-edge';
+import { type AdapterEvents, type AdapterOptions, BrokerAdapter } from '#node/broker-adapter';
 import type { QueueState } from '#protocol/exclusive-names';
 import { type RetryPolicy, retryDelayMs } from '#protocol/retry-policy';
 import type { Broadcast, WireMessage } from '#protocol/wire/messages';
 
-export interface ControlOptions extends EdgeOptions {
+export interface ControlOptions extends AdapterOptions {
   /** Milliseconds for which a broadcast or a heartbeat may wait in a queue: a few heartbeat intervals. */
   readonly expiresMs: number;
   /** An inbox that got no broadcast for this long is bound again, in milliseconds. */
@@ -36,7 +36,7 @@ export interface ControlOptions extends EdgeOptions {
 }
 
 /** The role that uses the control connection. Its exclusive queue is the inbox. */
-export interface ControlRole extends Omit<EdgeEvents, 'trace' | 'callbackThrew'> {
+export interface ControlRole extends Omit<AdapterEvents, 'trace' | 'callbackThrew'> {
   /** The inbox is bound and consumed. No message comes before this. */
   up(): void;
   message(message: WireMessage, delivery: ConsumeMessage): void;
@@ -48,7 +48,7 @@ export interface ControlRole extends Omit<EdgeEvents, 'trace' | 'callbackThrew'>
 }
 
 /** What belongs to the process, whatever its role. */
-export type ControlHost = Pick<EdgeEvents, 'trace' | 'callbackThrew'>;
+export type ControlHost = Pick<AdapterEvents, 'trace' | 'callbackThrew'>;
 
 /**
  * Bounded, for a process that is stopped in a debugger; announcements repeat, and an answer that is
@@ -66,7 +66,7 @@ const WITHDRAWN: RetryPolicy = { delayMsMin: 1_000, delayMsMax: 15_000 };
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** The control connection of a secondary with a fixed role. A promotable node extends it. */
-export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> implements Anchor {
+export class ControlLink extends BrokerAdapter<void, ControlOptions, AdapterEvents> implements Anchor {
   /** Null: there is none. */
   protected session: AmqpSession | null = null;
   private readonly slot: { role: ControlRole | null };
@@ -79,7 +79,7 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
 
   constructor(options: ControlOptions, host: ControlHost) {
     const slot: ControlLink['slot'] = { role: null };
-    const events: EdgeEvents = {
+    const events: AdapterEvents = {
       ...host,
       locked: () => slot.role?.locked(),
       down: (error) => slot.role?.down(error),
@@ -271,6 +271,6 @@ export class ControlLink extends BrokerEdge<void, ControlOptions, EdgeEvents> im
 }
 
 /** Makes the options of a control connection. `missedMs`: as `missedHeartbeatsMs`. */
-export function controlOptionsOf(edge: EdgeOptions, missedMs: number): ControlOptions {
-  return { ...edge, expiresMs: missedMs, controlSilenceMs: 2 * missedMs };
+export function controlOptionsOf(adapter: AdapterOptions, missedMs: number): ControlOptions {
+  return { ...adapter, expiresMs: missedMs, controlSilenceMs: 2 * missedMs };
 }

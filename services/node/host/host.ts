@@ -15,14 +15,14 @@ import { BrokerAddresses } from '#amqp/addresses';
 import { HttpServer, type ServedApp } from '#http/server';
 import { announcedUrl } from '#node/announced-url';
 import { MetricsPage } from '#node/metrics/page';
-import type { EdgeContext, MeasuredNode } from '#node/role';
+import type { HttpAdapterContext, MeasuredNode } from '#node/role';
 import type { ProcessHandle } from '#process/lifecycle';
 import { logEvent } from '#process/logger';
 import type { NodeSettings } from '#process/node-settings';
 import { StorageError } from '#storage/log-store';
 import { isDamage } from '#storage/storage-fault';
-import { RoleEdge } from './edge';
 import { createReopeningApp } from './reopening-app';
+import { RoleAdapter } from './role-adapter';
 import { StoreOpener } from './store-opener';
 
 /**
@@ -49,12 +49,12 @@ export interface RoleInstance {
 export interface RoleInstancePlan<T extends RoleInstance> {
   readonly logger: Logger;
   /** Called after each open of the store. `ending` aborts when the tenure ends. */
-  create(context: Omit<EdgeContext<NodeSettings>, 'settings'>, ending: AbortSignal): T;
+  create(context: Omit<HttpAdapterContext<NodeSettings>, 'settings'>, ending: AbortSignal): T;
 }
 
 export class NodeHost<T extends RoleInstance> {
   readonly brokers: BrokerAddresses;
-  private readonly edge = new RoleEdge();
+  private readonly adapter = new RoleAdapter();
   private readonly stopping = new AbortController();
   private readonly server: HttpServer;
   private readonly metrics: MetricsPage;
@@ -93,7 +93,7 @@ export class NodeHost<T extends RoleInstance> {
       await this.stores.lock.release().catch(() => undefined);
       throw error;
     });
-    const { url } = await this.server.listen(this.edge, settings.http);
+    const { url } = await this.server.listen(this.adapter, settings.http);
     logEvent(logger, 'info', 'http.listening', { url });
     this.httpUrl = announcedUrl(settings.http, url, logger);
     node.start(this.httpUrl);
@@ -116,7 +116,7 @@ export class NodeHost<T extends RoleInstance> {
    */
   async reopen(plan: RoleInstancePlan<T>, reason: Reason, isDiskStalled = false): Promise<boolean> {
     if (this.instance === null) return false;
-    this.edge.pause();
+    this.adapter.pause();
     const hold = setTimeout(() => this.refuseRequests(), isDiskStalled ? 0 : LIMITS[reason].holdMs);
     const done = this.replace(plan, reason)
       .catch((error: unknown) => {
@@ -125,7 +125,7 @@ export class NodeHost<T extends RoleInstance> {
       })
       .finally(() => {
         clearTimeout(hold);
-        if (this.edge.isPaused) this.refuseRequests();
+        if (this.adapter.isPaused) this.refuseRequests();
         this.reopening = null;
       });
     this.reopening = { reason, done };
@@ -155,7 +155,7 @@ export class NodeHost<T extends RoleInstance> {
     const instance = plan.create({ store, logger, brokers, metrics, fail, restart }, ending.signal);
     this.current = { instance, ending, since: performance.now() };
     metrics.show({ settings, store, node: instance.node });
-    this.edge.serve(instance.app);
+    this.adapter.serve(instance.app);
     return instance;
   }
 
@@ -186,7 +186,7 @@ export class NodeHost<T extends RoleInstance> {
 
   private refuseRequests(): void {
     this.reopeningApp ??= createReopeningApp(this.logger, this.settings.http, this.server.stopping);
-    this.edge.serve(this.reopeningApp);
+    this.adapter.serve(this.reopeningApp);
   }
 
   private exit(error: unknown): void {

@@ -6,7 +6,7 @@
  * While no master is known, the node's own routes answer.
  */
 import type { Context } from 'koa';
-import type { EdgeSettings, Forward } from '#http/app';
+import type { Forward, HttpAdapterSettings } from '#http/app';
 import { basePathIn, withoutBasePath } from '#http/base-path';
 import { isOutOfReach } from '#http/not-master';
 import { onClose } from '#http/on-close';
@@ -30,7 +30,7 @@ interface ForwarderParts {
   readonly leader: () => Leader | null;
   /** Aborts when this node stops, or changes its role. */
   readonly stopping: AbortSignal;
-  readonly http: EdgeSettings;
+  readonly http: HttpAdapterSettings;
   /** As `NodeSettings.peerUrls`; left out: none. */
   readonly peerUrls?: Readonly<Record<string, string>> | undefined;
 }

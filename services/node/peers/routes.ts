@@ -3,7 +3,7 @@
  * to the other nodes.
  */
 import type Router from '@koa/router';
-import type { EdgeSettings } from '#http/app';
+import type { HttpAdapterSettings } from '#http/app';
 import { Places } from '#http/places';
 import type { NodeReport } from '#node/state/report';
 import { addStateRoute } from '#node/state/route';
@@ -21,7 +21,7 @@ interface ConsoleParts {
   readonly report: () => NodeReport;
   /** Aborts when this node stops, or changes its role. */
   readonly stopping: AbortSignal;
-  readonly http: EdgeSettings;
+  readonly http: HttpAdapterSettings;
   /** As `NodeSettings.controlUrl`; left out: null. */
   readonly controlUrl?: string | null | undefined;
   /** As `NodeSettings.peerUrls`; left out: none. */

@@ -10,7 +10,7 @@ import type { ConsumeMessage } from 'amqplib/callback_api';
 import { AmqpLink } from '#amqp/link';
 import { PROBE_TYPE } from '#amqp/probe';
 import { readWire, replyToOf } from '#amqp/wire';
-import type { EdgeEvents, EdgeStatus } from '#node/broker-edge';
+import type { AdapterEvents, AdapterStatus } from '#node/broker-adapter';
 import { type DeliveryHandle, QueueConsumer } from '#node/consumer/queue-consumer';
 import { AnswerQueue } from '#node/control/answer-queue';
 import { ControlLink, type ControlOptions } from '#node/control/control-link';
@@ -31,7 +31,7 @@ export interface SecondaryBrokerOptions extends ControlOptions {
  * The exclusive queue is the control queue of this node id. A callback that throws leaves its
  * delivery unsettled.
  */
-export interface SecondaryBrokerEvents extends EdgeEvents {
+export interface SecondaryBrokerEvents extends AdapterEvents {
   /** The control queue is bound and consumed. No message comes before this. */
   up(): void;
   /** From the control exchange, or straight to this node: an answer to its fetch. */
@@ -45,7 +45,7 @@ export interface SecondaryBrokerEvents extends EdgeEvents {
   entriesMissing(): void;
 }
 
-export interface SecondaryBrokerStatus extends EdgeStatus {
+export interface SecondaryBrokerStatus extends AdapterStatus {
   /** The entries queue is being consumed. */
   readonly consuming: boolean;
   /** Since the start: deliveries that the broker marked as delivered before. */

@@ -5,7 +5,7 @@ import Router from '@koa/router';
 import type Koa from 'koa';
 import type { Context } from 'koa';
 import type { Logger } from 'pino';
-import { createHttpApp, type EdgeSettings } from '#http/app';
+import { createHttpApp, type HttpAdapterSettings } from '#http/app';
 import type { Operations } from '#http/openapi/operation';
 import { addDocumentRoutes } from '#http/pages/document-routes';
 import { addIndexRoute } from '#http/pages/index-route';
@@ -31,7 +31,7 @@ interface SecondaryAppOptions {
   readonly metrics?: MetricsPage | undefined;
   readonly settings: {
     readonly faultInjection: boolean;
-    readonly http: EdgeSettings;
+    readonly http: HttpAdapterSettings;
     readonly controlUrl?: string | null;
     readonly peerUrls?: Readonly<Record<string, string>>;
   };

@@ -7,7 +7,7 @@ import type { GrantsFile } from '#process/grants/file';
 import type { WriteConcern } from '#protocol/write-concern';
 import { HttpService } from './http-service';
 
-interface EdgeLimits {
+interface AdapterLimits {
   readonly defaultWriteConcern: WriteConcern;
   readonly messageBytesMax: number;
   readonly bodyBytesMax: number;
@@ -19,7 +19,7 @@ interface EdgeLimits {
 /** @param logger left out: nothing is logged */
 export function serveMaster(
   master: MasterPort,
-  { defaultWriteConcern, messageBytesMax, bodyBytesMax, tokens = [], ...more }: EdgeLimits,
+  { defaultWriteConcern, messageBytesMax, bodyBytesMax, tokens = [], ...more }: AdapterLimits,
   logger: Logger = pino({ level: 'silent' }),
 ): Promise<HttpService> {
   const http = { bodyBytesMax, tokens, ...more };

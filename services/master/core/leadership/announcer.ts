@@ -34,7 +34,7 @@ interface AnnouncerParts {
   /** Null: no other node stands for election while this one holds the lock. */
   readonly stalls: Pick<StallWatch, 'said' | 'needsAnswers'> | null;
   /** URL of this node's HTTP edge; '' until it listens. */
-  readonly edge: { readonly httpUrl: string };
+  readonly adapter: { readonly httpUrl: string };
 }
 
 /** Sends nothing before the reign's configuration is durable. Times are milliseconds. */
@@ -96,13 +96,13 @@ export class Announcer {
   }
 
   private announcement(leadership: Leadership, round: number | null = null): MessageOf<'announce'> {
-    const { self, log, members, edge, stalls } = this.parts;
+    const { self, log, members, adapter, stalls } = this.parts;
     const { node } = self;
     const { durableIndex: headIndex, durableSeq: head, advertisedCommit: commit } = log;
     const { purgeSeq: purge } = log;
     const positions = { headIndex, head, commit, ...log.saidFirst, ...(purge > 1 && { purge }) };
     const reserve = members.lacksRoom ? ({ useReserve: true } as const) : {};
-    const { httpUrl } = edge;
+    const { httpUrl } = adapter;
     const removed = [...members.removed];
     const equal = log.outline.newestConfiguration().members?.nodes === undefined ? {} : ({ equal: true } as const);
     const nodes = { removed, ...equal, ...(members.learners && { learners: [...members.learners] }) };

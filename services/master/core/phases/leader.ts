@@ -46,7 +46,7 @@ export class Leader implements Phase {
     this.leadership = this.createLeadership(voteRequest, now);
     this.stalls = state.hasPreVotes ? new StallWatch({ log, members }, settings) : null;
     this.stalls?.setBusy(state.isBusy);
-    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, edge: state }, settings, inboxes);
+    this.announcer = new Announcer({ self, log, members, stalls: this.stalls, adapter: state }, settings, inboxes);
     this.transfer = new LeaderTransfer(raft, this.leadership, this.announcer);
     this.trimming = new Trimming(state, this.leadership);
     this.confChanges = new ConfChanges(state, this.leadership);

@@ -18,7 +18,7 @@ const VOTE_REQUEST: MessageOf<'claim'> = {
 };
 
 /** A driver whose machine answers the next event with these effects, and what became of them. */
-function driverOf(effects: MasterEffect[], edge: Partial<MasterDriverParts['broker']> = {}) {
+function driverOf(effects: MasterEffect[], adapter: Partial<MasterDriverParts['broker']> = {}) {
   const told: MasterEvent['type'][] = [];
   const sent: WireMessage[] = [];
   const lines: Record<string, unknown>[] = [];
@@ -30,7 +30,7 @@ function driverOf(effects: MasterEffect[], edge: Partial<MasterDriverParts['brok
     start: () => undefined,
     close: async () => undefined,
     sendControl: (message: WireMessage) => sent.push(message),
-    ...edge,
+    ...adapter,
   } as unknown as MasterDriverParts['broker'];
   const driver = new MasterDriver({
     machine: {

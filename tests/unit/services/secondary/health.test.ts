@@ -63,7 +63,7 @@ test('the lag is known only while the master is heard', () => {
   const parts = partsOf();
   const sender = { epoch: 1, reign: 'r', log: 'r', node: 'm', httpUrl: 'http://m' };
   parts.master.record(0, { type: 'announce', ...sender, head: 7, headIndex: 8, commit: 0, removed: [] });
-  const edge = { broker: BROKER, warnings: [], catchUp: null, shortage: null };
-  const lagAt = (now: number) => secondaryHealth({ node: 's1', view: new SecondaryView(parts), ...edge, now }).lag;
+  const adapter = { broker: BROKER, warnings: [], catchUp: null, shortage: null };
+  const lagAt = (now: number) => secondaryHealth({ node: 's1', view: new SecondaryView(parts), ...adapter, now }).lag;
   expect([lagAt(500), lagAt(5_000)]).toEqual([7, null]);
 });

@@ -7,14 +7,14 @@ import { apiToken } from '#tests/support/http/tokens';
 
 let service: HttpService;
 
-interface Edge {
+interface HttpAdapter {
   readonly host?: string;
   readonly publicUrl?: string | null;
   readonly token?: string | null;
   readonly role?: 'master' | 'secondary';
 }
 
-async function serve({ host = '127.0.0.1', publicUrl = null, token = null, role = 'master' }: Edge = {}) {
+async function serve({ host = '127.0.0.1', publicUrl = null, token = null, role = 'master' }: HttpAdapter = {}) {
   const http = { host, publicUrl, tokens: apiToken(token), bodyBytesMax: 1024 };
   const { logger } = new LogLines();
   const master = new FakeMaster();
@@ -86,13 +86,13 @@ describe('a node on loopback without a token', () => {
   });
 });
 
-test.each<[string, Edge, number]>([
+test.each<[string, HttpAdapter, number]>([
   ['on all addresses', { host: '0.0.0.0' }, 200],
   ['on ::1', { host: '::1' }, 421],
   ['on localhost', { host: 'localhost' }, 421],
   ['with a token', { token: 'secret' }, 401],
-])('a node %s: any host', async (_, edge, status) => {
-  await serve(edge);
+])('a node %s: any host', async (_, adapter, status) => {
+  await serve(adapter);
   expect(await statusFor('evil.example')).toBe(status);
   const append = await service.send('POST', '/messages', { message: 'm' }, { Host: 'evil.example' });
   if (status !== 200) expect(append.json()).toMatchObject({ status, stored: false });

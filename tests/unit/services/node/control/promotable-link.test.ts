@@ -1,7 +1,7 @@
 /** A node's return to its home broker, and a master's after a break. The test plays broker and peers. */
 import { AmqpError } from '#amqp/error';
 import { bodyOf, propertiesOf } from '#amqp/wire';
-import { edgeOptionsOf } from '#node/broker-edge';
+import { adapterOptionsOf } from '#node/broker-adapter';
 import { controlOptionsOf } from '#node/control/control-link';
 import { PromotableLink } from '#node/control/promotable-link';
 import type { WireMessage } from '#protocol/wire/messages';
@@ -16,9 +16,9 @@ beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
 function awayFromHome() {
-  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'b', AMQP_URL: `${HOME},${AWAY}` }));
-  edge.brokers.turnTo(AWAY);
-  const link = new PromotableLink(controlOptionsOf(edge, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
+  const adapter = adapterOptionsOf(readSecondarySettings({ NODE_ID: 'b', AMQP_URL: `${HOME},${AWAY}` }));
+  adapter.brokers.turnTo(AWAY);
+  const link = new PromotableLink(controlOptionsOf(adapter, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
   const isUsable = jest.fn(async () => true);
   Object.assign(link, { findHome: async () => HOME, isUsable });
   void link.returnHome({ isOpen: true, signal: new AbortController().signal, close: jest.fn() });
@@ -32,7 +32,7 @@ function awayFromHome() {
       act(count);
       await jest.advanceTimersByTimeAsync(250);
     }
-    return edge.brokers.current;
+    return adapter.brokers.current;
   };
   return { link, isUsable, hear, brokerAfter };
 }
@@ -70,8 +70,8 @@ test.each([
   ['a master after a long break', true, 400, 0],
   ['a former master', false, 250, 0],
 ])('the last announcement is repeated at most once before the declarations: %s', async (_, leads, breakMs, count) => {
-  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
-  const options = { ...controlOptionsOf(edge, 1_500), disconnectTimeoutMs: 375 };
+  const adapter = adapterOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
+  const options = { ...controlOptionsOf(adapter, 1_500), disconnectTimeoutMs: 375 };
   const link = new PromotableLink(options, { trace: jest.fn(), callbackThrew: jest.fn() });
   link.slot.role = { down: jest.fn(), ...(leads && { leads: { headersOf: jest.fn() } }) };
   const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
@@ -86,8 +86,8 @@ test.each([
 });
 
 test("after a reconnection, the outbox's channel sends a probe before the inbox is taken", async () => {
-  const edge = edgeOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
-  const link = new PromotableLink(controlOptionsOf(edge, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
+  const adapter = adapterOptionsOf(readSecondarySettings({ NODE_ID: 'a', AMQP_URL: HOME }));
+  const link = new PromotableLink(controlOptionsOf(adapter, 1_500), { trace: jest.fn(), callbackThrew: jest.fn() });
   const lost = new AmqpError('lost', { code: 'closed', blastRadius: 'connection' });
   const channel = { declareFanout: jest.fn(), publish: jest.fn() };
   const session = { openEssential: async () => channel, persist: () => Promise.reject(lost) };
@@ -97,5 +97,5 @@ test("after a reconnection, the outbox's channel sends a probe before the inbox 
   link.becomeDown(lost);
   await expect(link.setUp(session)).rejects.toBe(lost);
   expect(link.sendTo('b', sample('heartbeat'))).toBe(false);
-  expect(channel.publish.mock.calls).toMatchObject([[edge.topology.controlExchange, '', {}, { type: 'probe' }]]);
+  expect(channel.publish.mock.calls).toMatchObject([[adapter.topology.controlExchange, '', {}, { type: 'probe' }]]);
 });

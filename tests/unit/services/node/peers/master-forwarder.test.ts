@@ -27,11 +27,11 @@ async function scripted(handle) {
   return Object.assign(server, { url: `http://127.0.0.1:${server.address().port}` });
 }
 
-async function forwarding(master, { role = 'secondary', peerUrls = {}, ...edge } = {}) {
+async function forwarding(master, { role = 'secondary', peerUrls = {}, ...adapter } = {}) {
   const node = Object.assign(
     ...(role === 'secondary' ? [new FakeSecondary(), { master }] : [new FakeMaster(), { leader: master }]),
   );
-  const http = { bodyBytesMax: 1024, forwardsToMaster: true, ...edge };
+  const http = { bodyBytesMax: 1024, forwardsToMaster: true, ...adapter };
   const settings = { http, peerUrls, defaultWriteConcern: 1, messageBytesMax: 512, logName: 'rlog' };
   const createApp = role === 'secondary' ? createSecondaryApp : createMasterApp;
   const service = await HttpService.start(({ stopping }) =>
@@ -41,7 +41,7 @@ async function forwarding(master, { role = 'secondary', peerUrls = {}, ...edge }
   return Object.assign(service, { node });
 }
 
-async function realEdge() {
+async function realAdapter() {
   const master = new FakeMaster();
   const service = await serveMaster(master, { defaultWriteConcern: 1, messageBytesMax: 512, bodyBytesMax: 1024 });
   cleanUps.push(() => service.stop());
@@ -77,8 +77,8 @@ test('headers pass both ways, except those of the connection and of CORS', async
     const own = { Location: '/m/messages/1', 'Rlog-Position': '1:1', 'Access-Control-Allow-Origin': '*' };
     response.writeHead(201, own).end(JSON.stringify(headers));
   });
-  const edge = { corsOrigins: ['https://app.example'], publicUrl: 'http://localhost/s' };
-  const { url } = await forwarding('http://lb.invalid/m', { ...edge, peerUrls: { master: master.url } });
+  const adapter = { corsOrigins: ['https://app.example'], publicUrl: 'http://localhost/s' };
+  const { url } = await forwarding('http://lb.invalid/m', { ...adapter, peerUrls: { master: master.url } });
   const passed = {
     authorization: 'Bearer t',
     'idempotency-key': Buffer.from('хліб').toString('latin1'),
@@ -100,7 +100,7 @@ test('headers pass both ways, except those of the connection and of CORS', async
 });
 
 test('the master decodes and judges the request', async () => {
-  const master = await realEdge();
+  const master = await realAdapter();
   const node = await forwarding(master.url);
   const send = (headers, body = APPEND.body) => node.ask({ ...APPEND, headers: { ...JSON_TYPE, ...headers }, body });
   expect((await send({ 'Content-Encoding': 'gzip' }, gzipSync(APPEND.body))).status).toBe(201);
@@ -113,7 +113,7 @@ test('the master decodes and judges the request', async () => {
 });
 
 test('a request without a token does not reach the master', async () => {
-  const master = await realEdge();
+  const master = await realAdapter();
   const node = await forwarding(master.url, { tokens: [{ right: 'append', token: 't', file: null }] });
   expect((await node.ask(APPEND)).json()).toMatchObject({ status: 401, stored: false });
   expect(master.master.requests).toEqual([]);
@@ -128,14 +128,14 @@ test('two nodes that take each other for the master pass a request once', async 
 });
 
 test('a master that advertises loopback gets nothing from a remote client', async () => {
-  const master = await realEdge();
+  const master = await realAdapter();
   const node = await forwarding(master.url);
   expect((await node.ask({ ...APPEND, headers: { ...JSON_TYPE, Host: 'log.example' } })).status).toBe(503);
   expect(master.master.requests).toEqual([]);
 });
 
 test('an append to a master that is down is not stored, unless an earlier attempt was', async () => {
-  const master = await realEdge();
+  const master = await realAdapter();
   const node = await forwarding(master.url);
   await master.stop();
   expect((await node.ask(APPEND)).json()).toMatchObject({ status: 502, stored: false });

@@ -13,9 +13,9 @@ const TS = '2026-01-01T00:00:00.000Z';
 /** The announcer of a reign; left out: of one with two members that begins. */
 function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { said: object } | null = null) {
   const members = { members: ['s1', 's2'], removed: [] as string[], learners: null };
-  const edge = { httpUrl: '' };
+  const adapter = { httpUrl: '' };
   const announcer = new Announcer(
-    { self: SELF, log: harness.log, members, stalls, edge },
+    { self: SELF, log: harness.log, members, stalls, adapter },
     { heartbeatIntervalMs: INTERVAL_MS },
   );
   announcer.inboxes.record(0, 's1', 'q1', true);
@@ -31,7 +31,7 @@ function announcing(harness = new LeadershipHarness(['s1', 's2']), stalls: { sai
     announcer.tick(now, harness.leadership, out);
     return out.map((effect) => (effect.do === 'send' ? effect.to : 'all'));
   };
-  return { harness, members, edge, announcer, announce, tick };
+  return { harness, members, adapter, announcer, announce, tick };
 }
 
 test('nothing is sent before the configuration of the reign is durable', () => {
@@ -118,10 +118,10 @@ test('a silent member is sent 100 announcements, and more once it is heard again
 });
 
 test('it names the reign, its log, the node and its edge, and the nodes that were removed', () => {
-  const { harness, members, edge, announcer, announce } = announcing();
+  const { harness, members, adapter, announcer, announce } = announcing();
   harness.begin();
   members.removed.push('s9');
-  edge.httpUrl = 'http://master:8080';
+  adapter.httpUrl = 'http://master:8080';
   const message = {
     type: 'announce',
     epoch: 1,
@@ -156,7 +156,7 @@ test('the commit is an index of records, control records included; the head is a
       log: harness.log,
       members: { members: [], removed: [], learners: null },
       stalls: null,
-      edge: { httpUrl: '' },
+      adapter: { httpUrl: '' },
     },
     500,
   );
@@ -193,7 +193,7 @@ test('the checksum at the head is added where it is known, and left out where it
     sender: { epoch: 1, reign: REIGN, log: REIGN },
   } as unknown as Leadership;
   const announcer = new Announcer(
-    { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, edge: { httpUrl: '' } },
+    { self: SELF, log, members: { members: [], removed: [], learners: null }, stalls: null, adapter: { httpUrl: '' } },
     { heartbeatIntervalMs: INTERVAL_MS },
   );
   const out: MasterEffect[] = [];

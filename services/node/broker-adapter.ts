@@ -28,7 +28,7 @@ import type { WireMessage } from '#protocol/wire/messages';
 import { BatchSizes, type SizeEvents } from './batch-sizes';
 
 /** The settings of a broker edge. */
-export interface EdgeOptions {
+export interface AdapterOptions {
   readonly brokers: BrokerAddresses;
   /** File with the authorities of the broker's certificate; left out: those that Node knows. */
   readonly caFile?: string | null;
@@ -51,7 +51,7 @@ const SILENCE: RetryPolicy = { delayMsMin: 30_000, delayMsMax: 600_000 };
  * The events of a broker edge. No callback may block. `down` follows each `up`, unless `close` was
  * called.
  */
-export interface EdgeEvents extends SizeEvents {
+export interface AdapterEvents extends SizeEvents {
   /** Another process has the exclusive queue. Called once until this edge was up again. */
   locked(): void;
   /** The session has ended, and with it the exclusive queue. */
@@ -67,7 +67,7 @@ export interface EdgeEvents extends SizeEvents {
 }
 
 /** The status of a broker edge. */
-export interface EdgeStatus extends LinkStatus {
+export interface AdapterStatus extends LinkStatus {
   /** Another process has the exclusive queue. */
   readonly lockedOut: boolean;
   /** Messages dropped since the start: the buffer was full, or the session blocked or missing. */
@@ -77,7 +77,7 @@ export interface EdgeStatus extends LinkStatus {
 }
 
 /** The shared part of a role's broker edge. `Ready`: the result of setting up a session. */
-export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events extends EdgeEvents> {
+export abstract class BrokerAdapter<Ready, Options extends AdapterOptions, Events extends AdapterEvents> {
   protected readonly outbox = new Outbox();
   protected readonly link: AmqpLink<Ready>;
   /** What the broker takes in one message, as it turns out. */
@@ -147,7 +147,7 @@ export abstract class BrokerEdge<Ready, Options extends EdgeOptions, Events exte
     return this.link.close();
   }
 
-  status(): EdgeStatus {
+  status(): AdapterStatus {
     const { lockedOut, malformed } = this;
     return { ...this.link.status(), lockedOut, dropped: this.outbox.dropped, malformed };
   }
@@ -323,10 +323,10 @@ function cancelled(queue: string): AmqpError {
 }
 
 /** Makes the options of a broker edge from a node's settings. */
-export function edgeOptionsOf(
+export function adapterOptionsOf(
   settings: NodeSettings,
   brokers = new BrokerAddresses(settings.broker.urls, settings.broker.urlsFile),
-): EdgeOptions {
+): AdapterOptions {
   const { nodeId: node, logName, broker } = settings;
   const delayMsMin = Math.max(SILENCE.delayMsMin, 4 * missedHeartbeatsMs(settings));
   return {

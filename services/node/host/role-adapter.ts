@@ -8,7 +8,7 @@ import type { ServedApp } from '#http/server';
 type Handler = ReturnType<ServedApp['callback']>;
 
 /** The edge of one process; `HttpServer.listen` takes it as an app. */
-export class RoleEdge {
+export class RoleAdapter {
   private handler: Handler | null = null;
   private waiting: (() => void)[] = [];
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { RoleEdge } from '#node/host/edge';
+import { RoleAdapter } from '#node/host/role-adapter';
 
 /** An app that notes the requests that it gets. */
 function appOf(name: string, taken: string[]) {
@@ -11,17 +11,17 @@ function appOf(name: string, taken: string[]) {
 }
 
 test('a request goes to the present role, and one that comes during a change to the next', async () => {
-  const edge = new RoleEdge();
+  const adapter = new RoleAdapter();
   const taken: string[] = [];
-  const handle = edge.callback();
+  const handle = adapter.callback();
   const ask = (url: string) => handle({ url } as IncomingMessage, {} as ServerResponse);
-  edge.serve(appOf('secondary', taken));
+  adapter.serve(appOf('secondary', taken));
   await ask('/1');
-  edge.pause();
+  adapter.pause();
   const held = [ask('/2'), ask('/3')];
   await Promise.resolve();
   expect(taken).toEqual(['secondary /1']);
-  edge.serve(appOf('master', taken));
+  adapter.serve(appOf('master', taken));
   await Promise.all(held);
   expect(taken).toEqual(['secondary /1', 'master /2', 'master /3']);
 });
