@@ -32,7 +32,7 @@ import type { Topology } from '#protocol/topology';
 import type { QueuePublisher } from '../queue-publisher';
 import { type Answer, answerOf, answerTo, moveTo, problemAnswer } from './answers';
 import type { DirectReplies } from './direct-replies';
-import { type Fate, fateOf } from './fate';
+import { type Disposition, dispositionOf } from './disposition';
 import { type AppendMessage, entryIn, readAppend } from './message';
 import { RemovedDelivery } from './screening';
 import { authorize, mayLookUp } from './user-grant';
@@ -167,15 +167,15 @@ export class Intake {
     if ('kind' in request) return this.reject(delivery, request);
     const outcome = await this.submit(delivery, request);
     if (outcome === null) return false;
-    const fate = fateOf(outcome);
-    if (fate.is === 'later') return false;
+    const disposition = dispositionOf(outcome);
+    if (disposition.is === 'later') return false;
     const isCommitted = committedAt(this.options.master);
-    if (fate.is === 'rejected')
-      return this.reject(delivery, problemOfOutcome(fate.why, isCommitted), isUnmetCondition(fate.why));
+    if (disposition.is === 'rejected')
+      return this.reject(delivery, problemOfOutcome(disposition.why, isCommitted), isUnmetCondition(disposition.why));
     passTurn(delivery);
     await this.answer(delivery, await answerOf(outcome, this.options.master));
-    if (!isCommitted(fate.seq)) {
-      const commit = { seq: fate.seq, writeConcern: 'majority', timeoutMs: null } as const;
+    if (!isCommitted(disposition.seq)) {
+      const commit = { seq: disposition.seq, writeConcern: 'majority', timeoutMs: null } as const;
       const waited = await this.options.master.awaitConcern(commit, delivery.handle);
       if (waited?.outcome !== 'acknowledged') return false;
     }
@@ -208,7 +208,8 @@ export class Intake {
   private async reject(delivery: Delivery, problem: Problem, isConfirmed = false): Promise<boolean> {
     const { master, quorumAppend } = this.options;
     const isBlind = !mayLookUp(delivery.message, this.options);
-    const earlier = isBlind || problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierFate(delivery);
+    const earlier =
+      isBlind || problem.kind === PROBLEM_KINDS.idConflict ? null : await this.earlierDisposition(delivery);
     if (earlier?.is === 'later') return false;
     passTurn(delivery);
     if (quorumAppend && !isConfirmed && (await master.confirmRead()).outcome !== 'confirmed') return false;
@@ -221,13 +222,13 @@ export class Intake {
   }
 
   /** Repeats the append of a known id, which compares the texts and awaits the commit. */
-  private async earlierFate(delivery: Delivery): Promise<Fate | null> {
+  private async earlierDisposition(delivery: Delivery): Promise<Disposition | null> {
     const entry = entryIn(delivery.message);
     if (typeof entry?.id !== 'string' || this.options.seqOfId(entry.id) === null) return null;
     // No log has this head, so the repeat cannot become a new entry.
     const asked = { writeConcern: 'majority', timeoutMs: null, expectedSeq: Number.MAX_SAFE_INTEGER } as const;
     const outcome = await this.submit(delivery, { ...entry, ...asked });
-    return outcome === null ? { is: 'later' } : fateOf(outcome);
+    return outcome === null ? { is: 'later' } : dispositionOf(outcome);
   }
 
   private copyToRejected(delivery: Delivery, problem: Problem): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** Pins the bytes that clients get for each answer of the core, through every way of asking. */
 import pino from 'pino';
 import { answerOf } from '#master/broker/appends/answers';
-import { fateOf } from '#master/broker/appends/fate';
+import { dispositionOf } from '#master/broker/appends/disposition';
 import { createMaster, type MasterNode } from '#master/compose';
 import { readMasterSettings } from '#master/config';
 import type { Answer } from '#master/core/events';
@@ -61,7 +61,7 @@ const WAYS = {
   amqp: async (): Promise<string> => {
     const outcome = await appendUnit(node, { message: 'b', id: 'b', writeConcern: 1, timeoutMs: null }, STAYING);
     const { status, text } = await answerOf(outcome, node);
-    return `${status} ${fateOf(outcome).is}\n${text}`;
+    return `${status} ${dispositionOf(outcome).is}\n${text}`;
   },
 };
 

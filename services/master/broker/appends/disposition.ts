@@ -12,13 +12,13 @@
 import type { Failure, Outcome } from '#master/core/append';
 
 /** What happens to the message. */
-export type Fate =
+export type Disposition =
   | { readonly is: 'appended'; readonly seq: number }
   | { readonly is: 'rejected'; readonly why: Failure }
   | { readonly is: 'later' };
 
 /** The fate of a message whose append ended so. */
-export function fateOf(outcome: Outcome): Fate {
+export function dispositionOf(outcome: Outcome): Disposition {
   if (outcome.outcome === 'acknowledged' || outcome.outcome === 'trimmed') return { is: 'appended', seq: outcome.seq };
   if (outcome.outcome === 'refused')
     return outcome.problem === 'lost' ? { is: 'rejected', why: outcome } : { is: 'later' };

@@ -1,4 +1,4 @@
-import { fateOf } from '#master/broker/appends/fate';
+import { dispositionOf } from '#master/broker/appends/disposition';
 import type { Outcome } from '#master/core/append';
 
 const WAITED = { seq: 7, id: 'a', w: 3, acks: ['master'] } as const;
@@ -25,6 +25,6 @@ test.each<[string, Outcome, object]>([
   ['its id is reserved', { outcome: 'id-reserved' }, { is: 'rejected' }],
   ['more nodes than there are', { outcome: 'unsatisfiable', w: 4, nodes: 3 }, { is: 'rejected' }],
   ['the broker could not carry it', { outcome: 'too-large', bytesMax: 1 }, { is: 'rejected' }],
-])('%s', (_, outcome, fate) => {
-  expect(fateOf(outcome)).toMatchObject(fate);
+])('%s', (_, outcome, disposition) => {
+  expect(dispositionOf(outcome)).toMatchObject(disposition);
 });
