@@ -5,6 +5,6 @@ import type { Outcome } from '#master/core/append';
 export function appendUnit(master, request, client): Promise<Outcome> {
   const run = { at: 0, entries: [request], isBulk: 'entries' in request, ...request };
   return new Promise((resolve, failed) =>
-    master.append([run], client, { told: (_at, _count, outcome) => resolve(outcome), failed }),
+    master.append([run], client, { onOutcome: (_at, _count, outcome) => resolve(outcome), failed }),
   );
 }

@@ -235,12 +235,14 @@ export class Clients {
     }
     const taken = [...attempts];
     const check = this.rejectionCheck(first);
-    const told = (answer: Answer): void => {
+    const onOutcome = (answer: Answer): void => {
       check(answer);
       for (const [at, attempt] of taken.entries())
         if (this.open.delete(attempt)) this.take(attempt, answerOf(answer, at, taken.length), timeoutMs);
     };
-    const request = process.append({ entries, writeConcern, separate: true }, told, (count) => taken.splice(count));
+    const request = process.append({ entries, writeConcern, separate: true }, onOutcome, (count) =>
+      taken.splice(count),
+    );
     if (timeoutMs !== null) this.bound(taken, { request, timeoutMs });
     const rest = attempts.slice(taken.length).filter((attempt) => this.open.delete(attempt));
     for (const { operation } of rest) this.history.recordRefused(operation);

@@ -48,7 +48,7 @@ export class MasterProcess extends SimProcess<MasterHost> {
   /** The name under which the lock was taken last. */
   private lock = REPLIES;
   private lockedOut = false;
-  private readonly told = new Map<number, (answer: Answer, request: number) => void>();
+  private readonly listeners = new Map<number, (answer: Answer, request: number) => void>();
   /** Of the append that is being dispatched. */
   private took: ((count: number) => void) | undefined;
   private readonly replies = new Map<number, (reply: never) => void>();
@@ -84,9 +84,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** A client's request; returns its number at this process, by which the client may give up. */
-  append(ask: Ask, told: (answer: Answer, request: number) => void, took?: (count: number) => void): number {
+  append(ask: Ask, onOutcome: (answer: Answer, request: number) => void, took?: (count: number) => void): number {
     const request = this.world.nextRequest();
-    this.told.set(request, told);
+    this.listeners.set(request, onOutcome);
     this.took = took;
     this.dispatch({ type: 'append', request, ...ask, ts: this.world.timestamp, deferFlush: true });
     this.flushSoon();
@@ -94,9 +94,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** A linearizable read. */
-  read(told: (answer: ReadIndex) => void): void {
+  read(onOutcome: (answer: ReadIndex) => void): void {
     const request = this.world.nextRequest();
-    this.replies.set(request, told);
+    this.replies.set(request, onOutcome);
     this.dispatch({ type: 'readIndex', request });
   }
 
@@ -111,15 +111,15 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** An operator gives up the entries below `before`. */
-  trim(before: number, told: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
+  trim(before: number, onOutcome: (trim: Trim) => void, published?: number, way: TrimWay = {}): void {
     const request = this.world.nextRequest();
-    this.replies.set(request, told);
+    this.replies.set(request, onOutcome);
     this.enter(() => this.dispatch({ type: 'trim', request, before, published, ...way }));
   }
 
-  upgrade(told: (upgrade: Upgrade) => void): void {
+  upgrade(onOutcome: (upgrade: Upgrade) => void): void {
     const request = this.world.nextRequest();
-    this.replies.set(request, told);
+    this.replies.set(request, onOutcome);
     this.dispatch({ type: 'upgrade', request });
   }
 
@@ -131,9 +131,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   /** As `append` with w=1, but the caller flushes. */
-  appendHeld(message: string, holds: boolean, told: (answer: Answer, request: number) => void): number {
+  appendHeld(message: string, holds: boolean, onOutcome: (answer: Answer, request: number) => void): number {
     const request = this.world.nextRequest();
-    this.told.set(request, told);
+    this.listeners.set(request, onOutcome);
     const entries = [{ message, id: null }];
     this.dispatch({ type: 'append', request, entries, ts: this.world.timestamp, writeConcern: 1, deferFlush: holds });
     return request;
@@ -141,11 +141,11 @@ export class MasterProcess extends SimProcess<MasterHost> {
 
   /** Requests whose clients wait. */
   get waiting(): readonly number[] {
-    return [...this.told.keys()];
+    return [...this.listeners.keys()];
   }
 
   giveUp(request: number, why: 'timeout' | 'gone'): void {
-    if (why === 'gone' && this.told.delete(request)) this.gone.add(request);
+    if (why === 'gone' && this.listeners.delete(request)) this.gone.add(request);
     this.dispatch({ type: 'giveUp', request, why });
   }
 
@@ -412,9 +412,9 @@ export class MasterProcess extends SimProcess<MasterHost> {
   }
 
   private answer(request: number, answer: Answer): void {
-    const told = this.told.get(request);
-    this.told.delete(request);
-    if (told !== undefined) told(answer, request);
+    const onOutcome = this.listeners.get(request);
+    this.listeners.delete(request);
+    if (onOutcome !== undefined) onOutcome(answer, request);
     else if (!this.gone.has(request)) throw new BrokenInvariant(`${this.node} answers request ${request} again`);
   }
 }

@@ -63,14 +63,14 @@ export class Trimmer {
 
   /** Trims, and checks the answer. */
   ask(process: MasterProcess, before: number, way: TrimWay, done: () => void = () => undefined): void {
-    const told = (trim: Trim): void => {
+    const onOutcome = (trim: Trim): void => {
       if (trim.outcome !== 'done') return;
       this.done += 1;
       if (!way.isUnrecorded) this.check(process, trim.first, before);
       if (!way.isUnrecorded && way.purge) this.checkPurged(process, before);
       done();
     };
-    process.trim(before, told, undefined, way);
+    process.trim(before, onOutcome, undefined, way);
   }
 
   /** Seq of the first entry that RETENTION_AGE would keep. */

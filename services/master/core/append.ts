@@ -232,7 +232,7 @@ export interface Run extends AppendParams {
 /** Learns how the units of one request end. */
 export interface UnitListener {
   /** The units `at` … `at + count - 1` have ended so. Called once for each unit, in any order. */
-  told(at: number, count: number, outcome: Outcome): void;
+  onOutcome(at: number, count: number, outcome: Outcome): void;
   /** What became of some units cannot be told. */
   failed(error: unknown): void;
 }

@@ -99,7 +99,7 @@ export class Submission {
     const { events, waiting, tracing, dispatch, isConfirming } = this.parts;
     const { at, entries } = run;
     if (client.turn?.isLost() === true) {
-      this.listener.told(at, unitsIn(run), GONE);
+      this.listener.onOutcome(at, unitsIn(run), GONE);
       return 0;
     }
     const event = events.appendOf(run, this.order ?? run.order);
@@ -123,11 +123,11 @@ export class Submission {
   private tell(at: number, count: number, answer: Answer): void {
     const { listener } = this;
     if (answer.outcome === 'unreadable') return listener.failed(this.parts.lookups.failure);
-    if (answer.outcome !== 'refused' || this.isOrdered) return listener.told(at, count, answer as Outcome);
+    if (answer.outcome !== 'refused' || this.isOrdered) return listener.onOutcome(at, count, answer as Outcome);
     // A unit that the private order refuses gets the refusal that caused it.
     this.firstRefusal ??= answer;
     const { problem, detail, retryAfterS } = answer.problem === 'out-of-order' ? this.firstRefusal : answer;
-    listener.told(at, count, { ...answer, problem, detail, retryAfterS });
+    listener.onOutcome(at, count, { ...answer, problem, detail, retryAfterS });
   }
 
   /** Not a task: that would wait until the core has finished a large append, which leaving cancels. */

@@ -21,7 +21,7 @@ export class VoterClocks {
   /** By how much the clock of each node was ahead of the monotonic one when it was last heard. */
   private readonly offsets = new Map<string, number>();
   /** The offsets when the time was last told. A clock that is heard later has made no step. */
-  private told: ReadonlyMap<string, number> = new Map();
+  private reported: ReadonlyMap<string, number> = new Map();
   private step = 0;
 
   /** The node's clock showed `time`. */
@@ -63,9 +63,9 @@ export class VoterClocks {
     const offsetOf = ({ node }: Voter): number => this.offsets.get(node) ?? Number.NEGATIVE_INFINITY;
     const offset = majorityIndex(voters, offsetOf);
     if (!Number.isFinite(offset)) return null;
-    this.step = offset - majorityIndex(voters, (voter) => this.told.get(voter.node) ?? offsetOf(voter));
+    this.step = offset - majorityIndex(voters, (voter) => this.reported.get(voter.node) ?? offsetOf(voter));
     if (this.stepMs !== null) return null;
-    this.told = new Map(this.offsets);
+    this.reported = new Map(this.offsets);
     return now + offset;
   }
 

@@ -78,7 +78,7 @@ export class FakeMaster implements MasterPort {
   append(runs: readonly Run[], client: WaitingClient, listener: UnitListener): void {
     const tell = (at: number, ending: Promise<Outcome>) =>
       void ending.then(
-        (outcome) => listener.told(at, 1, outcome),
+        (outcome) => listener.onOutcome(at, 1, outcome),
         (error) => listener.failed(error),
       );
     for (const run of runs) {

@@ -46,7 +46,7 @@ export class Appends {
 
   constructor(
     private readonly world: World,
-    private readonly told: (id: string, outcome: AppendOutcome) => void,
+    private readonly onOutcome: (id: string, outcome: AppendOutcome) => void,
   ) {}
 
   get answered(): readonly AnsweredAppends[] {
@@ -135,7 +135,7 @@ export class Appends {
     this.lastEnded = clientOf(append, outcome.status, node);
     if (outcome.status === 'acknowledged') this.acknowledged.push({ id: append.id, client: this.lastEnded });
     this.outcomes.set(append.id, outcome);
-    this.told(append.id, outcome);
+    this.onOutcome(append.id, outcome);
   }
 
   /** @param owed appends that are due by now, and parts of one */

@@ -51,7 +51,7 @@ export class LabCluster implements Stage {
   /** @param told how the user's appends end, by id */
   constructor(
     readonly setup: Setup,
-    told: (id: string, outcome: AppendOutcome) => void,
+    onOutcome: (id: string, outcome: AppendOutcome) => void,
   ) {
     const random = new SeededRandom(setup.seed).split('lab');
     const rule = setup.without === undefined ? null : RULES[setup.without];
@@ -70,7 +70,7 @@ export class LabCluster implements Stage {
     this.world = new World(options, { ...CALM }, random);
     this.journal = new Journal(this.world);
     this.traffic = new Traffic(this.world, this.journal);
-    this.appends = new Appends(this.world, told);
+    this.appends = new Appends(this.world, onOutcome);
     this.faults = new NodeFaults(this.world, random.split('node faults'));
     this.checker = new LabChecker(this);
     this.world.watcher = rule === null ? this.checker : withoutChecks(this.checker);

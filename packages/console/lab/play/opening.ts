@@ -22,12 +22,12 @@ export interface Opened {
  * @param told how the user's appends end, by id
  * Throws an `AddressError` for an unknown scene, step or rule.
  */
-export function openStage(address: Address, told: (id: string, outcome: AppendOutcome) => void): Opened {
+export function openStage(address: Address, onOutcome: (id: string, outcome: AppendOutcome) => void): Opened {
   switch (address.what) {
     case 'run':
       return { stage: new SeedRun(address.wish), cluster: null, scene: null };
     case 'play': {
-      const cluster = new LabCluster(address.setup, told);
+      const cluster = new LabCluster(address.setup, onOutcome);
       cluster.follow(replay(cluster, address.acts));
       return { stage: cluster, cluster, scene: null };
     }
@@ -39,7 +39,7 @@ export function openStage(address: Address, told: (id: string, outcome: AppendOu
       const { without } = address;
       if (without !== undefined && without !== scene.rule)
         throw new AddressError(`The scene ${scene.id} cannot be played without the rule ${without}.`);
-      const cluster = new LabCluster({ ...scene.setup, without }, told);
+      const cluster = new LabCluster({ ...scene.setup, without }, onOutcome);
       const play = new ScenePlay(scene, cluster);
       cluster.follow(play.course());
       return { stage: cluster, cluster, scene: play };

@@ -46,8 +46,8 @@ export class Session {
   private owedMs = 0;
 
   /** @param told how the user's appends end, by id; after a step back in time possibly again */
-  constructor(private readonly told: (id: string, outcome: AppendOutcome) => void) {
-    this.opened = openStage(this.address, told);
+  constructor(private readonly onOutcome: (id: string, outcome: AppendOutcome) => void) {
+    this.opened = openStage(this.address, onOutcome);
   }
 
   get stage(): Stage {
@@ -85,7 +85,7 @@ export class Session {
 
   /** Shows something else. Throws an `AddressError`, and changes nothing then. */
   open(address: Address): void {
-    const opened = openStage(address, this.told);
+    const opened = openStage(address, this.onOutcome);
     this.undo(this.actsAfter(0));
     this.address = address;
     this.opened = opened;
@@ -120,7 +120,7 @@ export class Session {
 
   /** Goes to that time, back or ahead, by the next calls of `pass`. */
   seek(atMs: number): void {
-    if (atMs < this.nowMs) this.opened = openStage(this.address, this.told);
+    if (atMs < this.nowMs) this.opened = openStage(this.address, this.onOutcome);
     this.wantedMs = Math.min(atMs, TIME_MS_MAX);
   }
 
@@ -134,11 +134,11 @@ export class Session {
   stepBack(): void {
     this.pause();
     const { busySteps } = this.stage.world.trace;
-    this.opened = openStage(this.address, this.told);
+    this.opened = openStage(this.address, this.onOutcome);
     const beforeLastEvent = this.runToStep(busySteps - 1);
     if (this.stage.world.trace.busySteps < busySteps) return;
     // That event made several machines step.
-    this.opened = openStage(this.address, this.told);
+    this.opened = openStage(this.address, this.onOutcome);
     this.runToStep(beforeLastEvent);
   }
 
@@ -218,7 +218,7 @@ export class Session {
   }
 
   private undo(acts: readonly TimedAct[]): void {
-    for (const { act } of acts) if (act.do === 'append') this.told(act.id, UNDONE);
+    for (const { act } of acts) if (act.do === 'append') this.onOutcome(act.id, UNDONE);
   }
 
   private due(realMs: number): number {

@@ -191,7 +191,7 @@ export class Intake {
     for (let attempt = 1; this.holds(delivery); attempt += 1) {
       if (master.readiness().ready) {
         const outcome = await new Promise<Outcome>((resolve, failed) =>
-          master.append([run], this.clientOf(delivery), { told: (_at, _count, ended) => resolve(ended), failed }),
+          master.append([run], this.clientOf(delivery), { onOutcome: (_at, _count, ended) => resolve(ended), failed }),
         );
         if (outcome.outcome !== 'refused' || outcome.problem === 'lost' || delivery.passTurn === null) return outcome;
       }

@@ -273,17 +273,20 @@ export class Admission {
   }
 
   /** Answers a request that appends nothing. Clients do not retry a final answer, so none may be stale. */
-  private reject(event: Append | Await, told: Answer, moment: Moment, isExpired = false): void {
+  private reject(event: Append | Await, outcome: Answer, moment: Moment, isExpired = false): void {
     const { master } = this;
     const { now, leadership, out } = moment;
     const { request } = event;
-    if (!mayBeStale(told, master.commit)) return answer(request, told, moment);
+    if (!mayBeStale(outcome, master.commit)) return answer(request, outcome, moment);
     const fate = event.type === 'append' && hasIds(event) ? ({ stored: 'unknown' } as const) : {};
     const canConfirm = master.isAuthoritative && master.hasVoters && !master.isStopping;
     const refusal = canConfirm ? null : master.refusal(now);
     if (refusal !== null) return answer(request, { ...refusal, ...fate }, moment);
-    const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(told) && !isExpired;
-    leadership?.answerConfirmed({ result: { do: 'answer', request, answer: told }, since: now, fate, isOrdered }, out);
+    const isOrdered = event.type === 'append' && event.order !== undefined && isUnmetCondition(outcome) && !isExpired;
+    leadership?.answerConfirmed(
+      { result: { do: 'answer', request, answer: outcome }, since: now, fate, isOrdered },
+      out,
+    );
   }
 
   private answerToClash({ entries }: Append, clash: Clash, now: number): Answer {
@@ -415,15 +418,15 @@ function readingOf(event: Append | Await, draft: Draft | null): Reading {
 }
 
 /** Whether the answer is final, and a later master's log could give another. */
-function mayBeStale(told: Answer, commit: number): boolean {
-  if (told.outcome === 'id-conflict') return told.seq > commit;
-  return isUnmetCondition(told) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(told.outcome);
+function mayBeStale(outcome: Answer, commit: number): boolean {
+  if (outcome.outcome === 'id-conflict') return outcome.seq > commit;
+  return isUnmetCondition(outcome) || ['ids-known', 'id-reserved', 'unsatisfiable'].includes(outcome.outcome);
 }
 
 function hasIds({ entries }: Append): boolean {
   return entries.some(({ id }) => id !== null);
 }
 
-function answer(request: number, told: Answer, { out }: Moment): void {
-  out.push({ do: 'answer', request, answer: told });
+function answer(request: number, outcome: Answer, { out }: Moment): void {
+  out.push({ do: 'answer', request, answer: outcome });
 }

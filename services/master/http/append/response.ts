@@ -52,7 +52,7 @@ export class AppendResponse implements UnitListener {
     this.isLine = units.head.framing === 'separate' || units.head.framing === 'lines';
   }
 
-  told(at: number, count: number, outcome: Outcome): void {
+  onOutcome(at: number, count: number, outcome: Outcome): void {
     this.ended.set(at, { count, outcome, answer: this.units.lines.has(at) ? this.answerOf(at, outcome) : undefined });
     if (this.isLine) this.epoch ??= this.master.reader.position().epoch;
     if (at === this.at) this.wake?.();

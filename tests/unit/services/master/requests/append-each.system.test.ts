@@ -391,7 +391,7 @@ describe('a line of a request with atomic=false', () => {
       const entries = [0, 1].map((line) => ({ message: `m${at + line}`, id: null }));
       return { at, entries, writeConcern, timeoutMs: 60_000 };
     };
-    const lines = { told: (...what: unknown[]) => told.push(what), failed: (error: unknown) => told.push(error) };
+    const lines = { onOutcome: (...what: unknown[]) => told.push(what), failed: (error: unknown) => told.push(error) };
     node.append([section(0, 1), section(2, 2), section(4, 3)], client, lines);
     await eventually('the first two are acknowledged', () => expect(told).toHaveLength(1));
     (leave as unknown as () => void)();
@@ -642,11 +642,11 @@ describe('a large request', () => {
     const sections = [0, 1, 2, 3, 4].map((at) => ({ at, entries: entriesOf(1_024, at * 1_024), ...PARAMS, ...more }));
     return new Promise((resolve, failed) => {
       const outcomes = new Map<number, string>();
-      const told: UnitListener['told'] = (at, _, outcome) => {
+      const onOutcome: UnitListener['onOutcome'] = (at, _, outcome) => {
         outcomes.set(at, 'problem' in outcome ? outcome.problem : outcome.outcome);
         if (outcomes.size === 5) resolve(sections.map((each) => outcomes.get(each.at) ?? ''));
       };
-      node.append(sections, CLIENT, { told, failed });
+      node.append(sections, CLIENT, { onOutcome, failed });
     });
   }
 
@@ -725,7 +725,7 @@ describe('a large request', () => {
     const [reads, lookups] = [jest.spyOn(store, 'read'), jest.spyOn(store, 'seqOfId')];
     await new Promise<void>((resolve, failed) => {
       const runs = [0, 1_024, 2_048].map((at) => ({ at, entries: entriesOf(1_024, at), ...PARAMS, order: ORDER }));
-      node.append(runs, CLIENT, { told: (at) => at === 3_071 && resolve(), failed });
+      node.append(runs, CLIENT, { onOutcome: (at) => at === 3_071 && resolve(), failed });
     });
     const last = lookups.mock.calls.findIndex(([id]) => id === 'id-3071');
     expect(reads.mock.invocationCallOrder[0]).toBeLessThan(lookups.mock.invocationCallOrder[last]);

@@ -92,7 +92,7 @@ beforeEach(async () => {
   const append: MasterNode['append'] = (runs, client, listener) => {
     traces.push(client.traceHeaders);
     new Promise((resolve) => resolve(intercept(client))).then(
-      (outcome) => (outcome ? listener.told(0, 1, outcome) : node.append(runs, client, listener)),
+      (outcome) => (outcome ? listener.onOutcome(0, 1, outcome) : node.append(runs, client, listener)),
       listener.failed,
     );
   };

@@ -60,15 +60,15 @@ describe('a change of the list', () => {
 
   test('that takes a node in is told when it is committed, and takes no queue away', () => {
     const harness = leadershipOfThree();
-    const told = () => harness.effects.filter((effect) => effect.do === 'reply');
+    const onOutcome = () => harness.effects.filter((effect) => effect.do === 'reply');
     harness.do((out) => harness.leadership.awaitChange({ type: 'admit', request: 901, node: 's3' }, out));
     harness.membership.want({ type: 'admit', node: 's3' });
     harness.changeConfiguration();
     harness.store();
     expect(harness.configuration.members).toEqual(['s1', 's2', 's3']);
-    expect(told()).toEqual([]);
+    expect(onOutcome()).toEqual([]);
     harness.ack('s1');
-    expect(told()).toEqual([
+    expect(onOutcome()).toEqual([
       { do: 'reply', to: 'memberChange', request: 901, reply: { outcome: 'done', isNew: true } },
     ]);
     expect(harness.effects.map((effect) => effect.do)).not.toContain('removeMember');

@@ -32,7 +32,7 @@ class LineMaster extends FakeMaster {
   acknowledgeAll({ at, entries }: Pick<Run, 'at' | 'entries'>): void {
     const seq = this.reader.head + entries.length;
     this.reader.moveHead(seq);
-    this.lines?.told(at, entries.length, {
+    this.lines?.onOutcome(at, entries.length, {
       outcome: 'acknowledged',
       repeated: false,
       first: seq - entries.length + 1,
