@@ -66,7 +66,7 @@ export interface RunResult {
   readonly acknowledged: number;
   readonly refused: number;
   readonly unknown: number;
-  readonly cuts: number;
+  readonly truncations: number;
   readonly leaderships: number;
   /** Trims that took effect. */
   readonly trims: number;
@@ -219,7 +219,7 @@ export class Simulation {
       acknowledged,
       refused,
       unknown,
-      cuts: checker.cuts,
+      truncations: checker.truncations,
       leaderships: checker.leaderships,
       trims: this.trimmer.done,
       acts: this.nemesis.counts,
@@ -446,8 +446,8 @@ export class Simulation {
     this.history.judge(entries);
     const fault = consumptionFault(entries, CONSUMER);
     if (fault !== null) throw new Violation('C1', fault);
-    if (keepsAll(this.profile) && this.checker.wholeCuts > 0)
-      throw new Violation('S4', `${this.checker.cuts} entries were cut, and the one master has kept its disk`);
+    if (keepsAll(this.profile) && this.checker.wholeTruncations > 0)
+      throw new Violation('S4', `${this.checker.truncations} entries were cut, and the one master has kept its disk`);
   }
 
   /** A node hides only entries that the final log has trimmed, or that a master gave up without a commit. */

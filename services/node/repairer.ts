@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { DropEffect } from '#protocol/log/drops';
 import type { OutlineView } from '#protocol/log/outline';
 import { Repair, type RepairEffect, type RepairFacts, wantedHoles } from '#protocol/log/repair';
-import { lossOf, type Unrepaired } from '#protocol/log/repair-cut';
+import { lossOf, type Unrepaired } from '#protocol/log/repair-truncation';
 import type { MessageOf, WireMessage } from '#protocol/wire/messages';
 import type { LogStore } from '#storage/log-store';
 import { isPassing, isRepairing } from '#storage/storage-fault';

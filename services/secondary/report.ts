@@ -39,7 +39,7 @@ export class SecondaryReporter {
       commit: view.commit,
       leader: view.leaderAt(now),
       nodes: nodesOf(view),
-      cut: view.lastCut,
+      cut: view.lastTruncation,
       trouble: troubleOf(health),
       buffered: view.bufferedRanges,
       isCatchingUp: health.catchUp !== undefined,

@@ -41,7 +41,7 @@ export function brokenBy(
   copies: number,
   isExcused = false,
 ): Broken | null {
-  const cut = fromOutside ? null : brokenByCut(before, after);
+  const cut = fromOutside ? null : brokenByTruncation(before, after);
   const beginning = cut ?? brokenBeginning(before, after);
   if (beginning !== null) return beginning;
   for (const ack of after.acked) {
@@ -52,7 +52,7 @@ export function brokenBy(
   return isExcused ? null : brokenAcks(after);
 }
 
-function brokenByCut(before: State, after: State): Broken | null {
+function brokenByTruncation(before: State, after: State): Broken | null {
   for (const [at, was] of before.nodes.entries()) {
     const is = after.nodes[at];
     if (is === undefined || is === was) continue;

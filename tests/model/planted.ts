@@ -52,7 +52,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
   {
     // The commit index alone holds a node back from that, where it is on disk.
     name: 'follows a master whatever log it has, and trusts it to cut',
-    rules: { ...REAL_RULES, mayFollow: () => true, isForeign: () => false, cutTo: (_node, common) => common },
+    rules: { ...REAL_RULES, mayFollow: () => true, isForeign: () => false, truncateTo: (_node, common) => common },
     setup: { ...SMALL, most: { ...most, strangeFolders: 'anybody' } },
     start: 'grown',
     depth: 4,
@@ -79,7 +79,7 @@ export const PLANTED_CHANGES: readonly PlantedChange[] = [
   },
   {
     name: 'cuts below its commit index',
-    rules: { ...REAL_RULES, cutTo: (_node, common) => common },
+    rules: { ...REAL_RULES, truncateTo: (_node, common) => common },
     setup: { ...SMALL, standby: true, most: { ...most, losses: 0, forces: true } },
     start: 'grown',
     depth: 6,

@@ -72,7 +72,7 @@ export const REAL_RULES = {
    * Where a follower cuts to agree with its master: null where it says that its log differs, and
    * cuts nothing.
    */
-  cutTo(node: Folder, common: number): number | null {
+  truncateTo(node: Folder, common: number): number | null {
     return common < node.commit ? null : common;
   },
 

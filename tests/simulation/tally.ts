@@ -7,7 +7,7 @@ export class Tally {
   acknowledged = 0;
   refused = 0;
   unknown = 0;
-  cuts = 0;
+  truncations = 0;
   leaderships = 0;
   simulatedMs = 0;
   private readonly guarantees = new Map<string, number>();
@@ -20,7 +20,7 @@ export class Tally {
     this.acknowledged += result.acknowledged;
     this.refused += result.refused;
     this.unknown += result.unknown;
-    this.cuts += result.cuts;
+    this.truncations += result.truncations;
     this.leaderships += result.leaderships;
     this.simulatedMs += result.simulatedMs;
     this.guarantees.set(result.guarantee, (this.guarantees.get(result.guarantee) ?? 0) + 1);
@@ -40,7 +40,7 @@ export class Tally {
     for (const { rule } of this.failures) byRule.set(rule, (byRule.get(rule) ?? 0) + 1);
     return [
       `${this.runs} runs in ${seconds.toFixed(1)} s: ${(this.runs / seconds).toFixed(1)} a second, ${Math.round(this.steps / seconds)} steps a second`,
-      `a run: ${per(this.steps)} steps, ${per(this.simulatedMs / 1000)} s simulated, ${per(this.leaderships)} reigns, ${per(this.acknowledged)} acknowledged, ${per(this.refused)} refused, ${per(this.unknown)} unknown, ${per(this.cuts)} entries cut`,
+      `a run: ${per(this.steps)} steps, ${per(this.simulatedMs / 1000)} s simulated, ${per(this.leaderships)} reigns, ${per(this.acknowledged)} acknowledged, ${per(this.refused)} refused, ${per(this.unknown)} unknown, ${per(this.truncations)} entries cut`,
       [...this.guarantees].map(([guarantee, count]) => `${count} ${guarantee}`).join(', '),
       `${this.failures.length} failed ${[...byRule].map(([rule, count]) => `${rule}: ${count}`).join(', ')}`,
       ...this.failures.slice(0, 40).map(({ seed, what }) => `  seed ${seed}: ${what}`),

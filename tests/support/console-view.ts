@@ -14,7 +14,7 @@ export function nodeView(id: string, change: Partial<NodeView> = {}): NodeView {
     applied: 0,
     commit: 0,
     buffered: [],
-    cut: null,
+    truncated: null,
     isCatchingUp: false,
     queue: { messages: 0, bytes: 0 },
     lastSeenMs: 120,

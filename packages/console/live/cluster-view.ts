@@ -128,7 +128,7 @@ function nodeView(id: string, { known, leading, ageOf }: Around): NodeView {
     acked: heard?.acked ?? undefined,
     commit: report?.commit ?? 0,
     buffered: secondary?.buffered ?? [],
-    cut: report?.cut ?? null,
+    truncated: report?.cut ?? null,
     isCatchingUp: secondary?.isCatchingUp ?? false,
     queue: member?.queue ?? null,
     lastSeenMs: heard === null || heard.heardMs === null ? null : ageOf(heard.heardMs),

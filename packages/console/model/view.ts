@@ -70,7 +70,7 @@ export interface NodeView {
   /** Entries that it holds out of order, above `applied`. */
   readonly buffered: readonly SeqRange[];
   /** The last part of its log that was cut by a new master; null: none since it started. */
-  readonly cut: SeqRange | null;
+  readonly truncated: SeqRange | null;
   /** The newest epoch in its log, if that has no entry yet; left out: not known. */
   readonly emptyEpoch?: number | null;
   /** It fetches entries from others instead of its queue. */

@@ -65,9 +65,9 @@ interface LogEvents {
 
 export class LogChecker implements Watcher {
   /** Entries that were cut off a disk. */
-  cuts = 0;
+  truncations = 0;
   /** Those of them that completed an append: the rest may belong to torn units. */
-  wholeCuts = 0;
+  wholeTruncations = 0;
   /** Reigns that took appends. */
   leaderships = 0;
   readonly committed = new CommitBook();
@@ -196,12 +196,12 @@ export class LogChecker implements Watcher {
       throw new Violation('S2', `${disk.node} drops ${index}, and its disk knows of no committed trim that says so`);
   }
 
-  cut(disk: DiskModel, record: LogRecord): void {
+  truncated(disk: DiskModel, record: LogRecord): void {
     const { outline, ids, savedCommit } = this.tracedOf(disk);
     outline.truncateAfter(record.index - 1);
     if (record.id !== null) {
-      this.cuts += 1;
-      if (!isInsideUnit(record)) this.wholeCuts += 1;
+      this.truncations += 1;
+      if (!isInsideUnit(record)) this.wholeTruncations += 1;
       if (ids.get(record.id) === record) ids.delete(record.id);
     }
     if (!this.ledger.remembers) return;
@@ -218,7 +218,7 @@ export class LogChecker implements Watcher {
     if (machine instanceof MasterMachine && event.type === 'wire')
       this.hear(machine, (event as Extract<MasterEvent, { type: 'wire' }>).message);
     if (event.type === 'trim') this.trims.record(event as TrimLog, process.shown, effects as readonly MasterEffect[]);
-    if ('message' in event) this.checkCut(process, event.message as WireMessage, effects);
+    if ('message' in event) this.checkTruncation(process, event.message as WireMessage, effects);
     const durable = process.shown.durableIndex;
     if (durable > disk.platter.length)
       throw new Violation('S2', `${node} shows ${durable} records and has ${disk.platter.length}`);
@@ -309,7 +309,7 @@ export class LogChecker implements Watcher {
   }
 
   /** A cut is judged by the log of whoever said that the logs part. */
-  private checkCut({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
+  private checkTruncation({ node, disk }: SimProcess, message: WireMessage, effects: readonly { do: string }[]): void {
     if (message.type !== 'diverged' || !effects.some((effect) => effect.do === 'truncate')) return;
     const { identity } = this.tracedOf(disk).outline;
     if (!isPrefixOf(identity, message.log))

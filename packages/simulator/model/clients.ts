@@ -252,12 +252,12 @@ export class Clients {
   /** An unmet condition is a linearizable read that begins now. */
   private rejectionCheck({ operation, process }: Attempt): (answer: Answer) => void {
     const { view } = process.machine;
-    const { commit, cuts } = view;
+    const { commit, truncations } = view;
     const isUpgraded = view.outline.formatIndex !== null;
     const floor = this.history.beginRead();
     return (answer) => {
       if (!isUnmetCondition(answer)) return;
-      if (view.cuts === cuts) checkRejection(operation, answer, process, { commit, isUpgraded });
+      if (view.truncations === truncations) checkRejection(operation, answer, process, { commit, isUpgraded });
       if (!this.wishes.isForced && this.world.options.quorumAppend) this.history.endRead(floor, view.lastSeq);
     };
   }

@@ -44,7 +44,7 @@ export interface DiskSnapshot {
 
 export interface DiskWatcher {
   stored(disk: DiskModel, record: LogRecord): void;
-  cut(disk: DiskModel, record: LogRecord): void;
+  truncated(disk: DiskModel, record: LogRecord): void;
   dropped(disk: DiskModel, index: number): void;
   savedHardState(disk: DiskModel, hardState: HardState): void;
 }
@@ -244,7 +244,7 @@ export class DiskModel {
     this.queue = [];
     for (const task of left) {
       if (!random.chance(faults.tornRate)) break;
-      if ('after' in task) this.cut(task.after);
+      if ('after' in task) this.truncated(task.after);
       else if (this.full || !this.land(task.records, random.below(task.records.length + 1))) break;
     }
     this.view = [...this.platter];
@@ -397,7 +397,7 @@ export class DiskModel {
     const { random, faults } = this.parts;
     if ('after' in task) {
       this.queue.shift();
-      this.cut(task.after);
+      this.truncated(task.after);
     } else if (random.chance(faults.brokenRate)) {
       this.land(task.records, random.below(task.records.length + 1));
       this.queue = [];
@@ -441,12 +441,12 @@ export class DiskModel {
     return count === records.length;
   }
 
-  private cut(after: number): void {
+  private truncated(after: number): void {
     if (after >= this.platter.length) return;
     if (after < this.base)
       throw new BrokenInvariant(`${this.node} is cut after ${after}, and begins after ${this.base}`);
-    const cut = this.platter.splice(after);
+    const truncated = this.platter.splice(after);
     this.running.length = after;
-    for (const record of cut) this.parts.watcher?.cut(this, record);
+    for (const record of truncated) this.parts.watcher?.truncated(this, record);
   }
 }

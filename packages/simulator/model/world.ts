@@ -265,7 +265,7 @@ export class World {
     if (known !== undefined) return known;
     const watcher: DiskWatcher = {
       stored: (disk, record) => this.watcher?.stored(disk, record),
-      cut: (disk, record) => this.watcher?.cut(disk, record),
+      truncated: (disk, record) => this.watcher?.truncated(disk, record),
       dropped: (disk, index) => this.watcher?.dropped(disk, index),
       savedHardState: (disk, hardState) => this.watcher?.savedHardState(disk, hardState),
     };

@@ -169,13 +169,13 @@ export class MasterView extends ElectionView implements AvailabilityFacts {
   }
 
   /** Number of truncations of the log. */
-  get cuts(): number {
-    return this.state.log.cuts;
+  get truncations(): number {
+    return this.state.log.truncations;
   }
 
-  /** As `ReplicaLog.lastCut`. */
-  get lastCut(): SeqRange | null {
-    return this.state.log.lastCut;
+  /** As `ReplicaLog.lastTruncation`. */
+  get lastTruncation(): SeqRange | null {
+    return this.state.log.lastTruncation;
   }
 
   get isStopping(): boolean {

@@ -57,7 +57,7 @@ export class MasterReporter {
       commit,
       leader: this.leader(health),
       nodes: view.nodes,
-      cut: view.lastCut,
+      cut: view.lastTruncation,
       trouble: troubleOf(health),
       holdsLock: view.link.connected && !view.leaderStatus.isLockedOut && !view.leaderStatus.hasReleasedLock,
       voters,

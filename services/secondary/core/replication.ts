@@ -85,10 +85,10 @@ export class Replication {
     if (!ballot.isDurable || !ballot.follows(ends)) return;
     if (!integrity.agrees) return integrity.recordDiverged(now, ends, out);
     if (this.view.isSynced) return;
-    const cut = log.cutFor(ends, { epoch: ends.epoch }, out);
-    if (cut === null) return;
-    if (cut.isRefused) {
-      const refused = { ...cut.facts, commit: log.commitSeq, masterLog: ends.log };
+    const truncation = log.truncateFor(ends, { epoch: ends.epoch }, out);
+    if (truncation === null) return;
+    if (truncation.isRefused) {
+      const refused = { ...truncation.facts, commit: log.commitSeq, masterLog: ends.log };
       out.push(trace('error', 'log.master-lacks-committed', refused));
       return this.becomeDiffering(now, log.outline.lastIndex, out);
     }

@@ -68,9 +68,9 @@ export class SecondaryView {
     return this.parts.placement.buffer.ranges;
   }
 
-  /** As `ReplicaLog.lastCut`. */
-  get lastCut(): SeqRange | null {
-    return this.parts.log.lastCut;
+  /** As `ReplicaLog.lastTruncation`. */
+  get lastTruncation(): SeqRange | null {
+    return this.parts.log.lastTruncation;
   }
 
   /** Seq of the first entry that readers see; above `applied` when they see none. */

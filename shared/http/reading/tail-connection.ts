@@ -135,7 +135,7 @@ export class Tail {
    * The log was truncated from `before` to `head`. A reader that waits for an entry beyond `before`
    * has seen none of the removed entries; one that is not judged yet will be judged later.
    */
-  recordCut({ before, head }: { readonly before: number; readonly head: number }): void {
+  recordTruncation({ before, head }: { readonly before: number; readonly head: number }): void {
     if (this.next <= head + 1 || this.next > before + 1) return;
     this.next = head + 1;
     this.owed ??= 'cut';

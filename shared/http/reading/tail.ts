@@ -82,7 +82,7 @@ export class EntryTails {
   private staleCheck: NodeJS.Timeout | null = null;
   private head = 0;
   /** Number of truncations so far: what was read before the last one is void. */
-  private cuts = 0;
+  private truncations = 0;
 
   constructor(private readonly options: EntryTailsOptions) {
     this.slices = options.slices ?? new Slices(options.reader);
@@ -104,7 +104,7 @@ export class EntryTails {
    */
   follow(response: ServerResponse, query: TailQuery): void {
     const { stalledMs = CLIENT_LIMITS.stalledMs, seqGraceMs = CLIENT_LIMITS.seqGraceMs } = this.options;
-    this.noticeCut();
+    this.noticeTruncation();
     const { endOf, logEndOf, firstOf, isTrimmedFrom, omitsTrimmed, nextChunk, pause, judge, resetText, progressText } =
       this;
     const { stream = null, committed } = query;
@@ -154,16 +154,16 @@ export class EntryTails {
 
   /** The first events of a scan; null when the log was truncated meanwhile. */
   private readonly nextChunk = async (scan: EntryScan, wanted: Wanted): Promise<EventChunk | null> => {
-    const { cuts } = this;
+    const { truncations } = this;
     const { read } = wanted;
     // After a truncation the scan is void, and its result must not be shared.
     const work = async (): Promise<ChargedChunk> =>
-      cuts === this.cuts ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
+      truncations === this.truncations ? this.eventsOf(scan, wanted) : chargedChunk(NOTHING, 0);
     const { chunk } = await read.hold(
       () => read.step(work, ({ readBytes }) => readBytes),
       ({ charge }) => charge,
     );
-    return cuts === this.cuts ? chunk : null;
+    return truncations === this.truncations ? chunk : null;
   };
 
   /** All readers that ask for the same scan share what is read. */
@@ -204,7 +204,7 @@ export class EntryTails {
 
   private moved(): void {
     if (this.tails.size === 0) return;
-    this.noticeCut();
+    this.noticeTruncation();
     const foreign = this.options.reader.foreign();
     for (const tail of this.tails) {
       if (foreign !== null && tail.query.log === null) tail.cutOff(foreignLog(foreign));
@@ -214,14 +214,14 @@ export class EntryTails {
     this.watches.commit.moved();
   }
 
-  private noticeCut(): void {
+  private noticeTruncation(): void {
     const { head } = this.options.reader.position();
     const before = this.head;
     this.head = head;
     if (head >= before) return;
-    this.cuts += 1;
+    this.truncations += 1;
     this.forgetReads();
-    for (const tail of this.tails) tail.recordCut({ before, head });
+    for (const tail of this.tails) tail.recordTruncation({ before, head });
   }
 
   private forget(tail: Tail): void {

@@ -325,7 +325,7 @@ export class LogOutline {
    * Index after which this log has to be truncated to agree with one that answered `diverged`: the
    * follower's half of KIP-595's truncation.
    */
-  cutFor({ endEpoch, endReign, endIndex }: EpochEnd): number {
+  truncationIndexFor({ endEpoch, endReign, endIndex }: EpochEnd): number {
     const own = this.endOfEpoch(endEpoch);
     if (own.epoch !== endEpoch) return own.index;
     return own.reign === endReign ? Math.min(own.index, endIndex) : this.endOfEpoch(endEpoch - 1).index;

@@ -18,8 +18,8 @@ import { othersOf } from '../nodes';
 import type { LogRecord } from '../record';
 import { type MessageOf, type Sender, saidEnd, type WireMessage } from '../wire/messages';
 import type { DropEffect } from './drops';
-import { lossOf } from './repair-cut';
 import { answerRepair, type SourceFacts } from './repair-source';
+import { lossOf } from './repair-truncation';
 import type { FetchEffect } from './replica-log';
 
 /** Consecutive committed records that a store cannot read. */

@@ -4,7 +4,7 @@
  *     append ──▶ collecting ──flush──▶ storing ──stored──▶ durable
  *                    └──────────┬─────────┴───────────────────┘
  *                               ├─ dropUnstored: a write failed; durable records stay
- *                               └─ cutFor: the log is truncated to follow another node's log
+ *                               └─ truncateFor: the log is truncated to follow another node's log
  *
  * It owns the outline (epochs and control records), the group commit, the checksum trail and the
  * commit index. All positions are indexes of records unless they say `Seq`; 0 is "nothing yet".
@@ -83,7 +83,7 @@ export interface SeqRange {
 }
 
 /** The result of a `diverged` answer. */
-interface Cut {
+interface Truncation {
   /** True: it asked for the removal of a committed record, so nothing was changed. */
   readonly isRefused: boolean;
   /** For traces: the seq at the cut, the last seq before it, and the caller's own facts. */
@@ -243,12 +243,12 @@ export class ReplicaLog {
   }
 
   /** Number of truncations. While it is the same, each record keeps its index. */
-  get cuts(): number {
+  get truncations(): number {
     return this.removals;
   }
 
   /** The entries that were last truncated to follow another node's log; null: none since the start. */
-  get lastCut(): SeqRange | null {
+  get lastTruncation(): SeqRange | null {
     return this.removed;
   }
 
@@ -395,9 +395,9 @@ export class ReplicaLog {
    * @param about further facts for the trace
    * @returns null when there is nothing to truncate, or a write is under way
    */
-  cutFor(ends: MessageOf<'diverged'>, about: Trace['facts'], out: LogEffects): Cut | null {
+  truncateFor(ends: MessageOf<'diverged'>, about: Trace['facts'], out: LogEffects): Truncation | null {
     const { lastIndex, lastSeq, identity } = this.shape;
-    const index = this.shape.cutFor(ends);
+    const index = this.shape.truncationIndexFor(ends);
     if (!this.isIdle || index >= lastIndex) return null;
     const afterSeq = this.shape.seqAt(index);
     const facts = { afterSeq, lastSeq, ...about };
@@ -410,7 +410,7 @@ export class ReplicaLog {
   }
 
   /** Truncates an incomplete unit at the end. Only for an elected master, whose log is durable. */
-  cutIncompleteUnit(out: LogEffects): void {
+  truncateIncompleteUnit(out: LogEffects): void {
     const { wholeIndex: index, durableSeq: afterSeq } = this;
     const { lastIndex, lastSeq } = this.shape;
     if (index === lastIndex) return;

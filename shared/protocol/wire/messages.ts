@@ -63,7 +63,7 @@ const knowsStreams = z.literal(true).optional();
 const first = position.optional();
 /** The entries between this seq and `first` were bookkeeping. Left out: none are known to be. */
 const lastInput = position.optional();
-/** What a force would cut off beside entries (log/repair-cut.ts). Left out: a release up to 0.6.0. */
+/** What a force would cut off beside entries (log/repair-truncation.ts). Left out: a release up to 0.6.0. */
 const cut = z.object({ canRun: z.boolean(), undone: z.array(z.string().max(255)) }).optional();
 
 /**

@@ -174,8 +174,8 @@ async function recoverStore(
   checkLog(options, { outline, manifest, commit: files.hardState.commit });
   indexes.ids.forgottenTo = forgottenIndexOf(outline, files.hardState.commit);
   indexes.endRecovery();
-  indexes.cutAfter(outline.lastIndex);
-  await indexes.saveCut();
+  indexes.truncateAfter(outline.lastIndex);
+  await indexes.saveTruncation();
   await markEnd(marker, segments.at(-1), base);
   await files.complete({ logName, log: identityOfRecords(outline) });
   await keepSpare(options);
@@ -187,7 +187,7 @@ async function recoverStore(
   // A commit index lies between units.
   const part = holes.at(-1)?.after.index === outline.lastIndex ? undefined : await lastPartOf(log, outline);
   const wholeIndex = wholeIndexAt({ index: outline.lastIndex, part });
-  if (wholeIndex < outline.lastIndex && setAside.endsAtCut) throw new TornUnit(wholeIndex);
+  if (wholeIndex < outline.lastIndex && setAside.endsAtTruncation) throw new TornUnit(wholeIndex);
   const store = new DiskLogStore({
     ...parts,
     place: { fileSystem, directory },

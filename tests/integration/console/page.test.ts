@@ -48,7 +48,13 @@ const TROUBLED: ClusterView = {
   nodes: [
     masterView({ state: 'read-only', applied: 8, commit: 5 }),
     nodeView('secondary-1', { state: 'Suspected', applied: 5, commit: 5, buffered: [{ from: 7, to: 7 }] }),
-    nodeView('secondary-2', { state: 'stopped', applied: 3, commit: 3, cut: { from: 4, to: 5 }, lastSeenMs: 90_000 }),
+    nodeView('secondary-2', {
+      state: 'stopped',
+      applied: 3,
+      commit: 3,
+      truncated: { from: 4, to: 5 },
+      lastSeenMs: 90_000,
+    }),
     nodeView('secondary-3', { state: 'foreign', applied: 6, foreignLog: '8046c7082442f1cc', isVoter: false }),
     nodeView('secondary-4', { state: 'recovering', isCatchingUp: true, trouble: 'Its disk is full.' }),
   ],

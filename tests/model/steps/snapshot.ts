@@ -9,7 +9,7 @@ import type { Folder } from '../state';
 export function takenFrom(rules: Rules, own: Folder, source: Folder): number | null {
   const common = rules.common(own, source);
   const isUnchecked = rules.installsUnchecked && common < source.base;
-  return isUnchecked ? common : rules.cutTo(own, common);
+  return isUnchecked ? common : rules.truncateTo(own, common);
 }
 
 /** The folder once it holds the first `length` records of the source, which are not below its base. */

@@ -203,7 +203,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     seeds: 250,
     schedule: 'figure 8',
     plant: () =>
-      replace(LogOutline.prototype, 'cutFor', {
+      replace(LogOutline.prototype, 'truncationIndexFor', {
         value(this: LogOutline, { endIndex }: { endIndex: number }) {
           return Math.min(this.lastIndex, endIndex);
         },

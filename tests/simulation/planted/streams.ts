@@ -76,7 +76,7 @@ const BUGS: readonly Omit<PlantedBug, 'seeds'>[] = [
   {
     name: 'a new master keeps an incomplete unit',
     rule: 'U3',
-    plant: () => replace(ReplicaLog.prototype, 'cutIncompleteUnit', { value: () => undefined }),
+    plant: () => replace(ReplicaLog.prototype, 'truncateIncompleteUnit', { value: () => undefined }),
   },
   {
     name: 'versions ignore entries that the store has not received',

@@ -78,7 +78,7 @@ class ModelReader {
   }
 
   /** The node has cut its log back to this seq. */
-  cut(node: ModelNode, head: number): void {
+  truncate(node: ModelNode, head: number): void {
     if (node !== this.node || this.next === null || this.next <= head + 1) return;
     this.next = head + 1;
     this.owed = true;
@@ -194,7 +194,7 @@ export class RaftModel {
     [node.hardState, node.leads] = [leader.leads, 0];
     let common = 0;
     while (node.log[common] !== undefined && node.log[common] === leader.log[common]) common += 1;
-    if (common < node.log.length) this.cut(node, common);
+    if (common < node.log.length) this.truncate(node, common);
     for (const record of leader.log.slice(common, common + count)) node.push(record);
     this.commit(leader);
     node.commit = Math.max(node.commit, Math.min(leader.commit, node.log.length));
@@ -217,12 +217,12 @@ export class RaftModel {
     return voter.hardState < this.epoch && follows(voter, candidate) && candidate.isAtLeast(voter);
   }
 
-  private cut(node: ModelNode, length: number): void {
+  private truncate(node: ModelNode, length: number): void {
     if (length < node.commit && !this.forces) throw new Error(`the model cuts ${node.name} below its commit`);
     node.commit = Math.min(node.commit, length);
     node.log.length = length;
     node.outline.truncateAfter(length);
-    this.reader.cut(node, node.outline.lastSeq);
+    this.reader.truncate(node, node.outline.lastSeq);
   }
 
   private commit(leader: ModelNode): void {

@@ -57,7 +57,7 @@ export function withoutChecks(checker: LabChecker): Watcher {
     renewed: (disk) => checker.renewed(disk),
     stepped: ignore,
     stored: ignore,
-    cut: ignore,
+    truncated: ignore,
     dropped: ignore,
     savedHardState: ignore,
     installing: ignore,

@@ -36,7 +36,7 @@ type Own = Pick<
   | 'applied'
   | 'commit'
   | 'buffered'
-  | 'cut'
+  | 'truncated'
   | 'isCatchingUp'
   | 'foreignLog'
   | 'differsAt'
@@ -93,7 +93,7 @@ function ownView(id: string, context: NodeContext): Own {
 
 function masterView({ machine }: MasterProcess, now: number): Own {
   const { view } = machine;
-  const { firstVisible: first, head, commit, epoch, lastCut } = view;
+  const { firstVisible: first, head, commit, epoch, lastTruncation } = view;
   return {
     ...NOTHING,
     role: 'master',
@@ -103,7 +103,7 @@ function masterView({ machine }: MasterProcess, now: number): Own {
     first,
     applied: head,
     commit,
-    cut: lastCut,
+    truncated: lastTruncation,
   };
 }
 
@@ -117,7 +117,17 @@ function masterState(view: MasterProcess['machine']['view'], now: number): NodeS
 }
 
 function secondaryView({ machine, node }: SecondaryProcess, { master, world }: NodeContext): Own {
-  const { status, epoch, firstVisible: first, applied, commit, bufferedRanges, lastCut, identity, differsAt } = machine;
+  const {
+    status,
+    epoch,
+    firstVisible: first,
+    applied,
+    commit,
+    bufferedRanges,
+    lastTruncation,
+    identity,
+    differsAt,
+  } = machine;
   const own = status === 'foreign' || status === 'differs' || status === 'removed' ? status : null;
   const isMember = master?.machine.view.members.includes(node) === true;
   return {
@@ -128,7 +138,7 @@ function secondaryView({ machine, node }: SecondaryProcess, { master, world }: N
     applied,
     commit,
     buffered: bufferedRanges,
-    cut: lastCut,
+    truncated: lastTruncation,
     isCatchingUp: status === 'catching-up',
     foreignLog: status === 'foreign' && identity !== null ? logIdOf(identity) : null,
     differsAt,
@@ -157,7 +167,14 @@ function diskAt(id: string, world: World): Disk {
   return world.disks.get(id) ?? NO_DISK;
 }
 
-const NOTHING = { first: 1, buffered: [], cut: null, isCatchingUp: false, foreignLog: null, differsAt: null } as const;
+const NOTHING = {
+  first: 1,
+  buffered: [],
+  truncated: null,
+  isCatchingUp: false,
+  foreignLog: null,
+  differsAt: null,
+} as const;
 
 function queueOf(id: string, world: World): NodeView['queue'] {
   const queue = world.broker.queues.get(id);

@@ -106,10 +106,10 @@ function withoutGapRepair(): () => void {
 
 /** A node that is told to truncate a committed record would refuse, and stop replicating. */
 function withoutTruncationGuard(): () => void {
-  const { cutFor } = ReplicaLog.prototype;
-  return replace(ReplicaLog.prototype, 'cutFor', {
-    value(...args: Parameters<ReplicaLog['cutFor']>) {
-      return cutFor.apply(Object.assign(this, { committed: 0 }), args);
+  const { truncateFor } = ReplicaLog.prototype;
+  return replace(ReplicaLog.prototype, 'truncateFor', {
+    value(...args: Parameters<ReplicaLog['truncateFor']>) {
+      return truncateFor.apply(Object.assign(this, { committed: 0 }), args);
     },
   });
 }

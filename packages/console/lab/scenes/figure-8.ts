@@ -42,7 +42,7 @@ function isOldTruncated(seen: Seen): boolean {
     seen.node('node-3').emptyEpoch === 4 &&
     seen.view.closed === null &&
     isEqual(holdersOfOld(seen), ['node-1', 'node-2']) &&
-    seen.node('node-4').cut?.from === 1 &&
+    seen.node('node-4').truncated?.from === 1 &&
     isQuiet(seen)
   );
 }

@@ -27,7 +27,7 @@ export interface Segment extends SeqRange {
 /** The part of a node that its lane shows. */
 export type Lane = Pick<
   NodeView,
-  'first' | 'applied' | 'commit' | 'buffered' | 'cut' | 'isCatchingUp' | 'foreignLog' | 'differsAt'
+  'first' | 'applied' | 'commit' | 'buffered' | 'truncated' | 'isCatchingUp' | 'foreignLog' | 'differsAt'
 >;
 
 /**
@@ -53,8 +53,12 @@ export function segmentsOf(lane: Lane, head: number, shown: SeqRange): readonly 
 }
 
 /** The first shown seq, and all those whose state can differ from that of the seq before. */
-function startsOf({ first, applied, commit, buffered, cut, differsAt }: Lane, head: number, shown: SeqRange): number[] {
-  const ranges = cut === null ? buffered : [...buffered, cut];
+function startsOf(
+  { first, applied, commit, buffered, truncated, differsAt }: Lane,
+  head: number,
+  shown: SeqRange,
+): number[] {
+  const ranges = truncated === null ? buffered : [...buffered, truncated];
   const starts = [
     first,
     applied + 1,
@@ -72,7 +76,7 @@ export function stateOf(lane: Lane, head: number, seq: number): CellState | null
   if (seq < lane.first) return null;
   if (seq <= lane.applied) return stateOfHeld(lane, seq);
   if (lane.buffered.some((range) => contains(range, seq))) return 'buffered';
-  if (lane.cut !== null && contains(lane.cut, seq)) return 'cut';
+  if (lane.truncated !== null && contains(lane.truncated, seq)) return 'cut';
   if (seq > head) return null;
   return lane.isCatchingUp ? 'fetching' : 'missing';
 }

@@ -22,7 +22,7 @@ interface Chunk {
   readonly size: number;
 }
 
-type Node = Pick<NodeView, 'id' | 'epoch' | 'commit' | 'applied'> & Partial<Pick<NodeView, 'cut'>>;
+type Node = Pick<NodeView, 'id' | 'epoch' | 'commit' | 'applied'> & Partial<Pick<NodeView, 'truncated'>>;
 
 export class EntryCache {
   /** Oldest first. */
@@ -43,7 +43,9 @@ export class EntryCache {
     const key = JSON.stringify([node.id, from]);
     const chunk = this.chunks.get(key);
     const isValid =
-      chunk !== undefined && isSameCut(chunk.node, node) && (chunk.isCommitted || chunk.node.epoch === node.epoch);
+      chunk !== undefined &&
+      isSameTruncation(chunk.node, node) &&
+      (chunk.isCommitted || chunk.node.epoch === node.epoch);
     const entry = isValid ? chunk.entries.find((each) => each.seq === seq) : undefined;
     const isAnswered = isValid && chunk.node.applied === node.applied;
     if (entry === undefined && !isAnswered && !this.asked.has(key)) void this.fetch(key, node, from);
@@ -82,8 +84,8 @@ export class EntryCache {
   }
 }
 
-function isSameCut(a: Node, b: Node): boolean {
-  return a.cut?.from === b.cut?.from && a.cut?.to === b.cut?.to;
+function isSameTruncation(a: Node, b: Node): boolean {
+  return a.truncated?.from === b.truncated?.from && a.truncated?.to === b.truncated?.to;
 }
 
 /** A node that does not answer has no entries to show. It is asked again when its state changes. */

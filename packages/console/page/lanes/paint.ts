@@ -83,7 +83,7 @@ export function paint(brush: Brush, scene: Scene, palette: Palette): void {
   for (const [at, row] of rows.entries()) {
     brush.globalAlpha = row.isSilent ? 0.45 : 1;
     for (const segment of segmentsOf(row, scene.head, shown)) paintSegment(brush, scene, { at, segment }, palette);
-    paintCutMark(brush, scene, { at, row }, palette);
+    paintTruncationMark(brush, scene, { at, row }, palette);
     paintEmptyEpoch(brush, scene, { at, row }, palette);
     brush.globalAlpha = 1;
   }
@@ -139,13 +139,13 @@ function paintEmptyEpoch(
   { at, row }: { readonly at: number; readonly row: Row },
   palette: Palette,
 ): void {
-  const { emptyEpoch = null, applied, cut } = row;
+  const { emptyEpoch = null, applied, truncated } = row;
   if (emptyEpoch === null || emptyEpoch === 1) return;
   const x = xOf(window, applied + 1);
   brush.fillStyle = palette['odd-mark'];
   brush.fillRect(x, at * ROW_HEIGHT + CELL_TOP, 3, CELL_HEIGHT);
   // The text stands clear of truncated cells.
-  const textX = xOf(window, Math.max(applied, cut?.to ?? 0) + 1) + 7;
+  const textX = xOf(window, Math.max(applied, truncated?.to ?? 0) + 1) + 7;
   brush.fillText(`e${emptyEpoch} starts`, textX, (at + 0.5) * ROW_HEIGHT + 0.5);
 }
 
@@ -221,15 +221,15 @@ function paintBar(brush: Brush, { x, y, width }: Box, state: CellState, palette:
 }
 
 /** Underlines entries that stand where others were cut. */
-function paintCutMark(
+function paintTruncationMark(
   brush: Brush,
   { window }: Scene,
   { at, row }: { readonly at: number; readonly row: Row },
   palette: Palette,
 ): void {
-  if (row.cut === null || row.cut.from > row.applied) return;
-  const x = xOf(window, row.cut.from);
-  const end = xOf(window, Math.min(row.cut.to, row.applied) + 1);
+  if (row.truncated === null || row.truncated.from > row.applied) return;
+  const x = xOf(window, row.truncated.from);
+  const end = xOf(window, Math.min(row.truncated.to, row.applied) + 1);
   brush.fillStyle = palette['bad-mark'];
   brush.fillRect(x, (at + 1) * ROW_HEIGHT - CELL_TOP + 1.5, Math.max(2, end - x - 2), 2);
 }

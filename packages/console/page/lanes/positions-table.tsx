@@ -38,7 +38,7 @@ export function PositionsTable({ nodes, head }: PositionsTableProps) {
                 <td class="number-cell">{count(positionsOf(node).commit)}</td>
                 <td>{ranges(missingOf(node, head))}</td>
                 <td>{ranges(node.buffered)}</td>
-                <td>{node.cut === null ? 'none' : range(node.cut)}</td>
+                <td>{node.truncated === null ? 'none' : range(node.truncated)}</td>
               </tr>
             ))}
           </tbody>

@@ -89,7 +89,7 @@ export class Stage {
   private get last(): number {
     const ends = this.nodes
       .filter(({ foreignLog }) => foreignLog === null)
-      .flatMap(({ applied, cut, buffered }) => [applied, cut?.to ?? 0, buffered.at(-1)?.to ?? 0]);
+      .flatMap(({ applied, truncated, buffered }) => [applied, truncated?.to ?? 0, buffered.at(-1)?.to ?? 0]);
     return Math.max(1, this.head, ...ends);
   }
 

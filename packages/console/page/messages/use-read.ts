@@ -37,7 +37,7 @@ export function readerOf(source: ClusterSource, node: NodeView, signal: AbortSig
 export function useRead<Value>(read: Read<Value>): Result<Value> {
   const { source, view } = useConsole();
   const { node, subject, start, isCancelled } = read;
-  const key = JSON.stringify([view.value?.log, node.id, node.epoch, node.cut, subject]);
+  const key = JSON.stringify([view.value?.log, node.id, node.epoch, node.truncated, subject]);
   const [result, setResult] = useState<Result<Value> & { readonly key: string }>();
   const latest = useRef(read);
   latest.current = read;

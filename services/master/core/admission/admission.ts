@@ -104,7 +104,7 @@ interface Reading {
   /** Its timeout has passed. */
   isExpired: boolean;
   /** Number of truncations of the log when the records were requested. */
-  cuts: number;
+  truncations: number;
   /** An entry of the request was in the log when it was first decided. */
   wasKnown: boolean;
   /** Null: the request is decided in one step. */
@@ -149,7 +149,7 @@ export class Admission {
     this.readings.delete(request);
     if (records === null) return answer(request, { outcome: 'unreadable' }, moment);
     // Other records may be in their places now.
-    if (reading.cuts !== this.master.cuts) reading.read.clear();
+    if (reading.truncations !== this.master.truncations) reading.read.clear();
     else for (const record of records) reading.read.set(record.index, record);
     if (reading.draft?.isCurrent === false) reading.draft = new Draft(this.master);
     this.decide(reading, moment);
@@ -315,7 +315,7 @@ export class Admission {
   }
 
   private get history(): string {
-    return `${this.master.epoch.reign}/${this.master.cuts}`;
+    return `${this.master.epoch.reign}/${this.master.truncations}`;
   }
 
   private decideAwait(event: Await, reading: Reading, moment: Moment): void {
@@ -402,7 +402,7 @@ export class Admission {
 
   private pause(reading: Reading, indexes: readonly number[], { out }: Moment): void {
     const { request } = reading.event;
-    reading.cuts = this.master.cuts;
+    reading.truncations = this.master.truncations;
     this.readings.set(request, reading);
     out.push({ do: 'load', request, indexes });
   }
@@ -414,7 +414,7 @@ export class Admission {
 }
 
 function readingOf(event: Append | Await, draft: Draft | null): Reading {
-  return { event, read: new Map(), cuts: 0, isExpired: false, wasKnown: false, draft };
+  return { event, read: new Map(), truncations: 0, isExpired: false, wasKnown: false, draft };
 }
 
 /** Whether the answer is final, and a later master's log could give another. */

@@ -30,7 +30,7 @@ export interface LogEnd {
   /** Seq up to which entries are known to be committed. */
   readonly commit: number;
   /** How often the log was cut. */
-  readonly cuts: number;
+  readonly truncations: number;
   /** The stream's newest entry if it is not durable yet; otherwise null. */
   pendingHead(stream: string): StreamPlace | null;
 }

@@ -13,7 +13,7 @@ import type { Admitted, LogEnd } from './conditions';
 import { Findings } from './idempotency';
 
 /** The facts that a draft depends on. */
-interface DraftedLog extends Pick<LogEnd, 'outline' | 'lastSeq' | 'cuts'> {
+interface DraftedLog extends Pick<LogEnd, 'outline' | 'lastSeq' | 'truncations'> {
   readonly epoch: { readonly reign: string };
 }
 
@@ -47,6 +47,6 @@ export class Draft implements Encoded {
   }
 }
 
-function historyOf({ epoch, cuts, outline }: DraftedLog): string {
-  return `${epoch.reign}/${cuts}/${outline.formatAt(outline.lastIndex)}`;
+function historyOf({ epoch, truncations, outline }: DraftedLog): string {
+  return `${epoch.reign}/${truncations}/${outline.formatAt(outline.lastIndex)}`;
 }

@@ -96,11 +96,11 @@ export class CatchUp {
 
   /** The logs part: truncates the tail, which no majority holds, and fetches from there. */
   diverged(now: number, ends: MessageOf<'diverged'>, out: MasterEffect[]): void {
-    const cut = this.log.cutFor(ends, { source: this.source.node }, out);
-    if (cut === null) return;
-    if (cut.isRefused) {
+    const truncation = this.log.truncateFor(ends, { source: this.source.node }, out);
+    if (truncation === null) return;
+    if (truncation.isRefused) {
       this.isContradicted = true;
-      const refused = { ...cut.facts, commit: this.log.commitSeq };
+      const refused = { ...truncation.facts, commit: this.log.commitSeq };
       out.push(trace('error', 'log.source-lacks-committed', refused));
       return;
     }

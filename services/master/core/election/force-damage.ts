@@ -3,7 +3,7 @@
  * fetches. The plan cuts that log before the hole. Other nodes may cut theirs elsewhere, but the force then
  * continues the longest one, so it loses no more than the plan names.
  */
-import type { Unrepaired } from '#protocol/log/repair-cut';
+import type { Unrepaired } from '#protocol/log/repair-truncation';
 import type { ForcePlan } from './force';
 
 /** The holes that a master knows of. */

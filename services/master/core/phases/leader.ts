@@ -55,7 +55,7 @@ export class Leader implements Phase {
   /** Writes the first records of the epoch, and announces it. */
   start(step: Step): void {
     const { log, force, membership, declaration } = this.state;
-    log.cutIncompleteUnit(step.out);
+    log.truncateIncompleteUnit(step.out);
     declaration.recordLeadership(log.outline.newestConfiguration().members === null);
     force.finish();
     membership.forgetProgress();

@@ -81,7 +81,7 @@ export class Integrity {
    * common.
    */
   recordDiverged(now: number, ends: MessageOf<'diverged'>, out: SecondaryEffect[]): void {
-    this.search?.recordMissing(this.parts.outline.cutFor(ends) + 1);
+    this.search?.recordMissing(this.parts.outline.truncationIndexFor(ends) + 1);
     this.proceed(now, out);
   }
 

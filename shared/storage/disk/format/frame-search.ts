@@ -66,7 +66,7 @@ export function foundIn({ place, end, lastIndex }: Span, frame: Frame, start: nu
 export async function searchPoint(file: OpenFile, segment: Segment, index: number): Promise<ScanPlace | null> {
   let [hits, misses, hopBytesLeft] = [0, 0, 0];
   while (segment.isFar(index)) {
-    const { cuts } = segment;
+    const { truncations } = segment;
     const span = segment.spanOf(index);
     const { place, end, lastIndex } = span;
     const [ahead, average] = [index - place.index, Math.ceil((end - place.offset) / (lastIndex - place.index))];
@@ -74,7 +74,7 @@ export async function searchPoint(file: OpenFile, segment: Segment, index: numbe
     const probeBytes = misses > 0 || average > PROBE_BYTES_MAX ? RETRY_BYTES : Math.max(WINDOW_BYTES, 1.5 * average);
     const bytes = Math.ceil(isHop ? FRAME_HEADER_BYTES : probeBytes);
     const frames = await framesFrom(file, span, isHop ? place.offset : aimAt(span, index, { hits, misses }), bytes);
-    if (segment.cuts !== cuts) continue;
+    if (segment.truncations !== truncations) continue;
     if (isHop && frames[0]?.index !== place.index + 1) return place;
     if (isHop) hopBytesLeft -= FRAME_HEADER_BYTES;
     else if (frames.length > 0) [hits, misses] = [hits + 1, 0];

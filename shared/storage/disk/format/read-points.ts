@@ -72,7 +72,7 @@ export class ReadPoints {
   }
 
   /** Removes the points after the frame of `index`, except the first. */
-  cutAfter(index: number): void {
+  truncateAfter(index: number): void {
     this.count = Math.max(1, this.countUpTo(index));
   }
 

@@ -98,7 +98,7 @@ export class Segment {
    */
   unread: ScanPlace | null = null;
   /** Number of truncations and of `forgetPoints`. While it is the same, each frame keeps its place. */
-  cuts = 0;
+  truncations = 0;
   /** The open has found its header damaged or torn. */
   lacksHeader = false;
 
@@ -160,8 +160,8 @@ export class Segment {
 
   /** Damage was found, so a search may have taken read points from a misplaced sector. */
   forgetPoints(): void {
-    this.cuts += 1;
-    this.points.cutAfter(0);
+    this.truncations += 1;
+    this.points.truncateAfter(0);
     this.unread = this.endPlace;
   }
 
@@ -182,12 +182,12 @@ export class Segment {
   /** Makes the segment end here. */
   endAt(place: ScanPlace): void {
     const { index, offset, running } = place;
-    this.cuts += 1;
+    this.truncations += 1;
     if (this.unread !== null && this.unread.offset > offset) this.unread = place;
     this.lastIndex = index;
     this.end = offset;
     this.running = running;
-    this.points.cutAfter(index);
+    this.points.truncateAfter(index);
   }
 
   /** The frames from the nearest read point at or before that of `index` to the next point. */

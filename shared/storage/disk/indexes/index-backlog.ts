@@ -52,7 +52,7 @@ export class IndexBacklog {
   }
 
   /** The waiting records after `index` are not indexed any more. */
-  cutAfter(index: number): void {
+  truncateAfter(index: number): void {
     for (const waiting of this.waiting) waiting.lastIndex = Math.min(waiting.lastIndex, index);
   }
 }

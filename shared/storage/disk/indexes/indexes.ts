@@ -276,16 +276,16 @@ export class StoreIndexes implements StreamLookups {
     else if (this.outline.formatAt(this.outline.lastIndex) === 3) this.undecodedIndex = this.outline.lastIndex;
   }
 
-  cutAfter(index: number): void {
+  truncateAfter(index: number): void {
     this.heads.clear();
-    this.ids.cutAfter(index);
-    this.streams.cutAfter(index);
+    this.ids.truncateAfter(index);
+    this.streams.truncateAfter(index);
     this.consumers.truncateAfter(this.outline.seqAt(index));
   }
 
-  async saveCut(): Promise<void> {
-    await this.ids.saveCut();
-    await this.streams.saveCut();
+  async saveTruncation(): Promise<void> {
+    await this.ids.saveTruncation();
+    await this.streams.saveTruncation();
   }
 
   async flushIfLarge(stableIndex: () => number): Promise<void> {

@@ -131,8 +131,8 @@ export class PlaceIndex {
     await applyMarks(options, runs);
     const rebuilt = runs.find(({ isLossy, visibleTo }) => isLossy && visibleTo > neededTo);
     if (rebuilt === undefined) return index;
-    index.cutAfter(Math.max(neededTo, rebuilt.from - 1));
-    await index.saveCut();
+    index.truncateAfter(Math.max(neededTo, rebuilt.from - 1));
+    await index.saveTruncation();
     await applyMarks(options, runs);
     return index;
   }
@@ -194,7 +194,7 @@ export class PlaceIndex {
   insertAfter(index: number, add: () => void): void {
     const { recent } = this;
     const later = Buffer.from(recent.upTo(Number.POSITIVE_INFINITY).subarray(recent.upTo(index).length));
-    recent.cutAfter(index);
+    recent.truncateAfter(index);
     add();
     recent.replace(Buffer.concat([recent.upTo(Number.POSITIVE_INFINITY), later]));
   }
@@ -238,19 +238,19 @@ export class PlaceIndex {
   }
 
   /** Removes the places after `index`, in memory. */
-  cutAfter(index: number): void {
+  truncateAfter(index: number): void {
     this.prefetched = new PrefetchedKeys();
-    this.recent.cutAfter(index);
+    this.recent.truncateAfter(index);
     this.flushingTo = Math.min(this.flushingTo, index);
     for (const run of this.runs) run.visibleTo = Math.min(run.visibleTo, index);
   }
 
   /**
-   * Makes `cutAfter` durable. Rejects with a `StorageError` `full` when no descriptor is free, and
+   * Makes `truncateAfter` durable. Rejects with a `StorageError` `full` when no descriptor is free, and
    * nothing was changed; otherwise with the system error of a file operation.
    */
-  saveCut(): Promise<void> {
-    return this.enqueue(() => this.renameCutRuns());
+  saveTruncation(): Promise<void> {
+    return this.enqueue(() => this.renameTruncatedRuns());
   }
 
   /**
@@ -452,7 +452,7 @@ export class PlaceIndex {
     return blocks;
   }
 
-  private async renameCutRuns(): Promise<void> {
+  private async renameTruncatedRuns(): Promise<void> {
     const { fileSystem, directory } = this.options;
     const last = this.runs.at(-1);
     if (last === undefined || runName({ from: last.from, to: last.visibleTo }) === last.name) return;

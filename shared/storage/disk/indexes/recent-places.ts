@@ -58,7 +58,7 @@ export class RecentPlaces {
     return this.places.subarray(0, count * PLACE_BYTES);
   }
 
-  cutAfter(index: number): void {
+  truncateAfter(index: number): void {
     this.replace(this.upTo(index));
   }
 

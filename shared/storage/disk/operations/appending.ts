@@ -49,8 +49,8 @@ export class Appending {
     this.parts.invalidateReads();
     this.parts.outline.truncateAfter(index);
     this.parts.cache.truncateAfter(index);
-    this.backlog.cutAfter(index);
-    this.parts.indexes.cutAfter(index);
+    this.backlog.truncateAfter(index);
+    this.parts.indexes.truncateAfter(index);
   }
 
   becomeDurable(): void {

@@ -52,7 +52,7 @@ export function groupTargetOf(parts: StoreParts & { readonly room: Room }, holes
           .catch(() => holes.placeBehind(index))
           .catch(() => undefined);
       await checkpoints.dropAbove(index);
-      await indexes.saveCut();
+      await indexes.saveTruncation();
       await checkpoints.watch(() => log.truncateAfter(index));
     },
   };

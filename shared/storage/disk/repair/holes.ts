@@ -169,8 +169,10 @@ export class Holes {
     if (!(error instanceof DamagedFrame)) throw error;
     const segment = log.all.find((each) => openSegments.pathOf(each) === error.path);
     if (segment === undefined) return;
-    const { cuts } = segment;
-    const done = this.isolating.then(() => (segment.cuts === cuts ? this.confirm(segment, source) : undefined));
+    const { truncations } = segment;
+    const done = this.isolating.then(() =>
+      segment.truncations === truncations ? this.confirm(segment, source) : undefined,
+    );
     this.isolating = done.catch(() => undefined);
     await done;
   }
@@ -185,10 +187,11 @@ export class Holes {
     for (let rereads = 0; ; rereads += 1) {
       try {
         const start = index < segment.firstIndex ? segment.placeBefore(index) : await this.placeBehind(index);
-        const { cuts } = segment;
+        const { truncations } = segment;
         segment.addPoint(start);
         for (const part of this.intactParts(segment, start))
-          if (segment.cuts === cuts && !(await this.parts.log.verify(segment, part, pace, source))) return false;
+          if (segment.truncations === truncations && !(await this.parts.log.verify(segment, part, pace, source)))
+            return false;
         return true;
       } catch (error) {
         if (rereads === REREADS_MAX) throw error;
@@ -249,10 +252,10 @@ export class Holes {
   /** A patch changes only known holes, which this leaves out. A truncation, split or drop meanwhile voids it. */
   private async confirm(segment: Segment, source: SegmentFiles): Promise<void> {
     const { log, openSegments, files, invalidateReads } = this.parts;
-    const { cuts } = segment;
+    const { truncations } = segment;
     const reading = source.withSegment(segment, (file) => this.newIn(segment, file));
     await Promise.allSettled([reading]);
-    if ((await log.isGone(segment)) || segment.cuts !== cuts) return;
+    if ((await log.isGone(segment)) || segment.truncations !== truncations) return;
     const found = await reading;
     this.forgetPoints(segment);
     invalidateReads();

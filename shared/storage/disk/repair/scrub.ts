@@ -111,7 +111,7 @@ export class Scrub {
     const { log, files, holes, repairHeaders } = this.parts;
     const { firstIndex, name } = segment;
     for (let attempt = 1; attempt <= ATTEMPTS_MAX && !(await log.isGone(segment)); attempt += 1) {
-      const { cuts } = segment;
+      const { truncations } = segment;
       try {
         const found = await this.withName(name, async (file) => {
           const isOwn = await log.withOwnFile(segment, async (own) => isSameFile(own, file));
@@ -120,7 +120,7 @@ export class Scrub {
         });
         if (!(await holes.verify(segment, firstIndex - 1, this.pace, this.byName))) return false;
         if (!found.equals(segment.headerFor(files.storeId))) await repairHeaders([segment]);
-        if (segment.cuts !== cuts) continue;
+        if (segment.truncations !== truncations) continue;
         segment.unread = null;
         break;
       } catch (error) {

@@ -75,7 +75,7 @@ export class SegmentedLog {
   private readonly reader: SegmentReader;
   private readonly scattered: ScatteredReader;
   /** The truncation or rewrite under way, or the last one. */
-  private cutting: Promise<void> = Promise.resolve();
+  private truncating: Promise<void> = Promise.resolve();
   private readonly verified: Omit<VerifiedLog, 'withSegment'>;
   /** Where the log begins: every segment is after it. */
   base: LogPoint;
@@ -93,7 +93,7 @@ export class SegmentedLog {
     this.verified = {
       has: (segment) => segments.includes(segment),
       pathOf: (segment) => files.pathOf(segment),
-      cutEnds: () => this.cutting.catch(() => undefined),
+      truncationEnds: () => this.truncating.catch(() => undefined),
     };
     const reader = new SegmentReader(files);
     this.files = files;
@@ -159,12 +159,12 @@ export class SegmentedLog {
     const place = index < kept.firstIndex ? kept.placeBefore(index) : await this.reader.placeBehind(kept, index);
     await withFile(openDirectory(this.options.fileSystem, this.options.directory, what), async (folder) => {
       const file = await this.openOrFault(kept, what);
-      this.cutting = this.fatalIfFails(what, () => this.cutTo(index, { kept, place, file, folder }));
-      await this.cutting;
+      this.truncating = this.fatalIfFails(what, () => this.truncateTo(index, { kept, place, file, folder }));
+      await this.truncating;
     });
   }
 
-  private async cutTo(
+  private async truncateTo(
     index: number,
     to: {
       readonly kept: Segment;
@@ -177,7 +177,7 @@ export class SegmentedLog {
     await this.options.marker.lower({ index, segment: kept.firstIndex, offset: place.offset, running: place.running });
     await this.closeActive();
     await this.removeAfter(kept, folder).finally(() => (this.active = file));
-    await this.cut(kept, place);
+    await this.truncateSegment(kept, place);
   }
 
   /**
@@ -250,7 +250,7 @@ export class SegmentedLog {
 
   /** Whether the segment was dropped or truncated away, once no truncation or rewrite is under way. */
   async isGone(segment: Segment): Promise<boolean> {
-    await this.verified.cutEnds();
+    await this.verified.truncationEnds();
     return !this.segments.includes(segment);
   }
 
@@ -271,10 +271,10 @@ export class SegmentedLog {
     const rewrite = { ...how, name: segment.name, size: segment.end, header: segment.headerFor(this.options.storeId) };
     // Reads share this descriptor while the name is missing.
     const lease = this.files.lease(segment);
-    this.cutting = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
+    this.truncating = this.withOwnFile(segment, (own) => rewriteFile(this.options, own, rewrite))
       .then(() => this.files.reopen(segment))
       .finally(() => this.files.release(lease));
-    await this.cutting;
+    await this.truncating;
     if (segment === this.segments.at(-1)) await this.closeActive();
   }
 
@@ -322,7 +322,7 @@ export class SegmentedLog {
 
   async close(): Promise<void> {
     await this.files.close();
-    await unlessDamaged(this.cutAhead());
+    await unlessDamaged(this.truncateAhead());
     await this.active?.close();
     await this.options.marker.close();
   }
@@ -362,7 +362,7 @@ export class SegmentedLog {
   }
 
   /** Truncates the last segment's file to the end of its frames. */
-  private async cutAhead(): Promise<void> {
+  private async truncateAhead(): Promise<void> {
     const last = this.segments.at(-1);
     if (this.active === null || last === undefined || this.activeBytes <= last.end) return;
     await this.active.truncate(last.end);
@@ -379,7 +379,7 @@ export class SegmentedLog {
   private async addSegmentIn(folder: OpenDirectory): Promise<{ segment: Segment; file: OpenFile }> {
     const { storeId } = this.options;
     await this.fatalIfFails('a full segment could not be truncated to its last record', async () => {
-      await this.cutAhead();
+      await this.truncateAhead();
       await this.active?.sync();
     });
     const segment = new Segment({ firstIndex: this.lastIndex + 1, running: this.running });
@@ -455,7 +455,7 @@ export class SegmentedLog {
     await this.options.fileSystem.remove(this.files.pathOf(segment));
   }
 
-  private async cut(kept: Segment, place: ScanPlace): Promise<void> {
+  private async truncateSegment(kept: Segment, place: ScanPlace): Promise<void> {
     try {
       await this.active?.truncate(place.offset);
       await this.active?.sync();

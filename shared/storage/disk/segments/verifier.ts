@@ -26,7 +26,7 @@ export interface VerifiedLog {
   /** Opens the segment's file for `read`. Rejects with a `StorageError`. */
   withSegment<T>(segment: Segment, read: (file: OpenFile) => Promise<T>): Promise<T>;
   /** Resolves when no truncation is under way. */
-  cutEnds(): Promise<void>;
+  truncationEnds(): Promise<void>;
 }
 
 /**
@@ -39,10 +39,10 @@ export async function verifyFrames(
   [from, to]: Between,
   pace: Pace,
 ): Promise<boolean> {
-  const { cuts } = segment;
+  const { truncations } = segment;
   let [goesOn, isThere, reached] = [true, true, from.offset];
   const visit: FrameVisitor = (frame) => {
-    if (segment.cuts !== cuts || !isThere) return false;
+    if (segment.truncations !== truncations || !isThere) return false;
     segment.noteFrame(frame);
     return goesOn;
   };
@@ -61,7 +61,7 @@ export async function verifyFrames(
   }
   if (!goesOn) return false;
   if (end?.stop === 'end' && end.index === to.index && end.running === to.running) return true;
-  await log.cutEnds();
-  if (segment.cuts !== cuts || !log.has(segment)) return true;
+  await log.truncationEnds();
+  if (segment.truncations !== truncations || !log.has(segment)) return true;
   throw end === null ? error : new DamagedFrame(log.pathOf(segment), end);
 }

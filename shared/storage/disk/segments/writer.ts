@@ -61,7 +61,7 @@ type Task = Append | Truncation | Turn;
  */
 const GROUP_BYTES_MAX = 8 * 1024 * 1024;
 /** A truncation for which no descriptor was free is tried again after this time. */
-const CUT_RETRY_MS = 100;
+const TRUNCATE_RETRY_MS = 100;
 
 interface GroupWriterEvents {
   /** The durable log has changed; called before the appends are resolved. */
@@ -179,7 +179,7 @@ export class GroupWriter {
     try {
       await this.target.truncateAfter(task.after);
     } catch (cause) {
-      if (isPassing(cause)) return pause(CUT_RETRY_MS);
+      if (isPassing(cause)) return pause(TRUNCATE_RETRY_MS);
       this.fail(fatalFault(`the log could not be truncated after record ${task.after}`, cause));
       return;
     }

@@ -40,11 +40,11 @@ export class SegmentReader {
 
   /** Adds a read point behind `place` with a little more than `bytes` behind it. */
   async approachOffset(segment: Segment, place: ScanPlace, bytes: number): Promise<void> {
-    const { cuts } = segment;
+    const { truncations } = segment;
     const span = segment.spanOf(place.index + 1);
     const offset = Math.max(place.offset, segment.end - bytes - AHEAD_BYTES);
     const [first] = await this.files.withSegment(segment, (file) => framesFrom(file, span, offset, span.end));
-    if (first !== undefined && segment.cuts === cuts) segment.addPoint(first);
+    if (first !== undefined && segment.truncations === truncations) segment.addPoint(first);
   }
 
   /** At least the record `from`. */

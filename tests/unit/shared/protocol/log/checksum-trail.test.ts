@@ -3,11 +3,11 @@ import { ChecksumTrail } from '#protocol/log/checksum-trail';
 
 const POINTS_KEPT = 1_024;
 
-type Act = { readonly grow: number } | { readonly cutTo: number };
+type Act = { readonly grow: number } | { readonly truncateTo: number };
 const acts = fc.array(
   fc.oneof(
     fc.record({ grow: fc.integer({ min: 1, max: 5 }) }),
-    fc.record({ cutTo: fc.double({ min: 0, max: 1, noNaN: true }) }),
+    fc.record({ truncateTo: fc.double({ min: 0, max: 1, noNaN: true }) }),
   ),
   { maxLength: 60 },
 );
@@ -24,7 +24,7 @@ test('it knows each point that was recorded and not cut, and no other', () => {
           trail.record(end, at);
           oracle.set(end, at);
         } else {
-          end = Math.floor(end * step.cutTo);
+          end = Math.floor(end * step.truncateTo);
           trail.truncateAfter(end);
           for (const index of [...oracle.keys()]) if (index > end) oracle.delete(index);
         }

@@ -198,7 +198,7 @@ test.each(Object.entries(estrangements))(
           expect(endReign).toBe(reignIn(our, endEpoch));
           expect(endIndex).toBeGreaterThanOrEqual(start.length);
           // The follower's half: each answer cuts something, and never what both have.
-          const cutTo = outlineOf(their.slice(0, at)).cutFor(parting);
+          const cutTo = outlineOf(their.slice(0, at)).truncationIndexFor(parting);
           expect(cutTo).toBeLessThan(at);
           expect(cutTo).toBeGreaterThanOrEqual(Math.min(start.length, at));
         }
@@ -227,7 +227,7 @@ test.each([
   ['at nothing, when it has no epoch so low', { endEpoch: 1, endReign: 'reign-1', endIndex: 9 }, 0],
 ])('a log is cut %s', (_, parting, expected) => {
   const outline = outlineOf(following([], ['epoch', 'entry', 'epoch', 'entry', 'epoch', 'entry']));
-  expect(outline.cutFor(parting)).toBe(expected);
+  expect(outline.truncationIndexFor(parting)).toBe(expected);
 });
 
 const end = (index: number, epoch: number, { reign = `reign-${epoch}`, log = 'r1' as string | null } = {}) => ({

@@ -136,37 +136,37 @@ describe('a cut for another log', () => {
     const log = logOf([1, 1, 2, 2], 2);
     const out: LogEffect[] = [];
     const facts = { afterSeq: 1, lastSeq: 2, source: 's1' };
-    expect(log.cutFor(diverged(1, 2), { source: 's1' }, out)).toEqual({ isRefused: false, facts });
+    expect(log.truncateFor(diverged(1, 2), { source: 's1' }, out)).toEqual({ isRefused: false, facts });
     expect(out).toEqual([
       { do: 'trace', level: 'warn', event: 'log.truncated', facts },
       { do: 'truncate', index: 2 },
       { do: 'visible' },
     ]);
     expect([log.outline.lastIndex, log.durableIndex, log.checksumAt(4)]).toEqual([2, 2, null]);
-    expect(log.lastCut).toEqual({ from: facts.afterSeq + 1, to: facts.lastSeq });
+    expect(log.lastTruncation).toEqual({ from: facts.afterSeq + 1, to: facts.lastSeq });
   });
 
   test('that an operator has forced is called so', () => {
     const out: LogEffect[] = [];
-    logOf([1, 1, 2]).cutFor(diverged(1, 2, 'r1/r8'), {}, out);
+    logOf([1, 1, 2]).truncateFor(diverged(1, 2, 'r1/r8'), {}, out);
     expect(out[0]).toMatchObject({ event: 'log.truncated-to-branch' });
   });
 
   test('below the commit index is refused, and changes nothing', () => {
     const log = logOf([1, 1, 2, 2], 3);
     const out: LogEffect[] = [];
-    expect(log.cutFor(diverged(1, 2), {}, out)?.isRefused).toBe(true);
-    expect([out, log.outline.lastIndex, log.lastCut]).toEqual([[], 4, null]);
+    expect(log.truncateFor(diverged(1, 2), {}, out)?.isRefused).toBe(true);
+    expect([out, log.outline.lastIndex, log.lastTruncation]).toEqual([[], 4, null]);
   });
 
   test('waits for records that are not durable yet', () => {
     const log = logOf([1, 1, 2]);
     log.append(next(recordsOf([1, 1, 2]), 2));
-    expect(log.cutFor(diverged(1, 2), {}, [])).toBeNull();
+    expect(log.truncateFor(diverged(1, 2), {}, [])).toBeNull();
   });
 
   test('does nothing where the other log goes as far', () => {
-    expect(logOf([1, 1]).cutFor(diverged(1, 5), {}, [])).toBeNull();
+    expect(logOf([1, 1]).truncateFor(diverged(1, 5), {}, [])).toBeNull();
   });
 });
 
@@ -284,7 +284,7 @@ class Pair {
       const known = Math.min(step.at, oracle.records.length);
       expect(log.recordCommit(step.at)).toBe(known > oracle.commit);
       oracle.commit = Math.max(oracle.commit, known);
-    } else if (step.do === 'cut') this.cut(step.epoch, step.at);
+    } else if (step.do === 'cut') this.truncate(step.epoch, step.at);
     else this.fetch(step.at + 1, step.epoch);
   }
 
@@ -355,11 +355,11 @@ class Pair {
     oracle.checksums.set(oracle.durable, this.stores);
   }
 
-  private cut(endEpoch: number, endIndex: number): void {
+  private truncate(endEpoch: number, endIndex: number): void {
     const { log, oracle } = this;
     const index = oracle.cutAt(endEpoch, endIndex);
     const out: LogEffect[] = [];
-    const cut = log.cutFor(diverged(endEpoch, endIndex), {}, out);
+    const cut = log.truncateFor(diverged(endEpoch, endIndex), {}, out);
     const isWanted = oracle.durable === oracle.records.length && index < oracle.records.length;
     expect(cut?.isRefused ?? null).toBe(isWanted ? index < oracle.commit : null);
     expect(out.some((effect) => effect.do === 'truncate' && effect.index === index)).toBe(cut?.isRefused === false);

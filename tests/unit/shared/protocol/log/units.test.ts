@@ -33,7 +33,7 @@ function store(log: ReplicaLog, upTo: number) {
 
 function cut(log: ReplicaLog) {
   const out: LogEffect[] = [];
-  log.cutIncompleteUnit(out);
+  log.truncateIncompleteUnit(out);
   return out.flatMap((effect) => (effect.do === 'truncate' ? [effect.index] : []));
 }
 
@@ -84,7 +84,7 @@ test('a committed unit stays hidden until all of it is durable, also across a fa
 
 test('a truncation lowers the head, and the next incomplete unit is hidden', () => {
   const log = opened(8);
-  log.cutFor({ type: 'diverged', ...SENDER, endEpoch: 1, endReign: 'r1', endIndex: 2 }, {}, []);
+  log.truncateFor({ type: 'diverged', ...SENDER, endEpoch: 1, endReign: 'r1', endIndex: 2 }, {}, []);
   store(log, 4);
   log.recordCommit(5);
   expect(log).toMatchObject({ durableSeq: 0, commitIndex: 2 });

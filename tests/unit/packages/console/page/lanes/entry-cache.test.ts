@@ -50,7 +50,7 @@ test('a truncation drops even entries that were shown as committed', async () =>
   const { cache } = cacheOf((from) => [entry(from)]);
   cache.get(NODE, 1);
   await answered();
-  expect(cache.get({ ...NODE, cut: { from: 1, to: 1 } }, 1)).toBeUndefined();
+  expect(cache.get({ ...NODE, truncated: { from: 1, to: 1 } }, 1)).toBeUndefined();
 });
 
 test('what a node does not have is asked for again only when its log has grown', async () => {

@@ -22,7 +22,7 @@ class Desk {
   isRefused = false;
   /** The log has lost its entries. */
   isCut = false;
-  cuts = 0;
+  truncations = 0;
   commit: number | null = null;
   isDamaged = false;
   /** Entries below it were trimmed. */
@@ -137,8 +137,8 @@ class Desk {
       get isStopping() {
         return desk.isStopping;
       },
-      get cuts() {
-        return desk.cuts;
+      get truncations() {
+        return desk.truncations;
       },
       hasVoters: true,
       sizeLimit: desk.sizeLimit,
@@ -336,7 +336,7 @@ describe('an append that expects a head', () => {
     desk.stored('a', 'text a');
     const request = desk.appendAt(0, [A]);
     desk.isCut = true;
-    desk.cuts += 1;
+    desk.truncations += 1;
     desk.loaded();
     expect(desk.answerTo(request)).toEqual({ outcome: 'wrong-expected-seq', head: 1, stored: 'unknown' });
   });
@@ -436,14 +436,14 @@ describe('while the known entry is read', () => {
     desk.leadership = null;
     desk.isRefused = true;
     desk.isCut = true;
-    desk.cuts += 1;
+    desk.truncations += 1;
     desk.loaded();
     expect(desk.answerTo(request)).toMatchObject({ outcome: 'refused', problem: 'standby', stored: 'unknown' });
   });
 
   test('the entry is cut: it is appended, and stored without waiting for a flush', () => {
     desk.isCut = true;
-    desk.cuts += 1;
+    desk.truncations += 1;
     desk.loaded();
     expect(desk.lastSeq).toBe(2);
     expect(desk.harness.effects.at(-1)).toMatchObject({ do: 'store' });
@@ -452,7 +452,7 @@ describe('while the known entry is read', () => {
   test('the log is cut, and another record takes the place: what was read of the former one counts for nothing', () => {
     const [load] = desk.loads;
     const other = entryRecord(load?.indexes[0] ?? 0, { seq: 1, epoch: 2, id: 'a', ts: TS, message: 'other' });
-    desk.cuts += 1;
+    desk.truncations += 1;
     desk.loaded();
     expect(desk.answerTo(request)).toBeUndefined();
     desk.loaded([other]);
@@ -587,7 +587,7 @@ describe('an append of several slices', () => {
       const request = desk.append(LARGE);
       steps(1);
       desk.isCut = true;
-      desk.cuts += 1;
+      desk.truncations += 1;
       finish();
       expect(desk.answerTo(request)).toMatchObject({ outcome: 'acknowledged', repeated: false });
     });

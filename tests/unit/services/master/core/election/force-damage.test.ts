@@ -1,7 +1,7 @@
 import type { ForcePlan } from '#master/core/election/force';
 import { planWithout } from '#master/core/election/force-damage';
 import { LogOutline } from '#protocol/log/outline';
-import { lossOf, type Unrepaired } from '#protocol/log/repair-cut';
+import { lossOf, type Unrepaired } from '#protocol/log/repair-truncation';
 import type { Control } from '#protocol/record';
 
 const LEADING: ForcePlan = { state: 'refused', problem: 'not-recovering', detail: '' };

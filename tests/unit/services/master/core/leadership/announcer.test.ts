@@ -199,7 +199,7 @@ test('the checksum at the head is added where it is known, and left out where it
   const out: MasterEffect[] = [];
   announcer.announceTo('q1', leadership, out);
   // The end of the log is now within a group, of which only the last checksum was known.
-  log.cutFor({ type: 'diverged', ...leadership.sender, endEpoch: 1, endReign: REIGN, endIndex: 2 }, {}, []);
+  log.truncateFor({ type: 'diverged', ...leadership.sender, endEpoch: 1, endReign: REIGN, endIndex: 2 }, {}, []);
   announcer.announceTo('q1', leadership, out);
   expect(out).toMatchObject([{ message: { headIndex: 3, checksum: 77 } }, { message: { headIndex: 2 } }]);
   expect(out[1]).not.toHaveProperty('message.checksum');

@@ -117,8 +117,8 @@ test('it does what a map does through cuts and reopens', async () => {
           await index.flushIfLarge(() => oracle.length);
         } else if (each.do === 'cut') {
           oracle = oracle.slice(0, Math.max(oracle.length - each.count, 0));
-          index.cutAfter(oracle.length);
-          await index.saveCut();
+          index.truncateAfter(oracle.length);
+          await index.saveTruncation();
         } else {
           await index.close();
           index = await PlaceIndex.open(options);

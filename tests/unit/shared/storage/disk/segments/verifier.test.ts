@@ -5,14 +5,14 @@ import { type VerifiedLog, verifyFrames } from '#storage/disk/segments/verifier'
 /** A file that has been truncated to its header. */
 const CUT_FILE = { read: async () => 0 } as Partial<OpenFile> as OpenFile;
 
-function verified(cutEnds: (segment: Segment) => void): Promise<boolean> {
+function verified(truncationEnds: (segment: Segment) => void): Promise<boolean> {
   const segment = new Segment({ firstIndex: 1, running: 0 });
   segment.endAt({ index: 3, offset: 500, running: 9 });
   const log: VerifiedLog = {
     has: () => true,
     pathOf: () => 'file',
     withSegment: (_, read) => read(CUT_FILE),
-    cutEnds: async () => cutEnds(segment),
+    truncationEnds: async () => truncationEnds(segment),
   };
   return verifyFrames(log, segment, [segment.placeBefore(1), { index: 3, offset: 500, running: 9 }], async () => true);
 }

@@ -2,7 +2,7 @@
 import type { MembersControl } from '../record';
 import type { OutlineView } from './outline';
 
-interface Cut {
+interface RepairTruncation {
   /** The rest has a configuration under which its node may lead. */
   readonly canRun: boolean;
   /** The operators' changes that are cut off, in words. */
@@ -18,7 +18,7 @@ export interface Unrepaired {
   readonly keptSeq: number;
   readonly lastSeq: number;
   /** Releases up to 0.6.0 do not report it. */
-  readonly cut?: Cut | undefined;
+  readonly cut?: RepairTruncation | undefined;
   /** A trim before this seq would end all holes of the node. Left out: none is known to. */
   readonly trimBefore?: number;
 }
@@ -27,11 +27,11 @@ type Loss = Pick<Unrepaired, 'keptSeq' | 'lastSeq' | 'cut'>;
 
 /** For the log of `node`, if it is cut after `keptIndex`. */
 export function lossOf(node: string, outline: OutlineView, keptIndex: number): Loss {
-  return { keptSeq: outline.seqAt(keptIndex), lastSeq: outline.lastSeq, cut: cutOf(node, outline, keptIndex) };
+  return { keptSeq: outline.seqAt(keptIndex), lastSeq: outline.lastSeq, cut: truncationOf(node, outline, keptIndex) };
 }
 
 /** Changes of the voters are left out, because every force replaces them. */
-function cutOf(node: string, outline: OutlineView, keptIndex: number): Cut {
+function truncationOf(node: string, outline: OutlineView, keptIndex: number): RepairTruncation {
   const { lastIndex } = outline;
   const [kept, newest] = [outline.findConfiguration(keptIndex).members, outline.newestConfiguration().members];
   if (kept === null || newest === null || kept.removed?.includes(node) === true) return { canRun: false, undone: [] };
